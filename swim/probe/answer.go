@@ -94,12 +94,13 @@ func (p *Prober) Pinged(name string) {
 
 // settleAck takes an ack, for a probe of ours or for one that we relay.
 func (p *Prober) settleAck(now time.Duration, from Peer, ack Message, view member.View) {
+	timed := p.timeAck(now, from, ack)
 	for _, q := range p.probes {
 		if i := slices.IndexFunc(q.otherPings, func(o Dial) bool { return o.Seq == ack.Seq }); i >= 0 {
 			p.answeredElsewhere(now, q, q.otherPings[i].To.Addr)
 			return
 		}
-		if q.seq != ack.Seq {
+		if ack.Seq != q.seq && ack.Seq != q.lastSeq() {
 			continue
 		}
 		p.out.Answered = true
@@ -110,13 +111,11 @@ func (p *Prober) settleAck(now time.Duration, from Peer, ack Message, view membe
 			}
 		}
 		v := Verdict{Alive: true, OtherAddrs: ack.OtherAddrs}
-		if ack.Kind == Ack && q.asked == 1 && !q.indirect { // after a second ping, nobody knows which one the ack answers
+		if ack.Kind == Ack && q.asked == 1 && !q.indirect {
 			v.Took, v.Payload = now-q.start, bytes.Clone(ack.Payload)
 			p.acks, p.took = p.acks+1, p.took+v.Took
-			if q.why.asksOthers() {
-				rtt := p.rtt[q.member.Name]
-				rtt.sample(v.Took)
-				p.rtt[q.member.Name] = rtt
+			if q.why.asksOthers() && !timed {
+				p.noteRoundTrip(q.member.Name, v.Took)
 			}
 		}
 		p.health.improve()
@@ -130,4 +129,9 @@ func (p *Prober) settleAck(now time.Duration, from Peer, ack Message, view membe
 func (p *Prober) Refuted() { p.health.worsen(1) }
 
 // Forget drops what was measured of a member that is gone.
-func (p *Prober) Forget(name string) { delete(p.rtt, name) }
+func (p *Prober) Forget(name string) {
+	delete(p.rtt, name)
+	if p.timed.name == name {
+		p.timed = timedPing{}
+	}
+}

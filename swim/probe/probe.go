@@ -29,6 +29,8 @@ type Prober struct {
 	rng       *rand.Rand
 	health    health
 	rtt       map[string]roundTrip
+	usual     time.Duration // the smoothed round trip of our turns, with any member
+	timed     timedPing
 	helper    string // the last relay that has brought an answer
 	probes    []*probe
 	relays    []*relay
@@ -72,6 +74,15 @@ type probe struct {
 	otherPings []Dial           // our pings there that may still be answered
 	found      netip.AddrPort   // the one of them that has answered
 	vouched    bool             // others have had an answer
+}
+
+// lastSeq is the number of the latest direct ping. Repeated pings have another one than the first, so that an ack shows whether
+// the first was late or lost.
+func (q *probe) lastSeq() uint32 {
+	if q.asked > 1 {
+		return q.seq + 1
+	}
+	return q.seq
 }
 
 // Health is the local health score: 0 is healthy.
@@ -161,6 +172,7 @@ func (p *Prober) ask(now time.Duration, m member.Claim, why Reason) {
 	}
 	p.probes = append(p.probes, q)
 	p.ping(now, q)
+	p.timePing(now, q)
 	if why == StreamEnded {
 		p.askSoon(now, q)
 	}
@@ -180,7 +192,10 @@ func (p *Prober) ping(now time.Duration, q *probe) {
 	if q.next = min(q.timeout, now+p.rtt[q.member.Name].overdue(q.timeout-q.start)); q.why == Lost {
 		q.next = q.timeout // most of the dead stay dead, so one ping is enough
 	}
-	p.out.ping(Dial{Peer{q.member.Name, q.member.Addr}, q.life, q.seq}, false)
+	if q.why.asksOthers() {
+		q.next = max(q.next, now+p.patience())
+	}
+	p.out.ping(Dial{Peer{q.member.Name, q.member.Addr}, q.life, q.lastSeq()}, false)
 	p.out.Sends[len(p.out.Sends)-1].Msg.Greets = q.life != (member.Life{}) && q.why != Join
 }
 
@@ -257,6 +272,7 @@ func (p *Prober) end(now time.Duration, q *probe, v Verdict) {
 
 // Forgive gives all probes that were open more time, after a stall in which we could not listen.
 func (p *Prober) Forgive(now, stall time.Duration) {
+	p.timed = timedPing{}
 	for _, q := range p.probes {
 		if q.start+stall <= now {
 			q.start, q.timeout, q.next = q.start+stall, q.timeout+stall, q.next+stall

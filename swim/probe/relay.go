@@ -28,7 +28,7 @@ func (p *Prober) askOthers(now time.Duration, q *probe, view member.View) {
 	if q.why.IsStranger() && p.meets > fewMeets { // when many come at once, all know the same few members, who would have to ask for all
 		q.helpers = 0
 	}
-	wait := max(q.timeout-now, (q.timeout-q.start)*2/5)
+	wait := max(q.timeout-now, (q.timeout-q.start)*2/5, p.patience())
 	q.next = now + wait
 	relays := p.pickRelays(q, view)
 	q.allAsked = stranger || len(relays) < q.helpers

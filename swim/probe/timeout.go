@@ -35,3 +35,43 @@ func (r roundTrip) overdue(timeout time.Duration) time.Duration {
 	}
 	return max(r.smoothed+4*r.variation, timeout/5)
 }
+
+// A timedPing is the first ping of a turn. It is kept when its probe has ended, since a late ack says most about the network. Only
+// one is timed at a time, as in TCP.
+type timedPing struct {
+	name string // empty: there is none
+	seq  uint32
+	sent time.Duration
+}
+
+// patience is how long each stage of a probe lasts at least: three of the round trips that are usual lately, with any member. Where all
+// answers are late, more questions would only delay them further.
+func (p *Prober) patience() time.Duration { return 3 * p.usual }
+
+// timePing begins to time a probe, unless the ack of another one may still come.
+func (p *Prober) timePing(now time.Duration, q *probe) {
+	if q.why == Turn && (p.timed.name == "" || now-p.timed.sent > 4*p.cfg.ProbeTimeout) {
+		p.timed = timedPing{q.member.Name, q.seq, now}
+	}
+}
+
+// timeAck notes the round trip if an ack answers the timed ping, and reports whether it does. No answer counts as later than
+// ProbeTimeout, so that one member that stood still changes little.
+func (p *Prober) timeAck(now time.Duration, from Peer, ack Message) bool {
+	if from.Name == "" || from.Name != p.timed.name || ack.Seq != p.timed.seq {
+		return false
+	}
+	took := now - p.timed.sent
+	p.timed = timedPing{}
+	p.usual += (min(took, p.cfg.ProbeTimeout) - p.usual) / 8
+	if took <= max(p.cfg.ProbeTimeout, p.patience()) {
+		p.noteRoundTrip(from.Name, took)
+	}
+	return true
+}
+
+func (p *Prober) noteRoundTrip(name string, took time.Duration) {
+	rtt := p.rtt[name]
+	rtt.sample(took)
+	p.rtt[name] = rtt
+}
