@@ -251,14 +251,17 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 	for _, v := range r.Pings {
 		n.handlePing(now, v)
 	}
-	kept := r.Packets[:0]
+	kept := 0
 	for i := range r.Packets {
 		p := &r.Packets[i]
 		if n.fillPacket(p); n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
-			kept = append(kept, *p)
+			if kept < i { // a copy would share the memory of its claims, which the core uses again
+				r.Packets[kept], *p = *p, r.Packets[kept]
+			}
+			kept++
 		}
 	}
-	r.Packets, n.meetings = kept, n.meetings[:0]
+	r.Packets, n.meetings = r.Packets[:kept], n.meetings[:0]
 	if n.crowded {
 		n.crowded = false
 		r.Next = min(r.Next, n.core.Hurry(now))
