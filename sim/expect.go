@@ -239,10 +239,9 @@ func (c *Cluster) rest(span time.Duration) error {
 	if up > 1 && sent > bound { // a single node looks for the others
 		return &Violation{"rest", c.Now(), fmt.Sprintf("%d nodes that agree have sent %d packets in %v; the bound is %d", up, sent, span, bound)}
 	}
-	// A cut may hold up the end of an idle stream until now. Then both sides ask whether the other one is there, and open another one
-	// within two periods.
-	ended := c.ended+2*c.settings.ProbeInterval >= began
-	if c.Traffic.Streams > dials && !ended && len(c.names) == up && !c.settings.Memberlist && !c.deserted() {
+	// A cut may hold up the end of an idle stream until now. Then both sides ask whether the other one is there, and open another one in
+	// the next period.
+	if c.Traffic.Streams > dials && c.ended+c.settings.ProbeInterval < began && len(c.names) == up && !c.settings.Memberlist && !c.deserted() {
 		return &Violation{"rest", c.Now(), "a stream was opened, though nobody is lost"}
 	}
 	return nil

@@ -51,7 +51,13 @@ func (n *Node) neighbour(place int) member.Member {
 // openIdle opens the streams to the next members that are missing, once per period at most.
 func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 	view := n.core.View()
-	if now < n.idleDue || n.cfg.Protocol.ProbeInterval <= 0 || !n.keepsIdle() || n.core.CutOff() || !view.Self().State.Live() {
+	if !n.keepsIdle() || n.core.CutOff() || !view.Self().State.Live() {
+		return
+	}
+	if now < n.idleDue {
+		if len(n.idle) < 2*min(swim.IdleStreams, view.Others()) { // the next input may be two periods away
+			r.Next = min(r.Next, n.idleDue)
+		}
 		return
 	}
 	n.idleDue = now + n.cfg.Protocol.ProbeInterval
