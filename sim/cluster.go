@@ -26,9 +26,9 @@ type Cluster struct {
 	settings  Settings
 	net       *network.Network
 	chance    rand.PCG
-	rand      *rand.Rand        // of chance
-	names     []string          // in the order in which they were first used
-	shared    map[string]string // see setup.Names
+	rand      *rand.Rand // of chance
+	names     []string   // in the order in which they were first used
+	scratch   scratch
 	addrs     map[string]netip.AddrPort
 	handedOut uint32
 	lives     map[string][]*process // of each name, the latest last
@@ -60,9 +60,10 @@ type Traffic struct{ Packets, PacketBytes, Streams, StreamBytes int }
 // New returns a cluster without nodes.
 func New(s Settings) *Cluster {
 	c := &Cluster{
-		ctx: context.Background(), settings: s, addrs: map[string]netip.AddrPort{}, shared: map[string]string{}, lives: map[string][]*process{},
+		ctx: context.Background(), settings: s, addrs: map[string]netip.AddrPort{}, lives: map[string][]*process{},
 		changed: map[int]time.Duration{}, owners: map[owned]error{}, called: map[string]bool{},
 	}
+	c.scratch.names = map[string]string{}
 	c.attacker.rand = rand.New(new(rand.PCG))
 	c.laws = watch(c)
 	c.rand = rand.New(&c.chance)

@@ -136,7 +136,14 @@ func (c *Cluster) Err() error {
 }
 
 func (l *laws) holds(ok bool, law, format string, args ...any) {
-	if !ok && l.broken == nil {
+	if !ok {
+		l.fails(law, format, args...)
+	}
+}
+
+// fails notes a broken law. Checks that run for each packet or event call it themselves, since the arguments take memory.
+func (l *laws) fails(law, format string, args ...any) {
+	if l.broken == nil {
 		l.broken = &Violation{law, l.c.Now(), fmt.Sprintf(format, args...)}
 	}
 }
@@ -144,8 +151,9 @@ func (l *laws) holds(ok bool, law, format string, args ...any) {
 // happened checks an event.
 func (l *laws) happened(p *process, e Event) {
 	p.counts = true
-	l.holds(!l.resting || e.Kind == Published || e.Kind == Explained && l.c.settings.Memberlist, "rest",
-		"%s sees %q, though all agree", p.name, e)
+	if l.resting && e.Kind != Published && (e.Kind != Explained || !l.c.settings.Memberlist) {
+		l.fails("rest", "%s sees %q, though all agree", p.name, e)
+	}
 	switch e.Kind {
 	case CutOff:
 		p.alone = true
@@ -170,9 +178,12 @@ func (l *laws) member(see sight, failed bool) {
 	p := see.by
 	m, _ := p.node.Member(see.of)
 	own, lies := l.c.newest(see.of), l.c.attacker.lies > 0
-	l.holds(!newer(m.Stamp, own) || lies, "own word", "%s holds %s at %v, and it has never had more than %v", p.name, see.of, m.Stamp, own)
-	l.holds(m.State != member.Left || l.saidGoodbye(see.of, m.Stamp.Life) || lies, "own word",
-		"%s holds that %s has left, which has not said so", p.name, see.of)
+	if newer(m.Stamp, own) && !lies {
+		l.fails("own word", "%s holds %s at %v, and it has never had more than %v", p.name, see.of, m.Stamp, own)
+	}
+	if m.State == member.Left && !l.saidGoodbye(see.of, m.Stamp.Life) && !lies {
+		l.fails("own word", "%s holds that %s has left, which has not said so", p.name, see.of)
+	}
 	if !m.State.Live() {
 		l.buried[see] = grave{m, l.c.Now()}
 		if failed {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -23,18 +24,25 @@ import (
 // real is a node of package node behind [Node]. It turns structs into bytes, as the engine does.
 type real struct {
 	*node.Node
-	name    string
-	names   map[string]string
+	name string
+	*scratch
 	wire    node.Wire
-	packet  swim.Packet
-	ready   swim.Ready
-	events  []node.Event
 	streams map[uint64]*swim.Dial // nil: opened by somebody else
 	idle    map[uint64]idle       // streams that stay open
 	last    uint64
 	alone   bool
 	leaving bool
 	domains bool
+}
+
+// A scratch is memory that all nodes of a cluster share, since only one of them runs at a time. Thousands of copies would not fit
+// the caches of the processor.
+type scratch struct {
+	names   map[string]string // one copy of each
+	packet  swim.Packet       // that was read last
+	written []byte            // the packet that was written last
+	ready   swim.Ready
+	events  []node.Event
 }
 
 // An idle stream has begun with a ping of this number. The other side has a place on the ring.
@@ -62,7 +70,7 @@ func newNode(s setup) (Node, error) {
 		}
 	}
 	r := &real{
-		Node: n, name: s.Name, names: s.Names, domains: s.Domains, wire: wireOf(s.Settings),
+		Node: n, name: s.Name, scratch: s.Scratch, domains: s.Domains, wire: wireOf(s.Settings),
 		streams: map[uint64]*swim.Dial{}, idle: map[uint64]idle{},
 	}
 	n.Open(s.Now, s.Addr, member.NewLife(1, s.Wall, s.Rand), r.wire, s.Rand)
@@ -102,9 +110,11 @@ func (r *real) Tick(now time.Duration, wall time.Time) {
 
 func (r *real) Ready(now time.Duration) (ready Ready) {
 	r.events = r.Node.Ready(now, &r.ready, r.events[:0])
+	ready.Packets = slices.Grow(ready.Packets, len(r.ready.Packets))
 	for i := range r.ready.Packets {
 		p := &r.ready.Packets[i]
-		ready.Packets = append(ready.Packets, Packet{p.To.Addr, r.wire.AppendPacket(nil, p)})
+		r.written = r.wire.AppendPacket(r.written[:0], p)
+		ready.Packets = append(ready.Packets, Packet{p.To.Addr, slices.Clone(r.written)})
 	}
 	for _, d := range r.ready.Dials {
 		r.last++
@@ -235,6 +245,9 @@ func (r *real) Leave(now time.Duration) { r.leaving = true; r.Core().Leave(now) 
 func (r *real) Members() iter.Seq[member.Member] { return r.Core().View().All() }
 
 func (r *real) Member(name string) (member.Member, bool) {
+	if name == r.name { // the laws ask after each input
+		return r.Core().View().Self(), true
+	}
 	m := r.Core().View().Get(name)
 	return m, m.State != member.Unknown
 }

@@ -84,7 +84,7 @@ type setup struct {
 	Wall time.Time
 	Rand *rand.Rand
 
-	Names map[string]string // one copy of each name for all nodes: thousands of copies would spend more time on memory
+	Scratch *scratch
 }
 
 // An Event is something that has happened at a node.

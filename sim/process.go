@@ -69,10 +69,10 @@ func (c *Cluster) start(name string, through []string) error {
 	if err != nil {
 		return err
 	}
-	p.host, c.shared[name] = host, name
+	p.host, c.scratch.names[name] = host, name
 	p.node, err = newNode(setup{
 		Settings: c.settings, Name: name, Addr: addr, Now: now, Wall: p.wall(), Rand: rand.New(rand.NewPCG(c.rand.Uint64(), 0)),
-		Names: c.shared,
+		Scratch: &c.scratch,
 	})
 	if err != nil {
 		host.Stop()
@@ -135,7 +135,9 @@ func (p *process) settle() {
 	c.Traffic.Streams += len(ready.Dials)
 	for _, packet := range ready.Packets {
 		c.Traffic.PacketBytes += len(packet.Data)
-		c.laws.holds(len(packet.Data) <= 1400, "packet size", "%s sends %d bytes", p.name, len(packet.Data))
+		if len(packet.Data) > 1400 {
+			c.laws.fails("packet size", "%s sends %d bytes", p.name, len(packet.Data))
+		}
 		p.host.Send(packet.To, packet.Data)
 	}
 	for _, d := range ready.Dials {

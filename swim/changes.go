@@ -109,6 +109,7 @@ func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
 	for _, v := range verdicts {
 		c.handleVerdict(now, v)
 	}
+	out.Verdicts = Reuse(verdicts)
 }
 
 // handleVerdict acts on the outcome of a probe, by its reason.

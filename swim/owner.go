@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"iter"
 	"net/netip"
 	"time"
 
@@ -113,8 +114,16 @@ func (c *Core) Ping(now time.Duration, to probe.Peer) {
 	c.handleOutcome(now, c.probes.Ask(now, m, probe.Command))
 }
 
-// Changes returns what has happened to members since the last call of it or of Ready, which then leaves it out.
-func (c *Core) Changes() (changes []member.Change) {
-	changes, c.ready.Changes = c.ready.Changes, nil
-	return changes
+// Changes yields what has happened to members since the last call of it or of Ready, which then leaves it out. That includes
+// what the body of the loop causes.
+func (c *Core) Changes() iter.Seq[member.Change] {
+	return func(yield func(member.Change) bool) {
+		for i := 0; i < len(c.ready.Changes); i++ {
+			if !yield(c.ready.Changes[i]) {
+				c.ready.Changes = c.ready.Changes[i+1:]
+				return
+			}
+		}
+		c.ready.Changes = Reuse(c.ready.Changes)
+	}
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -44,7 +43,14 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 	if len(n.arriving) == 0 {
 		return next
 	}
-	for _, name := range slices.Sorted(maps.Keys(n.arriving)) {
+	const few = 8
+	names := make([]string, 0, few)
+	for name := range n.arriving {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	n.manyArrive = n.manyArrive || len(names) > few
+	for _, name := range names {
 		a, m, end := n.arriving[name], n.core.View().Get(name), time.Duration(0)
 		if a.replaces && !a.left {
 			end = a.since + longestGoodbye
@@ -69,8 +75,8 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 			n.tellOwner(now, e)
 		}
 	}
-	if len(n.arriving) == 0 {
-		n.arriving = map[string]*arrival{} // a map keeps the memory of its best times
+	if len(n.arriving) == 0 && n.manyArrive {
+		n.arriving, n.manyArrive = map[string]*arrival{}, false // a map keeps the memory of its best times
 	}
 	return next
 }

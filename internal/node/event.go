@@ -38,10 +38,8 @@ type Event struct {
 
 // followCore follows what the core has found out since the last input. Values that came with it are taken in afterwards.
 func (n *Node) followCore(now time.Duration) {
-	for changes := n.core.Changes(); len(changes) > 0; changes = n.core.Changes() {
-		for _, c := range changes {
-			n.followChange(now, c)
-		}
+	for c := range n.core.Changes() {
+		n.followChange(now, c)
 	}
 }
 

@@ -77,6 +77,7 @@ type Node struct {
 	idle       map[int]idleStream   // by the place of the other side: see neighbour
 	idleDue    time.Duration        // when to look whether the next members are still the same
 	arriving   map[string]*arrival  // members whose values are on their way
+	manyArrive bool                 // that map has grown
 	goodbyes   map[string]goodbye   // of the last seconds, by member
 	known      map[string]knowledge // what members have said of themselves
 	brief      []byte               // what each ack says of us

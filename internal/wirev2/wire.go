@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
@@ -287,6 +288,10 @@ func (r *reader) frame(f *swim.Frame) {
 	}
 	rows := r.Count()
 	r.Bad = r.Bad || rows > swim.MaxRowsRead
+	if !r.Bad {
+		const shortestRow = 14 // bytes. So memory grows with what has arrived, and not with what is announced
+		f.Rows = slices.Grow(f.Rows, min(rows, len(r.B)/shortestRow))
+	}
 	for ; rows > 0 && !r.Bad; rows-- {
 		f.Rows = append(f.Rows, r.row())
 	}

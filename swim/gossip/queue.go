@@ -95,7 +95,7 @@ func (q *Queue[T]) Take(n int, fits func(T) bool) {
 	if len(q.news) == 0 {
 		return
 	}
-	var taken []*news[T]
+	taken := make([]*news[T], 0, 32) // on the stack, for a usual packet
 	misses := 0
 	for times, list := range q.ranks {
 		for tried := 0; tried < len(list) && misses < maxMisses; {

@@ -74,6 +74,7 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 // hops (Imase and Itoh 1981; for n = k^m it is the graph of de Bruijn).
 func (r *Rounds) successors(view member.View) (targets []member.Member) {
 	i, k := view.Position(), r.nodes
+	targets = make([]member.Member, 0, min(k, view.Live()))
 	for next := range k {
 		places := k*i + next - i
 		if places%view.Live() == 0 {

@@ -160,7 +160,7 @@ func (t *Table) Found(c Claim) (change Change) {
 		return Change{}
 	}
 	change.Was, change.Former = m.State, m.Claim
-	m.Claim = m.Claim.At(c.Addr)
+	m.Claim, t.heirs = m.Claim.At(c.Addr), nil
 	t.forgetSpoken(m)
 	change.Member = *m
 	return change

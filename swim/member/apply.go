@@ -89,8 +89,9 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
 }
 
 // hearAlive judges a claim that a member is alive.
-func (t *Table) hearAlive(now time.Duration, m *Member, c Claim, trust Trust) Change {
-	if m == nil {
+func (t *Table) hearAlive(now time.Duration, row *Member, c Claim, trust Trust) Change {
+	m := row
+	if m == nil { // it gets a row only when it has answered
 		m = &Member{Claim: Claim{Name: c.Name}}
 	}
 	live, order := m.State.Live(), c.Stamp.Life.Compare(m.Stamp.Life)
@@ -103,19 +104,19 @@ func (t *Table) hearAlive(now time.Duration, m *Member, c Claim, trust Trust) Ch
 	case !t.usable(&c, trust):
 		return Change{}
 	case trust == Own && m.State == Dead && c.Stamp == m.Stamp:
-		return t.setState(now, m, c) // only we have declared it dead, and it answers
+		return t.setState(now, row, c) // only we have declared it dead, and it answers
 	case order == 0 && m.State != Unknown && !follows(c.Stamp.Incarnation, m.Stamp.Incarnation):
 		return Change{} // old
 	case live && order < 0:
 		return Change{} // a former life
 	case live && order == 0 && c.Addr == m.Addr && (trust == Own || believed):
-		change := t.setState(now, m, c)
+		change := t.setState(now, row, c)
 		change.Check = c.Named != nil && *c.Named != named // it may have moved: is it still where it was?
 		return change
 	case !live && len(t.ring) >= t.cfg.MaxMembers:
 		return Change{Full: true}
 	case trust == Own:
-		return t.setState(now, t.admit(m), c)
+		return t.setState(now, t.admit(c.Name), c)
 	case m.State == Alive && order == 0 && c.Addr != m.Addr:
 		return Change{Member: *m, Check: true} // it may have moved: is it still where it was?
 	}
@@ -151,7 +152,8 @@ func (t *Table) hearGoodbye(now time.Duration, m *Member, c Claim) Change {
 		return Change{}
 	}
 	if m == nil {
-		m = t.admit(&Member{Claim: Claim{Name: c.Name, Addr: c.Addr}})
+		m = t.admit(c.Name)
+		m.Addr = c.Addr
 	}
 	return t.setState(now, m, c)
 }

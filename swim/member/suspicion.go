@@ -3,6 +3,7 @@ package member
 import (
 	"math"
 	"math/bits"
+	"net/netip"
 	"slices"
 	"time"
 )
@@ -138,10 +139,25 @@ func (t *Table) believesRefusal(m *Member) bool {
 	return t.cfg.BelieveRefusals && (over || !s.Crowd) && !m.Filtered && (s.Refused > 0 && (over || through) || t.isReplaced(m))
 }
 
-// isReplaced reports whether another member has come to the address of a suspect since we last heard the suspect.
+// isReplaced reports whether another member has come to the address of a suspect since we last heard the suspect. This is asked after
+// each input, so heirs keeps when the last one came there, until the living change.
 func (t *Table) isReplaced(m *Member) bool {
-	return t.latest > m.Heard &&
-		slices.ContainsFunc(t.ring, func(o *Member) bool { return o.Addr == m.Addr && o.State == Alive && o.Came > m.Heard })
+	if t.latest <= m.Heard {
+		return false
+	}
+	came, known := t.heirs[m.Addr]
+	if !known {
+		for _, o := range t.ring {
+			if o.Addr == m.Addr && o.State == Alive {
+				came = max(came, o.Came)
+			}
+		}
+		if t.heirs == nil {
+			t.heirs = map[netip.AddrPort]time.Duration{}
+		}
+		t.heirs[m.Addr] = came
+	}
+	return came > m.Heard
 }
 
 // quickPart is the part of a protocol period that a suspect has to refute when its process seems to be over. If it lives, it has

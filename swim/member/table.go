@@ -2,7 +2,6 @@ package member
 
 import (
 	"bytes"
-	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -37,32 +36,35 @@ type Table struct {
 	born       uint64 // the clock at our start, as in Life.Boot
 	members    map[string]*Member
 	ring       []*Member // the live, by place: all members have the same ring
+	places     []uint64  // of those on the ring, so that a search need not visit their rows
 	suspects   []*Member
-	latest     time.Duration         // when somebody came last
-	elders     []time.Duration       // when the first of the living came, as many as confirm a suspicion; nil: not known
-	buried     []*Member             // the dead and those who left, oldest first
-	verdicts   map[string]Suspicion  // why the dead are dead. Nothing here depends on it
-	print      uint64                // the sum of all members' shares
-	sums       [Buckets]uint64       // the same by buckets
-	otherAddrs map[string]otherAddrs // by member: see addrs.go
-	host       []netip.AddrPort      // the addresses of our host
+	latest     time.Duration                    // when somebody came last
+	elders     []time.Duration                  // when the first of the living came, as many as confirm a suspicion; nil: not known
+	heirs      map[netip.AddrPort]time.Duration // see isReplaced
+	buried     []*Member                        // the dead and those who left, oldest first
+	verdicts   map[string]Suspicion             // why the dead are dead. Nothing here depends on it
+	print      uint64                           // the sum of all members' shares
+	sums       [Buckets]uint64                  // the same by buckets
+	otherAddrs map[string]otherAddrs            // by member: see addrs.go
+	host       []netip.AddrPort                 // the addresses of our host
 }
 
 // New makes the table of a member that knows nobody else.
 func New(cfg Config, self Claim) *Table {
 	t := &Table{cfg: cfg, members: map[string]*Member{}, born: self.Stamp.Boot}
 	t.otherAddrs, t.verdicts = map[string]otherAddrs{}, map[string]Suspicion{}
-	t.self = t.admit(&Member{Claim: Claim{Name: self.Name}})
+	t.self = t.admit(self.Name)
 	self.State, self.Stamp.Incarnation = Alive, max(1, self.Stamp.Incarnation)
 	t.setState(0, t.self, self)
 	return t
 }
 
-// admit gives a new member its row.
-func (t *Table) admit(m *Member) *Member {
-	if m.State == Unknown {
-		m.Place = Hash(m.Name)
-		t.members[m.Name] = m
+// admit returns the row of a member, and makes one for a new member.
+func (t *Table) admit(name string) *Member {
+	m := t.members[name]
+	if m == nil {
+		m = &Member{Claim: Claim{Name: name}, Place: Hash(name)}
+		t.members[name] = m
 	}
 	return m
 }
@@ -77,7 +79,7 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 		t.buried = remove(t.buried, m)
 	}
 	if was.State == Alive || c.State == Alive {
-		t.elders = nil
+		t.elders, t.heirs = nil, nil
 	}
 	if c.State != Alive { // only the member itself says more than its state
 		c.Addr, c.Named, c.Meta, c.Versions, c.Long = was.Addr, was.Named, was.Meta, was.Versions, was.Long
@@ -109,11 +111,10 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 		t.buried = append(t.buried, m)
 	}
 	if c.State.Live() != was.State.Live() {
-		i, _ := slices.BinarySearchFunc(t.ring, m, byPlace)
-		if c.State.Live() {
-			t.ring = slices.Insert(t.ring, i, m)
+		if i := t.position(m); c.State.Live() {
+			t.ring, t.places = slices.Insert(t.ring, i, m), slices.Insert(t.places, i, m.Place)
 		} else {
-			t.ring = slices.Delete(t.ring, i, i+1)
+			t.ring, t.places = slices.Delete(t.ring, i, i+1), slices.Delete(t.places, i, i+1)
 		}
 	}
 	t.updateSum(m)
@@ -288,6 +289,11 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	return changes
 }
 
-func byPlace(a, b *Member) int {
-	return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Name, b.Name))
+// position is where a member stands on the ring, or would. Members of one place are in the order of their names.
+func (t *Table) position(m *Member) int {
+	i, _ := slices.BinarySearch(t.places, m.Place)
+	for i < len(t.ring) && t.places[i] == m.Place && t.ring[i].Name < m.Name {
+		i++
+	}
+	return i
 }

@@ -343,7 +343,7 @@ func TestListsFollowTheStates(t *testing.T) {
 			t.Fatalf("%d, %d, %d in the lists; %d live, %d suspect, %d gone", len(tab.ring), len(tab.suspects), len(tab.buried), live,
 				suspects, buried)
 		}
-		if !slices.IsSortedFunc(tab.ring, byPlace) {
+		if !slices.IsSorted(tab.places) || !slices.EqualFunc(tab.ring, tab.places, func(m *Member, at uint64) bool { return m.Place == at }) {
 			t.Fatal("the ring is not sorted")
 		}
 	}

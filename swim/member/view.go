@@ -90,10 +90,7 @@ func (v View) Suspects() int { return len(v.t.suspects) }
 
 // Position is where we stand on the ring of live members. All members that know of each
 // other see the same ring.
-func (v View) Position() int {
-	i, _ := slices.BinarySearchFunc(v.t.ring, v.t.self, byPlace)
-	return i
-}
+func (v View) Position() int { return v.t.position(v.t.self) }
 
 // At is the member that stands so many places after us on the ring.
 func (v View) At(places int) Member {
@@ -106,8 +103,18 @@ func (v View) Before(came time.Duration) View {
 	if v.t.latest <= came {
 		return v
 	}
-	isNew := func(m *Member) bool { return m != v.t.self && m.Came > came }
-	return View{&Table{self: v.t.self, ring: slices.DeleteFunc(slices.Clone(v.t.ring), isNew)}}
+	t := &Table{self: v.t.self, ring: make([]*Member, 0, v.Live()), places: make([]uint64, 0, v.Live())}
+	for i, m := range v.t.ring {
+		if m == t.self || m.Came <= came {
+			t.ring, t.places = append(t.ring, m), append(t.places, v.t.places[i])
+		}
+	}
+	return View{t}
+}
+
+// HasNewcomers reports whether another live member has come since a time.
+func (v View) HasNewcomers(since time.Duration) bool {
+	return v.t.latest > since && slices.ContainsFunc(v.t.ring, func(m *Member) bool { return m != v.t.self && m.Came > since })
 }
 
 // All yields every member: the live ones along the ring, then the dead and those who left.
@@ -142,7 +149,7 @@ func (v View) Pick(rng *rand.Rand, k int, ok func(Member) bool) (picked []Member
 	}
 	for i := 0; i < n && len(picked) < k; i++ {
 		if m := v.t.ring[(first+i*step)%n]; m != v.t.self && ok(*m) {
-			picked = append(picked, *m)
+			picked = append(slices.Grow(picked, min(k, n)-len(picked)), *m)
 		}
 	}
 	return picked

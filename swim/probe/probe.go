@@ -89,7 +89,7 @@ func (q *probe) lastSeq() uint32 {
 func (p *Prober) Health() int { return p.health.score }
 
 // Meeting reports whether there are strangers who have not answered yet.
-func (p *Prober) Meeting() bool { return p.meets+len(p.strangers.line) > 0 }
+func (p *Prober) Meeting() bool { return p.meets+p.strangers.line.len > 0 }
 
 // Answers is how many members have answered our first ping, and how long that took together.
 func (p *Prober) Answers() (count int, took time.Duration) { return p.acks, p.took }

@@ -257,7 +257,9 @@ func TestTheQueueOfStrangersIsGivenBack(t *testing.T) {
 			p.Receive(0, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
 		}
 	}
-	if cap(p.strangers.line) > 0 {
-		t.Errorf("there is room for %d strangers", cap(p.strangers.line))
+	for _, arc := range p.strangers.line.arcs {
+		if cap(arc) > 0 {
+			t.Fatalf("there is room for %d strangers", cap(arc))
+		}
 	}
 }

@@ -63,7 +63,7 @@ func (p *Prober) takeTurns(now, wall time.Duration, view member.View) {
 		}
 		p.new.due = member.Never
 	}
-	if p.new.due == member.Never && view.Before(now-settling*p.cfg.ProbeInterval).Live() < view.Live() {
+	if p.new.due == member.Never && view.HasNewcomers(now-settling*p.cfg.ProbeInterval) {
 		p.new.schedule(now, wall, p.cfg.ProbeInterval, view)
 	}
 }

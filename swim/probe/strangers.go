@@ -1,9 +1,6 @@
 package probe
 
 import (
-	"cmp"
-	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -18,21 +15,13 @@ import (
 //
 // Where many start together, they wait here for their turn.
 type strangers struct {
-	line   []stranger    // along the ring
+	line   line
 	booked time.Duration // until when packets to those that have started when we did have taken the time
 	next   time.Duration // not before; 0: at once
 }
 
-// A stranger waits to be asked.
-type stranger struct {
-	place  uint64 // on the ring
-	member *member.Claim
-	why    Reason
-}
-
 const (
-	maxMeets   = 256     // strangers that are asked at a time
-	maxWaiting = 1 << 14 // strangers that wait; if there are more, half of them are dropped
+	maxMeets = 256 // strangers that are asked at a time
 
 	// Strangers that have started when we did get 150 packets from us at once, and then one per packetTime. So where 1,000 start
 	// together, nobody sends more than 500 packets in a second, and all know each other in five.
@@ -41,42 +30,14 @@ const (
 	pause      = 30 * packetTime // until we look at the line again
 )
 
-// after returns who is the first in the line from a place on the ring on.
-func (s *strangers) after(place uint64) int {
-	i, _ := slices.BinarySearchFunc(s.line, place, func(o stranger, place uint64) int { return cmp.Compare(o.place, place) })
-	return i
-}
-
-// find returns where a stranger stands in the line, or would.
-func (s *strangers) find(name string, addr netip.AddrPort) (i int, found bool) {
-	place := member.Hash(name)
-	for i = s.after(place); i < len(s.line) && s.line[i].place == place; i++ {
-		if m := s.line[i].member; m.Name == name && m.Addr == addr {
-			return i, true
-		}
-	}
-	return i, false
-}
-
 // wait puts a stranger in line.
 func (s *strangers) wait(m member.Claim, why Reason) {
-	i, found := s.find(m.Name, m.Addr)
-	if found {
-		if m.Stamp.Life.Compare(s.line[i].member.Stamp.Life) >= 0 {
-			s.line[i].member = &m
-		}
-		return
-	}
-	s.line, s.next = slices.Insert(s.line, i, stranger{member.Hash(m.Name), &m, why}), 0
-	if len(s.line) > maxWaiting {
-		s.line = slices.Delete(s.line, 0, maxWaiting/2)
-	}
-}
-
-// drop takes one out of the line.
-func (s *strangers) drop(i int) {
-	if s.line = slices.Delete(s.line, i, i+1); len(s.line) == 0 {
-		s.line = nil // there may have been thousands
+	switch q := s.line.find(m.Name, m.Addr); {
+	case q == nil:
+		s.line.add(&stranger{m, why})
+		s.next = 0
+	case m.Stamp.Life.Compare(q.member.Stamp.Life) >= 0:
+		q.member = m
 	}
 }
 
@@ -95,13 +56,12 @@ func (s *strangers) book(now time.Duration, packets time.Duration) {
 // asked by as many.
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 	out, s := p.begin(), &p.strangers
-	self := view.Self()
-	for len(s.line) > 0 && p.meets < maxMeets {
-		i := s.after(self.Place) % len(s.line)
-		q := s.line[i]
+	for s.line.len > 0 && p.meets < maxMeets {
+		self := view.Self()
+		q := s.line.after(self.Place)
 		switch near := q.member.Stamp.Life.Near(self.Stamp.Life); {
 		case q.isMet(view):
-			s.drop(i)
+			s.line.drop(q)
 			continue
 		case near && s.booked >= now+ahead:
 			s.next = now + pause
@@ -111,8 +71,8 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 		case near:
 			s.book(now, 2) // a ping, and the answer to its own
 		}
-		s.drop(i)
-		p.ask(now, *q.member, q.why)
+		s.line.drop(q)
+		p.ask(now, q.member, q.why)
 	}
 	return out
 }
@@ -120,18 +80,17 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 // askBack asks a stranger that has just asked us. The question goes with our answer if the stranger greets: releases that do not
 // would not read it.
 func (p *Prober) askBack(now time.Duration, from Peer, ack *Message, greets bool) {
-	i, found := p.strangers.find(from.Name, from.Addr)
-	if !found {
+	q := p.strangers.line.find(from.Name, from.Addr)
+	if q == nil {
 		return
 	}
-	q := p.strangers.line[i]
 	if ack.Life = q.member.Stamp.Life; !greets {
 		return
 	}
-	p.strangers.drop(i)
+	p.strangers.line.drop(q)
 	p.strangers.book(now, 1)
 	sent := len(p.out.Sends)
-	if p.ask(now, *q.member, q.why); len(p.out.Sends) > sent {
+	if p.ask(now, q.member, q.why); len(p.out.Sends) > sent {
 		ack.Ask = p.out.Sends[sent].Msg.Seq
 		p.out.Sends = p.out.Sends[:sent]
 	}
@@ -139,7 +98,7 @@ func (p *Prober) askBack(now time.Duration, from Peer, ack *Message, greets bool
 
 // nextStranger is when to ask the next one.
 func (p *Prober) nextStranger() time.Duration {
-	if len(p.strangers.line) == 0 || p.meets >= maxMeets {
+	if p.strangers.line.len == 0 || p.meets >= maxMeets {
 		return member.Never
 	}
 	return p.strangers.next
@@ -155,9 +114,9 @@ func (p *Prober) Joining() (claims []member.Claim) {
 			claims = append(claims, q.member)
 		}
 	}
-	for _, q := range p.strangers.line {
+	for q := range p.strangers.line.all {
 		if q.why == Join {
-			claims = append(claims, *q.member)
+			claims = append(claims, q.member)
 		}
 	}
 	return claims[:min(len(claims), maxJoining)]

@@ -33,6 +33,7 @@ func Rows(view member.View, buckets []uint8) (rows []Row) {
 	if len(buckets) == 0 {
 		return nil
 	}
+	rows = slices.Grow(rows, view.Len()*min(len(buckets), Buckets)/Buckets)
 	for m := range view.In(buckets) {
 		rows = append(rows, Row{Claim: m.Claim})
 	}
