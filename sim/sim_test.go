@@ -98,6 +98,14 @@ func TestOneSeedIsOneRun(t *testing.T) {
 	if first := tell(3); len(first) < 1000 || first != tell(3) || first == tell(4) {
 		t.Errorf("seed 3 tells %d bytes; again the same: %v; seed 4 the same: %v", len(first), first == tell(3), first == tell(4))
 	}
+	for _, seed := range []uint64{44, 138} { // voters change while several of them do not answer
+		first := tell(seed)
+		for range 8 {
+			if tell(seed) != first {
+				t.Fatalf("seed %d gives another run the next time", seed)
+			}
+		}
+	}
 }
 
 // After a false death a node is alive again, and with each value all others of its owner are looked at.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -252,8 +253,8 @@ func (n *Node) continueRounds(now time.Duration, ready *swim.Ready) (next time.D
 		clear(v.calls)
 		return next
 	}
-	for seq, c := range v.calls {
-		if now < c.end {
+	for _, seq := range slices.Sorted(maps.Keys(v.calls)) { // those that fail are called again in this order
+		if c := v.calls[seq]; now < c.end {
 			next = min(next, c.end)
 		} else {
 			n.endCall(now, seq, false)
