@@ -98,7 +98,7 @@ func TestOneSeedIsOneRun(t *testing.T) {
 	if first := tell(3); len(first) < 1000 || first != tell(3) || first == tell(4) {
 		t.Errorf("seed 3 tells %d bytes; again the same: %v; seed 4 the same: %v", len(first), first == tell(3), first == tell(4))
 	}
-	for _, seed := range []uint64{44, 138} { // voters change while several of them do not answer
+	for _, seed := range []uint64{44, 138, 758} { // several voters do not answer at once, or several members are forgotten
 		first := tell(seed)
 		for range 8 {
 			if tell(seed) != first {

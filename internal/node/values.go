@@ -190,12 +190,17 @@ func (n *Node) forgetGone(now time.Duration) {
 			delete(n.early, name)
 		}
 	}
+	var gone []types.NodeId
 	for id := range n.Values.EachID() {
 		_, named := n.Quorum.Node(id)
 		if m := n.core.View().Get(string(id)); !named && !m.State.Live() && now-m.Since >= keepValues && string(id) != n.cfg.Name {
-			n.Values.Drop(id)
-			n.events = append(n.events, Event{Kind: Published, Name: string(id)})
+			gone = append(gone, id)
 		}
+	}
+	slices.Sort(gone)
+	for _, id := range gone {
+		n.Values.Drop(id)
+		n.events = append(n.events, Event{Kind: Published, Name: string(id)})
 	}
 	for name, g := range n.goodbyes {
 		if now-g.since >= sweepInterval {
