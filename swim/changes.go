@@ -67,10 +67,17 @@ func (c *Core) reportChange(now time.Duration, change member.Change) {
 	}
 }
 
+// manyNews is how much may wait for gossip before we stop telling of newcomers. Then many start together. Each of them greets the
+// others itself, so gossip would come too late.
+const manyNews = 64
+
 // spreadChange queues the latest claim about a member for gossip. What we think while we are cut off is told to nobody.
 func (c *Core) spreadChange(now time.Duration, change member.Change) {
 	m := change.Member
 	if !change.News || c.members.CutOff && m.Name != c.cfg.Self.Name { // then only what we say of ourselves is sure
+		return
+	}
+	if change.Was == member.Unknown && m.State == member.Alive && c.news.Len() >= manyNews && !c.cfg.GossipAll {
 		return
 	}
 	c.news.Add(m.Name, m.State == member.Suspect || change.Was == member.Suspect || m.Name == c.cfg.Self.Name)

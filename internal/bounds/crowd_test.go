@@ -82,3 +82,15 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 		}
 	}
 }
+
+// When all know each other, gossip about who has come tells nobody anything.
+func TestAMassStartLeavesLittleGossipBehind(t *testing.T) {
+	nodes := seeds(200, 500)
+	c := start(t, nodes, setting{})
+	before := c.sim.Traffic.PacketBytes
+	c.run(30 * time.Second)
+	sent := (c.sim.Traffic.PacketBytes - before) / nodes
+	if t.Logf("each of %d nodes sends %d bytes afterwards", nodes, sent); sent > 12_000 {
+		t.Error("the bound is 12,000")
+	}
+}

@@ -25,6 +25,8 @@ var mutants = []mutant{
 		"return 3 * p.usual", "return 0"},
 	{"a repeated ping has the number of the first", "swim/probe.TestALostPingIsNotTakenForALateOne", "swim/probe/probe.go",
 		"return q.seq + 1", "return q.seq"},
+	{"all newcomers of a mass start are gossiped", "internal/bounds.TestAMassStartLeavesLittleGossipBehind", "swim/changes.go",
+		"manyNews = 64", "manyNews = 6400"},
 	{"who did not answer is alive again when others say so", "sim.TestNobodyLivesOnTheWordOfOthers", "swim/member/apply.go",
 		" && m.Suspicion.Silent == 0 // [4]", ""},
 	{"a suspect cannot refute", "swim/member.TestPrecedence", "swim/member/apply.go", "	case live && order < 0:",

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"math/bits"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -17,7 +18,7 @@ import (
 type strangers struct {
 	line   line
 	booked time.Duration // until when packets to those that have started when we did have taken the time
-	next   time.Duration // not before; 0: at once
+	next   time.Duration // nobody is asked before
 }
 
 const (
@@ -35,7 +36,6 @@ func (s *strangers) wait(m member.Claim, why Reason) {
 	switch q := s.line.find(m.Name, m.Addr); {
 	case q == nil:
 		s.line.add(&stranger{m, why})
-		s.next = 0
 	case m.Stamp.Life.Compare(q.member.Stamp.Life) >= 0:
 		q.member = m
 	}
@@ -56,7 +56,7 @@ func (s *strangers) book(now time.Duration, packets time.Duration) {
 // asked by as many.
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 	out, s := p.begin(), &p.strangers
-	for s.line.len > 0 && p.meets < maxMeets {
+	for s.line.len > 0 && p.meets < maxMeets && now >= s.next {
 		self := view.Self()
 		q := s.line.after(self.Place)
 		switch near := q.member.Stamp.Life.Near(self.Stamp.Life); {
@@ -64,7 +64,8 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 			s.line.drop(q)
 			continue
 		case near && s.booked >= now+ahead:
-			s.next = now + pause
+			offset, _ := bits.Mul64(self.Place, uint64(pause)) // so that those who have started together do not all send at once
+			s.next = now + pause - (now+time.Duration(offset))%pause
 			return out
 		case near && q.why == Join:
 			s.book(now, 1) // a ping: who has joined through us knows us
