@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -70,7 +71,7 @@ func newNode(s setup) (Node, error) {
 		}
 	}
 	r := &real{
-		Node: n, name: s.Name, scratch: s.Scratch, domains: s.Domains, wire: wireOf(s.Settings),
+		Node: n, name: s.Name, scratch: cmp.Or(s.Scratch, new(scratch)), domains: s.Domains, wire: wireOf(s.Settings),
 		streams: map[uint64]*swim.Dial{}, idle: map[uint64]idle{},
 	}
 	n.Open(s.Now, s.Addr, member.NewLife(1, s.Wall, s.Rand), r.wire, s.Rand)

@@ -84,7 +84,7 @@ type setup struct {
 	Wall time.Time
 	Rand *rand.Rand
 
-	Scratch *scratch
+	Scratch *scratch // nil: the node has its own
 }
 
 // An Event is something that has happened at a node.
