@@ -9,6 +9,7 @@ import (
 // kind of event is played apart, much more often than it happens, and its deaths are divided by how often it was played.
 // docs/benchmarks.md has the figures.
 func TestLiveMembersAreSeldomCalledDead(t *testing.T) {
+	t.Parallel()
 	lasts := 5 * time.Minute
 	if long() {
 		lasts = 50 * time.Minute

@@ -8,6 +8,7 @@ import (
 
 // A process that ends closes its streams, and refuses new ones. So all know it in a moment, in clear and with keys.
 func TestADeadProcessIsFound(t *testing.T) {
+	t.Parallel()
 	sizes := []int{8, 64}
 	if long() {
 		sizes = append(sizes, 1000)
@@ -38,6 +39,7 @@ func TestADeadProcessIsFound(t *testing.T) {
 // A container loses its address soon after its process has ended. Then it refuses nobody any more, and those who were refused before
 // are believed.
 func TestADeadContainerIsFound(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{8, 64} {
 		var took []time.Duration
 		for seed := range seeds(30, 300) {
@@ -59,6 +61,7 @@ func TestADeadContainerIsFound(t *testing.T) {
 
 // Routers end streams, and filters refuse new ones, though the processes behind them live.
 func TestWhoLosesItsStreamsLives(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []string{"reset all every 10s", "refuse n1 to others", "refuse others to n1"} {
 		for _, loss := range []float64{0, .05, .2} {
 			for _, keys := range []string{"off", "on"} {

@@ -51,6 +51,7 @@ func (c *cluster) knowAll() bool {
 // Where many start together, nobody floods the others. On busy machines and slow networks, all answers are late. Then nodes
 // ask each other by hardly more packets and streams, which would make the next answers later still.
 func TestNodesThatStartTogetherAskLittle(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		nodes            int
 		late, took       time.Duration
@@ -85,6 +86,7 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 
 // When all know each other, gossip about who has come tells nobody anything.
 func TestAMassStartLeavesLittleGossipBehind(t *testing.T) {
+	t.Parallel()
 	nodes := seeds(200, 500)
 	c := start(t, nodes, setting{})
 	before := c.sim.Traffic.PacketBytes

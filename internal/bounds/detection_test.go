@@ -8,6 +8,7 @@ import (
 // When a host loses power, the first member notices in 8.4 s, and the last a moment
 // later.
 func TestADeadHostIsFound(t *testing.T) {
+	t.Parallel()
 	var first, last []time.Duration
 	c := start(t, 64, setting{})
 	for i := range seeds(31, 60) {

@@ -7,6 +7,7 @@ import (
 
 // A node that runs and can be reached now and then is not declared dead.
 func TestNobodyIsDeclaredDeadWhoRuns(t *testing.T) {
+	t.Parallel()
 	const nodes = 64
 	hung := numbers(8, 16)
 	for _, fault := range []struct {
@@ -59,6 +60,7 @@ func TestNobodyIsDeclaredDeadWhoRuns(t *testing.T) {
 // Halves of a cluster reach each other only through one node, or through two. Refutations take that way, too, and nobody is
 // declared dead. Of many nodes, a few may be, until all know the way.
 func TestWhoIsReachedOnlyThroughOthersLives(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ nodes, seeds, most int }{{8, seeds(8, 200), 0}, {32, seeds(1, 20), seeds(4, 40)}} {
 		for _, wire := range []string{"off", "on"} {
 			deaths := 0
@@ -84,6 +86,7 @@ func TestWhoIsReachedOnlyThroughOthersLives(t *testing.T) {
 // A filter at one node refuses all streams that it opens, and packets get lost. That its connections are
 // refused says nothing about the others.
 func TestAFilterAtOneNodeKillsNobody(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(10, 40) {
 		c := start(t, 8, setting{seed: seed, loss: .2})
 		c.do("refuse n1 to others")
@@ -107,6 +110,7 @@ func TestAFilterAtOneNodeKillsNobody(t *testing.T) {
 // A node that was stopped, like a virtual machine, may have suspected others before. When it runs again,
 // it must not declare them dead before it has read their refutations.
 func TestTimeInWhichANodeWasStoppedDoesNotCount(t *testing.T) {
+	t.Parallel()
 	for seed := range 60 {
 		c := start(t, 8, setting{seed: seed})
 		c.run(20 * time.Second)

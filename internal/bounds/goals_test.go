@@ -7,6 +7,7 @@ import (
 
 // Where only streams get through there is no gossip, so that most find out by themselves.
 func TestADeadProcessIsFoundWithoutPackets(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(30, 200) {
 		c := start(t, 8, setting{seed: seed})
@@ -19,6 +20,7 @@ func TestADeadProcessIsFoundWithoutPackets(t *testing.T) {
 }
 
 func TestAllKnowEachOtherSoon(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(7, 60) {
 		c := prepare(t, 64, setting{seed: seed})
@@ -30,6 +32,7 @@ func TestAllKnowEachOtherSoon(t *testing.T) {
 
 // Halves that were apart for a minute find each other by themselves.
 func TestHalvesHeal(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(3, 60) {
 		c := start(t, 64, setting{seed: seed})
@@ -44,6 +47,7 @@ func TestHalvesHeal(t *testing.T) {
 }
 
 func TestAValueIsSoonEverywhere(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	c := start(t, 64, setting{})
 	for i := range seeds(31, 60) {

@@ -3,6 +3,7 @@ package bounds
 import (
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +12,14 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 	"github.com/nekton-go/nekton/types"
 )
+
+// Small clusters make much garbage and keep little, so the collector would run all the time.
+func TestMain(m *testing.M) {
+	if !long() {
+		debug.SetGCPercent(400)
+	}
+	m.Run()
+}
 
 // A cluster is a group of simulated nodes, which are called by their numbers.
 type cluster struct {

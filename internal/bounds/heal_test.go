@@ -10,6 +10,7 @@ import (
 // Then the network is cut, and some more crash. The sides have to find each other among all the dead, although a cluster
 // at rest hardly asks there.
 func TestACutHealsAmongManyDead(t *testing.T) {
+	t.Parallel()
 	const wave = 50
 	for _, wire := range wires {
 		for _, size := range []struct{ nodes, side, waves int }{{2, 1, 2}, {3, 1, 2}, {8, 3, 2}, {64, 20, 1}} {

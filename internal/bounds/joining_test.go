@@ -11,6 +11,7 @@ import (
 // Whoever hears that a member has joined can read all that it publishes, however it came and whatever is lost. The values
 // do not delay it for long.
 func TestMembersJoinWithTheirValues(t *testing.T) {
+	t.Parallel()
 	ways := map[string]func(*cluster){
 		"at once": func(c *cluster) { c.join() },
 		"one by one": func(c *cluster) {
@@ -61,6 +62,7 @@ func TestMembersJoinWithTheirValues(t *testing.T) {
 // Another process takes the name of a member, and gives it up again. Its values, which came early, keep nobody from asking for those of
 // the first one.
 func TestTheValuesOfARivalAreNotWaitedFor(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for seed := range 10 {
 		c := prepare(t, 2, setting{seed: seed})

@@ -9,6 +9,7 @@ import (
 // Eight nodes publish a counter every second, and every 5 s a value that fits no packet. So a copy of that is
 // 5 s old at best. When a fault of the network has ended, all copies are soon fresh.
 func TestLargeValuesStayFresh(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		fault func(*cluster)
@@ -54,6 +55,7 @@ func (c *cluster) fresh() bool {
 
 // A value that fits no packet is told to all members by those who have it.
 func TestALargeValueIsSoonEverywhere(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	c := start(t, 64, setting{})
 	for i := range seeds(31, 60) {

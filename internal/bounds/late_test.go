@@ -8,6 +8,7 @@ import (
 // Where all packets are late, members soon wait for longer, and send no more than where none is. A dead host is still found, and
 // as soon as ever when the network is quick again.
 func TestLatePacketsCostNoMorePackets(t *testing.T) {
+	t.Parallel()
 	size := seeds(16, 64)
 	for _, memberlist := range []string{"off", "on"} {
 		for _, late := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {

@@ -11,6 +11,7 @@ import (
 // Nodes that start before their seed find it within a second of its start, however long they had
 // to wait.
 func TestASeedThatStartsLateIsFoundWithinASecond(t *testing.T) {
+	t.Parallel()
 	for _, late := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, 3 * time.Second, 8 * time.Second} {
 		c := prepare(t, 8, setting{seed: int(late)})
 		others := numbers(1, 8)
@@ -31,6 +32,7 @@ func TestASeedThatStartsLateIsFoundWithinASecond(t *testing.T) {
 
 // When all nodes stop at the same time, nobody waits for others that are gone.
 func TestAllStopTogether(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(10, 60) {
 		c := start(t, 8, setting{seed: seed})
 		for i := range 8 {
@@ -43,6 +45,7 @@ func TestAllStopTogether(t *testing.T) {
 
 // A node that leaves right after it has come is gone for all, also for those that had not heard of it yet.
 func TestWhoComesAndGoesIsGone(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(100, 1000) {
 		c := prepare(t, 6, setting{seed: seed})
 		for i := range 6 {
@@ -63,6 +66,7 @@ func TestWhoComesAndGoesIsGone(t *testing.T) {
 
 // The same in a larger group, where its goodbye overtakes the news that it has come.
 func TestAGoodbyeOvertakesTheNewsOfAStart(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(20, 200) {
 		for _, tt := range []struct {
 			pace  types.GossipIntervals
@@ -88,6 +92,7 @@ func TestAGoodbyeOvertakesTheNewsOfAStart(t *testing.T) {
 // Most members die at once. Then the seed dies, and comes back. The survivors have to find it soon among
 // all the dead, because newcomers join through it.
 func TestSurvivorsOfAMassCrashFindTheSeed(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(2, 20) {
 		c := start(t, 60, setting{seed: seed})
 		c.run(10 * time.Second)

@@ -15,6 +15,7 @@ const narrow = 32000
 // Values of 50 kB, a new one every 5 s, are twice as much as such links carry. Still all arrive in turn, and soon after the
 // last one all are fresh. Small values are not delayed.
 func TestNarrowLinksCarryLargeValues(t *testing.T) {
+	t.Parallel()
 	var ages, late []time.Duration
 	for seed := range seeds(1, 20) {
 		c := start(t, 8, setting{seed: seed})
@@ -32,6 +33,7 @@ func TestNarrowLinksCarryLargeValues(t *testing.T) {
 // All hear of a value at once, and ask its owner. Over such a link seven copies take longer than a stream lasts, so those who ask must
 // not go on to disturb each other.
 func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(4, 40) {
 		c := start(t, 8, setting{seed: seed})
 		c.sim.Break(network.Fault{Rate: narrow})
@@ -42,6 +44,7 @@ func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
 
 // What is published already may take longer than a stream lasts. A newcomer gets it piece by piece.
 func TestANewcomerBehindANarrowLinkGetsAllValues(t *testing.T) {
+	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(1, 20) {
 		c := prepare(t, 33, setting{seed: seed})

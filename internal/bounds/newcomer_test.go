@@ -9,6 +9,7 @@ import (
 // A member dies, and others come at once or a second later, as when a container comes back under a new name. They cannot
 // know the dead one. The verdict on it comes as soon as without them.
 func TestNewcomersDelayNoVerdict(t *testing.T) {
+	t.Parallel()
 	for _, wire := range wires {
 		for _, death := range []string{"poweroff", "kill"} {
 			for _, nodes := range []int{2, 3, 5, 10} {

@@ -9,6 +9,7 @@ import (
 // Whoever says which pause is forgiven knows of a dead host soon after that, at any size of the cluster. Nobody who pauses for no longer
 // is called dead.
 func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
+	t.Parallel()
 	sizes := []int{8, 64}
 	if long() {
 		sizes = append(sizes, 300)
@@ -39,6 +40,7 @@ func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
 // A longer pause that is forgiven means that a dead host is known later, and that fewer live members are called dead. This measures
 // both, for docs/benchmarks.md, with the pauses of real machines and 1 % of all packets lost.
 func TestWhatAForgivenPauseCosts(t *testing.T) {
+	t.Parallel()
 	sizes, pauses, hosts := []int{10}, 4, 2
 	if long() {
 		sizes, pauses, hosts = []int{10, 100, 1000}, 15, 8
@@ -70,6 +72,12 @@ func TestWhatAForgivenPauseCosts(t *testing.T) {
 				}
 				t.Logf("of 1,000 live members, %.1f are called dead each day; all know of a dead host after %v, at most %v", dead, median(took),
 					slowest(took))
+				if forgiven > 0 && slowest(took) > forgiven+2*time.Second {
+					t.Error("that is more than two periods after the pause")
+				}
+				if forgiven == 6*time.Second && dead > 3 {
+					t.Error("a pause of 6 s was not forgiven")
+				}
 			})
 		}
 	}

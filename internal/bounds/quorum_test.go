@@ -12,6 +12,7 @@ import (
 // others hold 2 of 5 votes, and have to notice as soon as a suspicion may end. One
 // QuorumTimeout later they are sure.
 func TestSurvivorsOfAMajorityLeaveQuorum(t *testing.T) {
+	t.Parallel()
 	var suspect []time.Duration
 	for seed := range seeds(10, 60) {
 		c := start(t, 5, setting{seed: seed, pace: original, voters: true})
@@ -48,6 +49,7 @@ func TestSurvivorsOfAMajorityLeaveQuorum(t *testing.T) {
 // The link of one node fails in one direction, or in both. The node leaves quorum soon after the
 // others have declared it dead. The others stay in quorum.
 func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
+	t.Parallel()
 	for _, size := range []struct {
 		nodes int
 		bound time.Duration

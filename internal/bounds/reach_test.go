@@ -27,6 +27,7 @@ func on(t *testing.T, wire string, n, seed int) *cluster {
 // A firewall lets nobody in, so that nobody can reach what is behind it. Who is there can open streams, on which all
 // others answer. Still it has to leave quorum, and the others stay there if they are a majority.
 func TestWhomNobodyReachesLeavesQuorum(t *testing.T) {
+	t.Parallel()
 	for _, wire := range wires {
 		for _, size := range []struct {
 			nodes, inside int
@@ -65,6 +66,7 @@ func TestWhomNobodyReachesLeavesQuorum(t *testing.T) {
 
 // The only voter is a majority by itself, and goes on if it reaches nobody. Who still gets answers from it must not go on, too.
 func TestWhomTheOnlyVoterDoesNotReachLeavesQuorum(t *testing.T) {
+	t.Parallel()
 	for _, wire := range wires {
 		t.Run("Memberlist "+wire, func(t *testing.T) {
 			var left, back []time.Duration
@@ -93,6 +95,7 @@ func TestWhomTheOnlyVoterDoesNotReachLeavesQuorum(t *testing.T) {
 // Where clocks differ, members are pinged at random, and now and then nobody pings one for ten periods. It can be reached
 // all the same, and stays in quorum.
 func TestWhoIsReachedStaysInQuorum(t *testing.T) {
+	t.Parallel()
 	for _, wire := range wires {
 		for _, fault := range []struct {
 			nodes int

@@ -9,6 +9,7 @@ import (
 // A node that was cut off, for a moment or for long, suspects all others. It takes that back as soon as
 // it hears them again, and the others never suspect each other.
 func TestWhoWasCutOffAccusesNobody(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(10, 60) {
 		c := start(t, 8, setting{seed: seed})
 		c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)

@@ -10,6 +10,7 @@ import (
 // Eight nodes publish a counter each second. A program that relies on the counters notices how old
 // its copies are. That is one second at best.
 func TestCountersStayFresh(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		large int // bytes of another value, which each node publishes every 5 s
@@ -38,6 +39,7 @@ func TestCountersStayFresh(t *testing.T) {
 // A value that is set once also reaches all, although a fifth of the packets is lost and no
 // stream repairs that.
 func TestAValueReachesAllWithoutTCP(t *testing.T) {
+	t.Parallel()
 	for seed := range seeds(20, 100) {
 		c := start(t, 8, setting{seed: seed, loss: 0.2})
 		c.blockStreams()
@@ -89,6 +91,7 @@ func publishing(c *cluster, d time.Duration, large int) (oldestCounter, oldestLa
 // The values of a dead node are kept for a minute, and then only for a program that has
 // named it.
 func TestTheDeadTakeTheirValuesAlong(t *testing.T) {
+	t.Parallel()
 	for _, named := range []bool{false, true} {
 		c := start(t, 4, setting{voters: named})
 		c.publish(3, "name", "value")
