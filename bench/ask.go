@@ -42,3 +42,26 @@ func askMany(questions int) (lost int64, err error) {
 	group.Wait()
 	return count.Load(), nil
 }
+
+// sendMany is the nearest that memberlist has: as many messages on streams, without answers. It returns how many did not arrive.
+func sendMany(messages int) (lost int64, err error) {
+	var nodes [2]*theirs
+	seed := ""
+	for i := range nodes {
+		m, addr, err := startMemberlist(name(i), nil, seed)
+		if err != nil {
+			return 0, err
+		}
+		defer m.stop()
+		nodes[i], seed = m.(*theirs), addr
+	}
+	var group sync.WaitGroup
+	for range messages {
+		group.Go(func() { _ = nodes[1].SendReliable(nodes[0].LocalNode(), make([]byte, nekton.MaxMessage)) }) // counted below
+	}
+	group.Wait()
+	for end := time.Now().Add(10 * time.Second); nodes[0].messages.Load() < int64(messages) && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return int64(messages) - nodes[0].messages.Load(), nil
+}

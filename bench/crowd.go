@@ -13,6 +13,7 @@ import (
 // A crowd is what it takes on loopback until all know all, if all start at once.
 type crowd struct {
 	took []float64 // seconds
+	lost int64     // of large questions that are asked at once
 }
 
 // impatience is how long we wait for that. Neither library always needs less. Seconds.
@@ -33,6 +34,12 @@ func measureCrowds(size sizes) (crowds [2]crowd, err error) {
 	for range size.crowds {
 		for i, start := range kinds {
 			if err := crowds[i].gather(start, size.members); err != nil {
+				return crowds, err
+			}
+		}
+		for i, ask := range [2]func(int) (int64, error){sendMany, askMany} {
+			lost, err := ask(64)
+			if crowds[i].lost += lost; err != nil {
 				return crowds, err
 			}
 		}

@@ -3,7 +3,9 @@ package main
 import (
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -13,7 +15,8 @@ import (
 
 // A peer is one node of either library.
 type peer interface {
-	known() int // living members, itself included
+	known() int             // living members, itself included
+	lists(name string) bool // as living
 	publish(value string)
 	reads(of string) string
 	stop()
@@ -23,24 +26,31 @@ type peer interface {
 // is where the member listens.
 type kind func(name string, h *host, seed string) (m peer, addr string, err error)
 
-var kinds = [2]kind{startMemberlist, startNekton}
+var kinds = [2]kind{startMemberlist, startNekton(nekton.Timing{})}
 
 type ours struct{ *nekton.Node }
 
-func startNekton(name string, h *host, seed string) (peer, string, error) {
-	c := nekton.Config{Name: name, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
-	if h != nil {
-		c.Listen, c.Network = ":7946", h
+func startNekton(timing nekton.Timing) kind {
+	return func(name string, h *host, seed string) (peer, string, error) {
+		c := nekton.Config{Name: name, Timing: timing, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
+		if h != nil {
+			c.Listen, c.Network = ":7946", h
+		}
+		if seed != "" {
+			c.Join = []string{seed}
+		}
+		n, err := nekton.Start(c)
+		if err != nil {
+			return nil, "", err
+		}
+		self, _ := n.Member(name)
+		return ours{n}, self.Addr.String(), nil
 	}
-	if seed != "" {
-		c.Join = []string{seed}
-	}
-	n, err := nekton.Start(c)
-	if err != nil {
-		return nil, "", err
-	}
-	self, _ := n.Member(name)
-	return ours{n}, self.Addr.String(), nil
+}
+
+func (o ours) lists(name string) bool {
+	m, ok := o.Member(name)
+	return ok && (m.State == nekton.Alive || m.State == nekton.Suspect)
 }
 
 func (o ours) known() int           { return len(o.Members()) }
@@ -56,6 +66,7 @@ func (o ours) reads(of string) string {
 // theirs publishes its metadata, and reads that of others.
 type theirs struct {
 	*memberlist.Memberlist
+	messages atomic.Int64 // that have come
 
 	mu     sync.Mutex
 	own    string
@@ -88,6 +99,10 @@ func startMemberlist(name string, h *host, seed string) (peer, string, error) {
 func (m *theirs) known() int { return m.NumMembers() }
 func (m *theirs) stop()      { _ = m.Shutdown() }
 
+func (m *theirs) lists(name string) bool {
+	return slices.ContainsFunc(m.Members(), func(n *memberlist.Node) bool { return n.Name == name })
+}
+
 func (m *theirs) publish(value string) {
 	m.mu.Lock()
 	m.own = value
@@ -117,7 +132,7 @@ func (m *theirs) NotifyUpdate(n *memberlist.Node) {
 
 func (m *theirs) NotifyJoin(*memberlist.Node)     {}
 func (m *theirs) NotifyLeave(*memberlist.Node)    {}
-func (m *theirs) NotifyMsg([]byte)                {}
+func (m *theirs) NotifyMsg([]byte)                { m.messages.Add(1) }
 func (m *theirs) GetBroadcasts(int, int) [][]byte { return nil }
 func (m *theirs) LocalState(bool) []byte          { return nil }
 func (m *theirs) MergeRemoteState([]byte, bool)   {}

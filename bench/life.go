@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 	"time"
-
-	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A life is what members live through in virtual time: they join, rest, publish values and crash.
@@ -25,45 +22,13 @@ const (
 )
 
 func (l *life) live(t *testing.T, start kind, members int) {
-	var network nektontest.Network
-	hosts, all := make([]*host, members), make([]peer, members)
-	name := func(i int) string { return fmt.Sprint("node-", i) }
-	begin := func(i int, seed string) (addr string) {
-		var err error
-		if all[i], addr, err = start(name(i), hosts[i], seed); err != nil {
-			t.Errorf("%s: %v", name(i), err)
-		}
-		return addr
-	}
-	for i := range hosts {
-		hosts[i] = &host{Network: network.Host(name(i))}
-	}
-	defer func() {
-		for _, m := range all {
-			m.stop()
-		}
-		time.Sleep(time.Minute) // in which probes of memberlist end
-	}()
+	c := newCluster(t, start, members)
+	defer c.stop()
+	hosts, all := c.hosts, c.all
+	l.joins = append(l.joins, c.joined)
 
-	seed := begin(0, "")
-	time.Sleep(time.Second)
-	began := time.Now()
-	var starting sync.WaitGroup
-	for i := range members - 1 {
-		starting.Go(func() { begin(i+1, seed) })
-	}
-	starting.Wait()
-	if t.Failed() {
-		return
-	}
-	l.joins = append(l.joins, until(t, began, all, func(m peer) bool { return m.known() == members }))
-
-	time.Sleep(calm)
-	packets, bytes := sent(hosts)
-	time.Sleep(calm)
-	morePackets, moreBytes := sent(hosts)
-	units := calm.Seconds() * float64(members)
-	l.packets, l.bytes = append(l.packets, (morePackets-packets)/units), append(l.bytes, (moreBytes-bytes)/units)
+	packets, bytes := c.traffic(calm)
+	l.packets, l.bytes = append(l.packets, packets), append(l.bytes, bytes)
 
 	for i := range changes {
 		value, began := fmt.Sprint("value ", i), time.Now()
@@ -77,14 +42,7 @@ func (l *life) live(t *testing.T, start kind, members int) {
 		l.deaths = append(l.deaths, until(t, time.Now(), all[i+1:], func(m peer) bool { return m.known() == members-i-1 }))
 		pause()
 	}
-	gone := min(changes, members/2)
-	var lost []string
-	for i := gone; i < min(gone+changes, members-2); i++ {
-		lost = append(lost, name(i))
-		network.Split(lost) // they are away from all others
-		l.losses = append(l.losses, until(t, time.Now(), all[i+1:], func(m peer) bool { return m.known() == members-i-1 }))
-		pause()
-	}
+	l.losses = append(l.losses, c.loseHosts(t, min(changes, members/2))...)
 }
 
 // pause lets all calm down, and ends at a random moment of a protocol period.

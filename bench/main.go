@@ -25,6 +25,7 @@ type sizes struct {
 	table   int           // members in large tables
 	busy    int           // processes that want the processors while a crowd starts
 	crowds  int           // that start at once on loopback
+	pauses  int           // of each length
 }
 
 func main() {
@@ -39,19 +40,23 @@ func main() {
 }
 
 func measure(t *testing.T, out io.Writer, quick bool, picture string) {
-	size, benchtime := sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 3}, "1s"
+	size, benchtime := sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 5, pauses: 20}, "1s"
 	if quick {
-		size, benchtime = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1}, "1x"
+		size, benchtime = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1}, "1x"
 	}
 	if err := flag.Set("test.benchtime", benchtime); err != nil {
 		t.Fatal(err)
 	}
 	var lives [2]life
+	var troubles [2]trouble
 	for i, start := range kinds {
 		for range size.runs {
 			synctest.Test(t, func(t *testing.T) { lives[i].live(t, start, size.members) })
 		}
+		synctest.Test(t, func(t *testing.T) { troubles[i].measure(t, start, size) })
 	}
+	var forgiven []float64
+	synctest.Test(t, func(t *testing.T) { forgiven = measureForgiven(t, size.members) })
 	if picture != "" {
 		if err := chart(picture, lives); err != nil {
 			t.Fatal(err)
@@ -63,10 +68,6 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 	}
 	costs := measureCosts(size)
 	crowds, err := measureCrowds(size)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lost, err := askMany(64)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,8 +87,10 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 		row(what, of, func(i int) string { return show(of(i)) })
 	}
 	alone := func(what, figure string) { fmt.Fprintf(out, "| %s | – | %s |\n", what, figure) }
+	figure("live members that are called dead, of 1,000 in a day", plain, func(i int) float64 { return troubles[i].calledDead })
 	times("a process dies, and its host lives: all know", func(i int) []float64 { return lives[i].deaths })
 	times("a host dies: all know", func(i int) []float64 { return lives[i].losses })
+	alone(fmt.Sprintf("the same with a ForgivenPause of %.0f s", forgivenPause.Seconds()), seconds(forgiven))
 	times("all start at once, and join through one: the slowest knows all", func(i int) []float64 { return lives[i].joins })
 	times(fmt.Sprintf("the same on loopback, beside %d busy processes", size.busy), func(i int) []float64 { return crowds[i].took })
 	times("a value is at all others", func(i int) []float64 { return lives[i].values })
@@ -95,13 +98,19 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 	figure("at rest, per node and second: bytes, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
 	figure("at rest, per node and second: garbage", bytes, func(i int) float64 { return rests[i].garbage })
 	figure("at rest, per node and second: CPU", micros, func(i int) float64 { return rests[i].cpu })
+	for j, delay := range delays {
+		what := fmt.Sprintf("packets are up to %d ms late, per node and second: ", delay.Milliseconds())
+		figure(what+"packets", plain, func(i int) float64 { return troubles[i].packets[j] })
+		figure(what+"bytes", plain, func(i int) float64 { return troubles[i].bytes[j] })
+	}
 	figure(fmt.Sprintf("heap per known member, of %d", size.table), bytes, func(i int) float64 { return costs[i].heap })
 	figure("without sockets: a ping is answered", micros, func(i int) float64 { return costs[i].ping })
 	figure("the same, with gossip of 20 known members", micros, func(i int) float64 { return costs[i].gossip })
 	figure(fmt.Sprintf("without sockets: push-pull of %d members that agree, which nekton has no need for", size.table), micros,
 		func(i int) float64 { return costs[i].pushPull })
 	alone(fmt.Sprintf("a value is set among %d members, and one is looked up", size.table), micros(costs[1].set))
-	alone("64 questions of 1 MB at once: lost", fmt.Sprint(lost))
+	figure(fmt.Sprintf("64 questions of 1 MB at once, beside %d busy processes: lost", size.busy), plain,
+		func(i int) float64 { return float64(crowds[i].lost) })
 	if len(behind) > 0 {
 		fmt.Fprintf(out, "\nNekton is behind in: %s.\n", strings.Join(behind, "; "))
 	}

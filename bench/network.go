@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -24,6 +25,7 @@ const headers = 20 + 8
 type host struct {
 	nekton.Network
 	packets, bytes atomic.Int64 // bytes with the headers of packets, and those of streams without
+	delay          atomic.Int64 // each packet is late by a random time up to this. Nanoseconds
 
 	mu      sync.Mutex // guards what follows
 	crashed bool
@@ -98,7 +100,7 @@ func (p *packets) WriteTo(b []byte, to net.Addr) (int, error) {
 	p.host.packets.Add(1)
 	p.host.bytes.Add(int64(len(b)) + headers)
 	b = append([]byte(nil), b...)
-	time.AfterFunc(latency, func() { _, _ = p.PacketConn.WriteTo(b, to) })
+	time.AfterFunc(latency+time.Duration(rand.Int64N(p.host.delay.Load()+1)), func() { _, _ = p.PacketConn.WriteTo(b, to) })
 	return len(b), nil
 }
 

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// A trouble is what members do in virtual time when packets are late, and when hosts stand still.
+type trouble struct {
+	packets, bytes [len(delays)]float64 // per node and second
+	calledDead     float64              // of 1,000 live members, per day
+}
+
+// delays are how late packets are at most.
+var delays = [...]time.Duration{200 * time.Millisecond, 400 * time.Millisecond}
+
+func (r *trouble) measure(t *testing.T, start kind, size sizes) {
+	c := newCluster(t, start, size.members)
+	defer c.stop()
+	for i, delay := range delays {
+		c.delay(delay)
+		r.packets[i], r.bytes[i] = c.traffic(time.Minute)
+	}
+	c.delay(0)
+	c.Lose(.01)
+	time.Sleep(time.Minute)
+	for _, p := range []struct {
+		lasts  time.Duration
+		perDay float64 // among 1,000 members: each hour, month and year
+	}{{time.Second, 24_000}, {6 * time.Second, 1000 * 12 / 365.}, {30 * time.Second, 1000 / 365.}} {
+		for i := range size.pauses {
+			if c.isCalledDead(i%size.members, p.lasts) {
+				r.calledDead += p.perDay / float64(size.pauses)
+			}
+			until(t, time.Now(), c.all, func(m peer) bool { return m.known() == size.members })
+			pause()
+		}
+	}
+}
+
+func (c *cluster) delay(most time.Duration) {
+	for _, h := range c.hosts {
+		h.delay.Store(int64(most))
+	}
+}
+
+// isCalledDead lets a host stand still, and reports whether anybody stops listing it, then or in the next ten seconds.
+func (c *cluster) isCalledDead(who int, lasts time.Duration) (dead bool) {
+	c.Pause(name(who))
+	time.AfterFunc(lasts, func() { c.Pause() })
+	misses := func(m peer) bool { return !m.lists(name(who)) }
+	for end := time.Now().Add(lasts + 10*time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		dead = dead || slices.ContainsFunc(c.all, misses)
+	}
+	return dead
+}
+
+// forgivenPause is that of a program that wants to know of a dead host within five seconds.
+const forgivenPause = 3 * time.Second
+
+// measureForgiven returns after how many seconds all know of dead hosts then.
+func measureForgiven(t *testing.T, members int) []float64 {
+	c := newCluster(t, startNekton(nekton.Timing{ForgivenPause: forgivenPause}), members)
+	defer c.stop()
+	time.Sleep(time.Minute)
+	return c.loseHosts(t, 0)
+}
