@@ -1,6 +1,7 @@
 package bounds
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,10 +43,11 @@ func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
 	}
 }
 
-// What is published already may take longer than a stream lasts. A newcomer gets it piece by piece.
+// What is published already may take longer than a stream lasts. A newcomer gets it piece by piece. Meanwhile all others
+// want its own value, of which the link carries only a few copies at a time.
 func TestANewcomerBehindANarrowLinkGetsAllValues(t *testing.T) {
 	t.Parallel()
-	var took []time.Duration
+	var took, given []time.Duration
 	for seed := range seeds(1, 20) {
 		c := prepare(t, 33, setting{seed: seed})
 		c.do("set Values 50000")
@@ -54,7 +56,10 @@ func TestANewcomerBehindANarrowLinkGetsAllValues(t *testing.T) {
 		behind := func(h *network.Host) bool { return h.Name == c.nodes[32] }
 		c.sim.Break(network.Fault{Rate: narrow, Between: func(from, to *network.Host) bool { return behind(from) || behind(to) }})
 		c.boot(32)
-		took = append(took, c.until(10*time.Minute, "it has all values", func() bool {
+		given = append(given, c.until(10*time.Minute, "all have its value", func() bool {
+			return !slices.ContainsFunc(numbers(0, 32), func(at int) bool { return c.read(at, 32, sim.Initial) == "" })
+		}))
+		took = append(took, given[seed]+c.until(10*time.Minute, "it has all values", func() bool {
 			for of := range 32 {
 				if c.read(32, of, sim.Initial) == "" {
 					return false
@@ -64,4 +69,5 @@ func TestANewcomerBehindANarrowLinkGetsAllValues(t *testing.T) {
 		}))
 	}
 	within(t, "a newcomer has 1.6 MB", took, 110*time.Second)
+	within(t, "all have its 50 kB", given, 40*time.Second)
 }

@@ -148,7 +148,7 @@ func (n *Node) Broken(now time.Duration, dial *swim.Dial, refused bool) {
 	}
 	n.endCall(now, dial.First.Seq, false)
 	if dial.First.Kind == swim.FrameOpen && !n.memberlist {
-		n.pull.fail(now, dial, n.rng)
+		n.pull.fail(now, dial, n.core.View().Live(), n.rng)
 		n.pull.asked = member.Hash(n.core.View().Whose(dial.To)) // others first
 	}
 	view := n.core.View()
@@ -221,7 +221,7 @@ func (n *Node) askForValues(now time.Duration, dial *swim.Dial, f, answer *swim.
 	if !slices.ContainsFunc(rows, func(r repair.Row) bool { return r.Name == f.From.Name }) {
 		rows = append(rows[:len(rows):len(rows)], f.From)
 	}
-	sizes, large, busy := sizesIn(f.State), 0, n.pull.busy(now)
+	sizes, large, busy := sizesIn(f.State), 0, n.pull.busy(now) || n.pull.spares(now, dial.To)
 	for i := range rows {
 		r := &rows[i]
 		if !r.State.Live() {

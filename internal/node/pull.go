@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/swim"
@@ -18,22 +19,30 @@ import (
 type pull struct {
 	dial   *swim.Dial // nil: there is none
 	began  time.Duration
-	next   time.Duration // when there may be another one
-	broken int           // how many in a row have brought nothing
-	room   int           // how much we ask for at a time. Bytes
-	asked  uint64        // place of the member that was asked last for its values
+	next   time.Duration  // when there may be another one
+	spared netip.AddrPort // with whom the last one has broken
+	until  time.Duration  // when we may ask there again
+	broken int            // how many in a row have brought nothing
+	room   int            // how much we ask for at a time. Bytes
+	asked  uint64         // place of the member that was asked last for its values
 }
 
 const (
 	largeValue  = 4 << 10          // values of this size are asked for in turn. Bytes
 	leastPull   = 16 << 10         // what we ask for at a time, at least. Bytes
 	askOwner    = 8                // how many members ask the owner of a value at a time
+	firstSpare  = 16               // in large clusters, the first wait after a broken pull is about so many times as long, at most
 	quickPull   = time.Second      // after a pull that takes no longer, we ask for more
 	longestPull = 10 * time.Second // after this time, a pull has failed, even if nobody has said so
 )
 
-// busy reports whether we wait for large values, or before we ask again.
+// busy reports whether we wait for large values.
 func (p *pull) busy(now time.Duration) bool { return now < p.next }
+
+// spares reports whether we ask a member for no large values at the moment.
+func (p *pull) spares(now time.Duration, at netip.AddrPort) bool {
+	return at == p.spared && now < p.until
+}
 
 // begin notes that we have asked for large values.
 func (p *pull) begin(now time.Duration, dial *swim.Dial) {
@@ -52,14 +61,16 @@ func (p *pull) end(now time.Duration, dial *swim.Dial) {
 }
 
 // fail notes that a push-pull has broken. When many members ask the same one at a time, over a narrow link, no stream may bring
-// a whole value before it breaks; and if all asked again at once, none ever would. So each waits at random, longer each time.
-func (p *pull) fail(now time.Duration, dial *swim.Dial, rng *rand.Rand) {
+// a whole value before it breaks; and if all asked again at once, none ever would. So each spares that member for a random time,
+// which grows with each failure and with the number of members. Others may be asked meanwhile.
+func (p *pull) fail(now time.Duration, dial *swim.Dial, members int, rng *rand.Rand) {
 	if dial != p.dial {
 		return
 	}
 	p.dial, p.room = nil, max(p.room/2, leastPull)
 	p.broken++
-	p.next = now + time.Duration(rng.Int64N(int64(now-p.began)*int64(p.broken)+1))
+	most := (now - p.began) * time.Duration(min(p.broken+min(members/4, firstSpare), members)) // enough for all in turn
+	p.next, p.spared, p.until = now, dial.To, now+time.Duration(rng.Int64N(int64(most)+1))
 }
 
 // nextHelper returns a member that may have values that we lack, and do not wait for; empty if we lack none. Only few members
@@ -75,7 +86,7 @@ func (n *Node) nextHelper(now time.Duration) (name string) {
 			first, name = after, m.Name
 		}
 	}
-	if name != "" && n.rng.IntN(view.Live()) >= askOwner {
+	if name != "" && (n.rng.IntN(view.Live()) >= askOwner || n.pull.spares(now, view.Get(name).Addr)) {
 		for _, m := range view.Pick(n.rng, 1, func(member.Member) bool { return true }) {
 			name = m.Name
 		}
