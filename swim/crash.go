@@ -46,6 +46,9 @@ const askers = 30
 // tryRefuser tries whether a suspect that has refused others refuses us, and tells it that it is suspect: it has little time
 // to refute.
 func (c *Core) tryRefuser(now time.Duration, m member.Member) {
+	if c.probes.WasRefused(m) { // before it was suspect. By now its host may be gone
+		c.noteRefusal(now, m.Name)
+	}
 	if c.members.Encrypted && c.cfg.Rand.IntN(c.view.Live()) >= askers {
 		return
 	}

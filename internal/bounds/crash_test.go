@@ -59,6 +59,26 @@ func TestADeadContainerIsFound(t *testing.T) {
 	}
 }
 
+// Its address may be gone after three round trips. By then only its neighbours and their relays were refused, most of them before they
+// held it suspect. That counts, too.
+func TestRefusalsBeforeASuspicionCount(t *testing.T) {
+	t.Parallel()
+	var took []time.Duration
+	for seed := range seeds(30, 300) {
+		c := prepare(t, 8, setting{seed: seed, loss: .05})
+		c.do("set Keys on")
+		c.join()
+		c.run(10 * time.Second)
+		c.kill(5)
+		c.run(4 * time.Millisecond)
+		c.powerOff(5)
+		took = append(took, c.until(20*time.Second, "all know of the death", c.agreed))
+	}
+	if median(took) > 150*time.Millisecond {
+		t.Errorf("all know after %v in the median", median(took))
+	}
+}
+
 // Routers end streams, and filters refuse new ones, though the processes behind them live.
 func TestWhoLosesItsStreamsLives(t *testing.T) {
 	t.Parallel()

@@ -27,6 +27,8 @@ var mutants = []mutant{
 		"return q.seq + 1", "return q.seq"},
 	{"all newcomers of a mass start are gossiped", "internal/bounds.TestAMassStartLeavesLittleGossipBehind", "swim/changes.go",
 		"manyNews = 64", "manyNews = 6400"},
+	{"a refusal before the suspicion is forgotten", "internal/bounds.TestRefusalsBeforeASuspicionCount", "swim/crash.go",
+		"if c.probes.WasRefused(m) {", "if false {"},
 	{"who did not answer is alive again when others say so", "sim.TestNobodyLivesOnTheWordOfOthers", "swim/member/apply.go",
 		" && m.Suspicion.Silent == 0 // [4]", ""},
 	{"a suspect cannot refute", "swim/member.TestPrecedence", "swim/member/apply.go", "	case live && order < 0:",

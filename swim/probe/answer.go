@@ -74,6 +74,13 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 	return out
 }
 
+// WasRefused reports whether a member has refused the stream of a probe that is still open, ours or one that we relay.
+func (p *Prober) WasRefused(m member.Member) bool {
+	return slices.ContainsFunc(p.probes, func(q *probe) bool {
+		return q.refused && q.member.Name == m.Name && q.member.Addr == m.Addr && q.member.Stamp == m.Stamp
+	}) || slices.ContainsFunc(p.relays, func(r *relay) bool { return r.refused && r.question.Name == m.Name && r.stamp == m.Stamp })
+}
+
 // endEarly ends a probe early when there is nobody left to wait for: the member has refused
 // our connection and those of all relays, at all of its addresses. If it has ended its idle stream, one relay is enough.
 func (p *Prober) endEarly(now time.Duration, q *probe) {

@@ -70,6 +70,7 @@ type relay struct {
 	seq        uint32 // of our ping
 	asker      Peer
 	question   Message
+	stamp      member.Stamp     // of the member, when we were asked
 	next       time.Duration    // when to nack, and then when to forget it
 	otherAddrs []netip.AddrPort // where the member may be, too
 	refused    bool
@@ -89,7 +90,7 @@ func (p *Prober) relay(now time.Duration, from Peer, msg Message, view member.Vi
 		return
 	}
 	wait := min(cmp.Or(msg.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout) // memberlist's wire does not tell it
-	r := &relay{seq: p.rng.Uint32(), asker: from, question: msg, next: now + wait*4/5}
+	r := &relay{seq: p.rng.Uint32(), asker: from, question: msg, stamp: m.Stamp, next: now + wait*4/5}
 	r.otherAddrs = slices.DeleteFunc(view.Addrs(m), func(at netip.AddrPort) bool { return at == msg.Addr })
 	p.relays = append(p.relays, r)
 	p.out.ping(Dial{Peer{m.Name, m.Addr}, msg.Life, r.seq}, p.cfg.DialSoon)
