@@ -148,7 +148,7 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "kill d")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
-	r.sees("#card h2", "suspects d")
+	r.sees("#card h2", "suspect d")         // all three have an idle stream with it
 	r.sees("#card", "d has probably ended") // its machine refuses a connection
 	r.do(click("#actions button"))
 	r.sees("#card h2", "kill a")
