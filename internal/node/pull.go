@@ -31,7 +31,7 @@ const (
 	largeValue  = 4 << 10          // values of this size are asked for in turn. Bytes
 	leastPull   = 16 << 10         // what we ask for at a time, at least. Bytes
 	askOwner    = 8                // how many members ask the owner of a value at a time
-	firstSpare  = 16               // in large clusters, the first wait after a broken pull is about so many times as long, at most
+	firstSpare  = 16               // limits the first wait after a broken pull, in multiples of the time that the pull took
 	quickPull   = time.Second      // after a pull that takes no longer, we ask for more
 	longestPull = 10 * time.Second // after this time, a pull has failed, even if nobody has said so
 )
