@@ -14,12 +14,12 @@ import (
 // which is included if it votes. Without voters it is false. It is cheap enough to be
 // called with every request.
 //
-// It is not a lock. After a cut, nodes on the smaller side take up to ten seconds to notice,
-// while the others work on. If what both sides do in this time cannot be repaired, take package lease.
+// It is not a lock. After a cut, nodes on the smaller side take some six seconds to notice among ten members, and twelve among
+// sixty, while the others work on. If what both sides do in this time cannot be repaired, take package lease.
 func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 
-// Voters returns the names of the voters that are alive, and of those that are missing: they are not alive, cannot reach this node
-// and so do not count on it, or have other voters.
+// Voters returns the names of the voters that are alive, and of those that are missing: they are not alive, have been suspect for
+// seconds, cannot reach this node and so do not count on it, or have other voters.
 func (n *Node) Voters() (alive, missing []string) {
 	alive, missing = []string{}, []string{} // in JSON, nil would be null
 	n.engine.Do(func(_ time.Duration, node *node.Node) {

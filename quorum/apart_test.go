@@ -38,3 +38,18 @@ func TestWhoDoesNotListUsDoesNotVoteForUs(t *testing.T) {
 	r.alive("b", "c", "d")
 	r.wantStatus("a", up) // nothing is known of this run
 }
+
+// A peer that is lost no longer lives, and so is not apart. It keeps its status until its siblings have answered.
+func TestALostPeerGetsNoVoteBackWhileItsSiblingsAreAsked(t *testing.T) {
+	r := inDomains(t, StartConfig{})
+	r.m.HandleApart(r.now, func(id types.NodeId) bool { return id == "c" || id == "d" || id == "e" })
+	r.wantStatus("a", suspect)
+	r.left("c")
+	r.m.HandleApart(r.now, func(id types.NodeId) bool { return id == "d" || id == "e" })
+	r.wantStatus("c", up)
+	r.wantStatus("a", suspect)
+
+	r.alive("c")
+	r.m.HandleApart(r.now, func(id types.NodeId) bool { return id == "d" || id == "e" })
+	r.wantStatus("a", up)
+}

@@ -19,7 +19,8 @@
 // be needed, so a cluster without members is never in quorum.
 //
 // A peer that answers this node, and cannot reach it, holds it dead and goes on without it. So its vote does
-// not count here, and neither does that of a peer with another list of voters: see [Machine.HandleApart].
+// not count here, and neither does that of a peer that has been suspect for long, or has another list of voters: see
+// [Machine.HandleApart].
 //
 // From there the own status follows (q: in quorum, SUSPECT stands for
 // SUSPECT_NOT_IN_QUORUM):

@@ -214,11 +214,14 @@ func (m *Machine) HandlePeerLeft(now time.Duration, id types.NodeId) {
 	}
 }
 
-// HandleApart is called after any change with those of the live peers that vote for others: they do not list this node, or have
-// another list of voters.
+// HandleApart is called after any change with those of the live peers that vote for others: they do not list this node, have been
+// suspect for long, or have another list of voters.
 func (m *Machine) HandleApart(now time.Duration, apart func(types.NodeId) bool) {
 	lost, back := false, false
 	for id, n := range m.nodes {
+		if len(n.waiting) > 0 {
+			continue // it is lost, and keeps its status for a moment. That must not give it its vote back
+		}
 		if is := m.running && id != m.self && apart(id); is != n.apart {
 			n.apart, lost, back = is, lost || is, back || !is
 		}

@@ -2,6 +2,7 @@ package bounds
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -84,6 +85,27 @@ func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
 				}
 				within(t, "out of quorum", left, size.bound)
 			})
+		}
+	}
+}
+
+// After a cut through the middle, all nodes of the smaller side leave quorum. The doc comment of InMajority has these figures.
+func TestTheSmallerSideOfACutLeavesQuorum(t *testing.T) {
+	t.Parallel()
+	for _, wire := range wires {
+		for _, size := range []struct {
+			nodes, seeds int
+			bound        time.Duration
+		}{{5, seeds(3, 100), 6 * time.Second}, {11, seeds(3, 60), 7500 * time.Millisecond}, {63, seeds(0, 10), 13 * time.Second}} {
+			var left []time.Duration
+			for seed := range size.seeds {
+				c, smaller := on(t, wire, size.nodes, seed), numbers(0, size.nodes/2)
+				c.split(smaller, numbers(size.nodes/2, size.nodes))
+				left = append(left, c.until(time.Minute, "they have left quorum", func() bool { return !slices.ContainsFunc(smaller, c.inQuorum) }))
+			}
+			if len(left) > 0 {
+				within(t, fmt.Sprintf("%d nodes, Memberlist %s", size.nodes, wire), left, size.bound)
+			}
 		}
 	}
 }

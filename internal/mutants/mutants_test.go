@@ -53,6 +53,8 @@ var mutants = []mutant{
 		"	news := accuser != nil && accuser.State", "	news := accuser != nil && len(s.Accusers) == 0 && accuser.State"},
 	{"an accuser does not ask again", "swim/member.TestAnAccuserAsksItsSuspectInEachPeriod", "swim/member/suspicion.go",
 		"	case s.Silent > 0 && s.Silent+", "	case s.Silent < 0 && s.Silent+"},
+	{"a suspect votes until it is dead", "internal/bounds.TestUnconfirmedSuspectsKeepNobodyInQuorum", "internal/node/event.go",
+		"life.core.View().ShortestDeadline(name)", "member.Never"},
 	{"the dead are expected to confirm", "swim/member.TestConfirmationsAreExpectedFromThoseWhoCanGiveThem", "swim/member/suspicion.go",
 		"if o != t.self && o.State == Alive {", "if o != t.self {"},
 	{"newcomers are expected to confirm", "internal/bounds.TestNewcomersDelayNoVerdict", "swim/member/suspicion.go",
@@ -148,7 +150,7 @@ var mutants = []mutant{
 
 	// who are the voters
 	{"votes for other lists count", ".TestLogsOfBothSidesNameOtherVoters", "internal/node/voters.go",
-		"		return n.doesNotListUs(id) || ", "		return n.doesNotListUs(id) && "},
+		"		return n.isApart(now, id) || ", "		return n.isApart(now, id) && "},
 	{"a change goes on without a majority", "internal/node.TestAnInterruptedChangeGoesOn", "internal/node/change.go",
 		"	case free:", "	case free || some:"},
 	{"a member that takes other voters does not tell", ".TestAChangeOfVotersReachesAllAndNobodyLosesTheMajority", "internal/node/voters.go",

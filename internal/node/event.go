@@ -57,7 +57,6 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if begins {
 		n.beginLife(now, m, c.Restarted && c.Was.Live())
 		if !self {
-			n.voting.recount = now // it may have other voters than we
 			n.tellReturned(now, m.Name, c.Was != member.Unknown)
 		}
 	}
@@ -70,6 +69,9 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 // tellOwner tells the owner of an event, and quorum of members that come and go. What is about a member whose values are on
 // their way waits for them.
 func (n *Node) tellOwner(now time.Duration, e Event) {
+	if e.Kind == Changed {
+		n.voting.recount = now // the member may be suspect, or have other voters than we
+	}
 	if a := n.arriving[e.Name]; a != nil {
 		a.events = append(a.events, e)
 		return
@@ -93,11 +95,14 @@ func (n *Node) tellOwner(now time.Duration, e Event) {
 	}
 }
 
-// doesNotListUs reports whether a peer is alive, and does not list us on any wire.
-func (n *Node) doesNotListUs(id types.NodeId) (apart bool) {
+// isApart reports whether we list a peer, and cannot count on it on any wire. Either it does not list us, or it has been suspect for
+// the shortest time of a suspicion. If a cut is the cause, it may hold us dead by then, while we still wait for confirmations.
+func (n *Node) isApart(now time.Duration, id types.NodeId) (apart bool) {
 	for _, life := range []*Node{n, n.beside} {
 		if life != nil && life.lives(id) {
-			if life.core.Lists(string(id) + life.cfg.Suffix) {
+			name := string(id) + life.cfg.Suffix
+			if end := life.core.View().ShortestDeadline(name); now < end && life.core.Lists(name) {
+				n.voting.recount = min(n.voting.recount, end)
 				return false
 			}
 			apart = true
@@ -109,7 +114,7 @@ func (n *Node) doesNotListUs(id types.NodeId) (apart bool) {
 // attendQuorum pings the siblings of lost peers that quorum asks for, and tells which statuses have
 // changed. asked says that there is something to send.
 func (n *Node) attendQuorum(now time.Duration) (asked bool) {
-	if is := n.open && n.core.Apart(); is || n.divided {
+	if is := n.open && n.core.Apart(); is || n.divided || now >= n.voting.recount {
 		n.divided = is
 		n.countVotes(now)
 	}

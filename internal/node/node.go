@@ -189,6 +189,7 @@ func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 // SetVoters says which members the program knows, and which of them count for quorum.
 func (n *Node) SetVoters(now time.Duration, voters map[types.NodeId]types.NodeUpdate) {
 	added := n.Quorum.UpdateCluster(now, voters)
+	n.voting.recount = now
 	for _, id := range added {
 		if n.Lives(id) {
 			n.Quorum.HandlePeerAlive(now, id)
@@ -216,9 +217,6 @@ func (n *Node) Waiting(so bool) { n.waiting = so }
 // Ready moves what there is to do since the last call into r, and returns what has happened. The
 // memory of events is used again.
 func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
-	if now >= n.voting.recount {
-		n.countVotes(now)
-	}
 	if !n.open {
 		*r = swim.Ready{Next: member.Never}
 	} else {

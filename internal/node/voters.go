@@ -83,7 +83,6 @@ func (n *Node) Vote(now time.Duration, names []string) {
 		updates[types.NodeId(name)] = types.NodeUpdate{QuorumMember: true}
 	}
 	n.SetVoters(now, updates)
-	v.recount = now
 	if v.voter = v.voter || slices.Contains(list, n.cfg.Name); v.voter {
 		v.rounds = slices.DeleteFunc(v.rounds, func(r *round) bool { return r.change == nil })
 		if others := n.others(); len(others) > 0 {
@@ -156,7 +155,7 @@ func (n *Node) votesForOthers(now time.Duration, id types.NodeId) bool {
 func (n *Node) countVotes(now time.Duration) {
 	n.voting.recount = member.Never
 	n.Quorum.HandleApart(now, func(id types.NodeId) bool {
-		return n.doesNotListUs(id) || n.open && !n.memberlist && n.votesForOthers(now, id)
+		return n.isApart(now, id) || n.open && !n.memberlist && n.votesForOthers(now, id)
 	})
 }
 

@@ -47,6 +47,15 @@ func (v View) Verdict(name string) (s Suspicion, ok bool) {
 	return s, ok
 }
 
+// ShortestDeadline is when the time of a suspect is over if enough members confirm the suspicion. It is Never for other members.
+func (v View) ShortestDeadline(name string) time.Duration {
+	m := v.t.members[name]
+	if m == nil || m.State != Suspect {
+		return Never
+	}
+	return m.Suspicion.Start + v.t.cfg.SuspicionTimeout(len(v.t.ring), 0, 0)
+}
+
 // Holds reports whether a claim says of a member what the table says.
 func (v View) Holds(c *Claim) bool {
 	m := v.t.members[c.Name]
