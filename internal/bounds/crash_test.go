@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/sim"
 )
 
 // A process that ends closes its streams, and refuses new ones. So all know it in a moment, in clear and with keys.
@@ -32,6 +34,33 @@ func TestADeadProcessIsFound(t *testing.T) {
 				}
 				within(t, "all know", took, 150*time.Millisecond)
 			})
+		}
+	}
+}
+
+// With keys, members believe others who were refused, so that the host of a dead process is spared a connection of each. In clear,
+// only one's own refusal counts.
+func TestWithKeysFewAskASuspect(t *testing.T) {
+	t.Parallel()
+	size := seeds(100, 500)
+	for _, tt := range []struct {
+		keys        string
+		least, most int
+	}{{"on", 20, 55}, {"off", size - 1, size - 1}} {
+		c := prepare(t, size, setting{})
+		c.do("set Keys %s", tt.keys)
+		c.join()
+		c.run(10 * time.Second)
+		askers := map[string]bool{}
+		c.sim.Passages(func(p sim.Passage) {
+			if p.Refused {
+				askers[p.From] = true
+			}
+		})
+		c.kill(5)
+		c.until(time.Second, "all know of the death", c.agreed)
+		if t.Logf("keys %s: %d of %d ask", tt.keys, len(askers), size); len(askers) < tt.least || len(askers) > tt.most {
+			t.Errorf("want %d to %d", tt.least, tt.most)
 		}
 	}
 }

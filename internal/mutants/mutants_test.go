@@ -27,6 +27,7 @@ var mutants = []mutant{
 		"return q.seq + 1", "return q.seq"},
 	{"all newcomers of a mass start are gossiped", "internal/bounds.TestAMassStartLeavesLittleGossipBehind", "swim/changes.go",
 		"manyNews = 64", "manyNews = 6400"},
+	{"all ask a suspect, also with keys", "internal/bounds.TestWithKeysFewAskASuspect", "swim/crash.go", "askers = 30", "askers = 3000"},
 	{"a refusal before the suspicion is forgotten", "internal/bounds.TestRefusalsBeforeASuspicionCount", "swim/crash.go",
 		"if c.probes.WasRefused(m) {", "if false {"},
 	{"who did not answer is alive again when others say so", "sim.TestNobodyLivesOnTheWordOfOthers", "swim/member/apply.go",
