@@ -72,6 +72,7 @@ func prepare(t testing.TB, n int, s setting) *cluster {
 		if err := c.sim.Err(); err != nil {
 			t.Error(err)
 		}
+		*c = cluster{} // package testing keeps this function until all tests have ended
 	})
 	c.do("seed %d", s.seed+1)
 	c.sim.Watch(c.observe)
