@@ -241,6 +241,7 @@ func TestMountsThatAreReadOnlyAreKnown(t *testing.T) {
 
 // A running cluster switches encryption on step by step, each step at all nodes.
 func TestKeysFollowTheirFile(t *testing.T) {
+	t.Parallel() // it waits for seconds
 	if runtime.GOOS == "windows" {
 		t.Skip("files have no modes there")
 	}

@@ -90,6 +90,7 @@ func TestKeysForReadersAreThereOrMissed(t *testing.T) {
 
 // A node that joins nobody is one cluster, and its program wanted another one.
 func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
+	t.Parallel() // it waits for seconds
 	for _, test := range []struct {
 		join []string
 		code int
@@ -111,6 +112,7 @@ func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
 
 // An operator has mistaken the port. Some programs hang up when a node speaks to them, and web servers wait for more.
 func TestOtherProgramsAreNoNodes(t *testing.T) {
+	t.Parallel() // it waits for seconds
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	other, err := net.Listen("tcp", "127.0.0.1:0")
