@@ -48,7 +48,7 @@ func TestSurvivorsOfAMajorityLeaveQuorum(t *testing.T) {
 }
 
 // The link of one node fails in one direction, or in both. The node leaves quorum soon after the
-// others have declared it dead. The others stay in quorum.
+// others have declared it dead, and lists nobody a second later. The others stay in quorum.
 func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
 	t.Parallel()
 	for _, size := range []struct {
@@ -73,7 +73,11 @@ func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
 						c.cut(rest, one)
 					}
 					left = append(left, c.until(time.Minute, "it has left quorum", func() bool { return !c.inQuorum(1) }))
-					c.run(10 * time.Second)
+					c.run(time.Second)
+					if slices.ContainsFunc(rest, func(i int) bool { return c.alive(1, i) }) {
+						t.Errorf("seed %d: it still lists others", seed)
+					}
+					c.run(9 * time.Second)
 					for _, i := range rest {
 						if !c.inQuorum(i) || c.alive(i, 1) {
 							t.Fatalf("node %d: in quorum %v, lists it %v", i, c.inQuorum(i), c.alive(i, 1))

@@ -40,7 +40,7 @@ var mutants = []mutant{
 	},
 	{
 		"who is heard of is listed before it has answered", "swim/member.TestAStrangerIsListedWhenItHasAnswered", "swim/member/apply.go",
-		"	}\n	return Change{Member: Member{Claim: c, Suspicion: m.Suspicion}, Meet: true}", "	}\n	return t.setState(now, t.admit(m), c)",
+		"	}\n	return Change{Member: Member{Claim: c, Suspicion: m.Suspicion}, Meet: true}", "	}\n	return t.setState(now, t.admit(c.Name), c)",
 	},
 	{"an accusation of a former life counts for the next", "swim/member.TestOnlyTheMemberRaisesItsIncarnation", "swim/member/apply.go",
 		"	case m == nil || c.Stamp.Life != m.Stamp.Life:", "	case m == nil:"},
