@@ -41,22 +41,12 @@ func (c *Config) nowhere() (list []string, joins bool) {
 	return list, joins
 }
 
-// isAddress reports whether a text has the form of one address, on whatever network.
+// isAddress reports whether a text has the form of one address, on whatever network. The zone of an IP address may be any text:
+// Windows has interfaces such as "Ethernet 2".
 func isAddress(addr string) bool {
 	host, _, err := net.SplitHostPort(withPort(addr, defaultPort))
-	if ip, literal := netip.ParseAddr(host); literal == nil {
-		return isZone(ip.Zone())
-	}
-	return err == nil && !strings.ContainsAny(host, " ,:")
-}
-
-// isZone reports whether a text can be the zone of an address, and is not the rest of a list of addresses. On Windows, the names of
-// interfaces have spaces: "Ethernet 2".
-func isZone(zone string) bool {
-	if strings.Contains(zone, " ") {
-		return zone == strings.TrimSpace(zone) && !strings.ContainsAny(zone, ",:.")
-	}
-	return !strings.Contains(zone, ",")
+	_, literal := netip.ParseAddr(host)
+	return err == nil && (literal == nil || !strings.ContainsAny(host, " ,:"))
 }
 
 // isPlace reports whether others can be at an address of the system's network, as far as that can be seen without looking up

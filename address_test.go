@@ -56,7 +56,6 @@ func TestStartKnowsAddressesThatCannotBe(t *testing.T) {
 	for _, addr := range []string{
 		"127.0.0.1:99999999", "127.0.0.1:-1", "127.0.0.1:0", "127.0.0.1:", "127.0.0.1:http", ":7946", at + "\n", `"` + at + `"`, `"127.0.0.1"`,
 		at + "/", "127.0.0.1/24", " " + at, at + " " + at, "http://" + at,
-		"::1%lo ::1%lo", "::1%lo,::1%lo", "::1%lo 127.0.0.1", "::1%lo ",
 	} {
 		for _, config := range []nekton.Config{{Join: []string{addr}}, {Advertise: addr}} {
 			config.Name, config.Listen = "n", "127.0.0.1:0"

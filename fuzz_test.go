@@ -16,9 +16,6 @@ type phoneBook struct{}
 
 var hostName = regexp.MustCompile(`^[\w.-]+$`)
 
-// zoneName matches the names that a network interface can have, and no zone at all. Windows has spaces in them.
-var zoneName = regexp.MustCompile(`^([^ ,]*|\w+( [\w()*]+)+)$`)
-
 func (phoneBook) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
 	if !hostName.MatchString(host) {
 		return nil, errors.New("no such host")
@@ -29,14 +26,14 @@ func (phoneBook) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, e
 // FuzzAddresses: Start refuses no address to join that would work, and takes none that has no port.
 func FuzzAddresses(f *testing.F) {
 	for _, addr := range []string{"a", "a:1", "127.0.0.1:7946", "[::1]:7946", "::1", "fe80::1%eth0", "a:99999", "127.0.0.1/8", "a b",
-		"http://a:1", ":1", "fe80::1%Ethernet 2", "[fe80::1%vEthernet (WSL)]:1", "::% "} {
+		"http://a:1", ":1", "fe80::1%Ethernet 2", "[fe80::1%Ethernet 2.100]:1", "::% ", "::%,"} {
 		f.Add(addr)
 	}
 	f.Fuzz(func(t *testing.T, addr string) {
 		places, err := transport.Resolve(context.Background(), phoneBook{}, withPort(addr, defaultPort))
 		config := Config{Join: []string{addr}}
 		refused := config.check()
-		if err == nil && addr != "" && refused != nil && zoneName.MatchString(places[0].Addr().Zone()) {
+		if err == nil && addr != "" && refused != nil {
 			t.Errorf("%q leads to %v, and Start refuses it: %v", addr, places, refused)
 		}
 		var wrong *transport.AddrError
