@@ -158,8 +158,10 @@ var mutants = []mutant{
 		"			n.tellVoters(others)\n", "			_ = others\n"},
 
 	// what is news, and do our tables agree
-	{"news is told for ever", "swim/gossip.TestNewsIsToldLeastSentFirstAndNotForEver", "swim/gossip/queue.go", "		if told >= limit {",
-		"		if told > 99*limit {"},
+	{"news is told for ever", "swim/gossip.TestNewsIsToldLeastSentFirstAndNotForEver", "swim/gossip/queue.go", "case told >= limit:",
+		"case told > 99*limit:"},
+	{"each packet of a round has other messages", "swim/gossip.TestARoundTakesTheSameNewsToAll", "swim/gossip/queue.go",
+		"round = max(1, min(q.nodes, n-1))", "round = 1"},
 	{"nobody looks for those who were lost", "sim.TestStoriesEndAsTheySay/partition", "swim/repair/repair.go",
 		"view.Live() != view.Position() {", "view.Live() != view.Live() {"},
 	{"who died alone is looked for as much as the other side of a cut", "swim/repair.TestTheOtherSideOfACutIsTriedFirst",

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +41,24 @@ func TestNewsIsToldLeastSentFirstAndNotForEver(t *testing.T) {
 	}
 	if q.Len() != 0 {
 		t.Errorf("after 4 × ⌈log10 100⌉ packets %d pieces are left", q.Len())
+	}
+}
+
+// With Together, all packets of a round have the same news, oldest first. In a small group a round has fewer packets.
+func TestARoundTakesTheSameNewsToAll(t *testing.T) {
+	for members, want := range map[int]string{2: "ab cd ea", 3: "ab ab cd cd ea", 9: "ab ab ab cd cd cd ea"} {
+		q := NewQueue[string](4, 3)
+		q.Together = true
+		for _, item := range "abcde" {
+			q.Add(string(item), false)
+		}
+		var packets []string
+		for range strings.Fields(want) {
+			packets = append(packets, strings.Join(take(q, members, 2), ""))
+		}
+		if got := strings.Join(packets, " "); got != want {
+			t.Errorf("among %d members: %s, and not %s", members, got, want)
+		}
 	}
 }
 

@@ -20,6 +20,7 @@ type Queue[T comparable] struct {
 type news[T comparable] struct {
 	item   T
 	sent   int
+	rank   int  // the list that it is in: how often it was sent, or how many rounds it has filled
 	heard  int  // copies that others have sent us
 	urgent bool // sent its full count, whatever is heard
 }
@@ -42,27 +43,18 @@ func (q *Queue[T]) Add(item T, urgent bool) {
 	q.rankNews(q.news[item])
 }
 
-// rank is the list that news is in: how often it was sent, or how many rounds it has filled.
-func (q *Queue[T]) rank(e *news[T]) int {
-	if q.Together {
-		return e.sent / q.nodes
-	}
-	return e.sent
-}
-
 // rankNews puts news into the list of its rank.
 func (q *Queue[T]) rankNews(e *news[T]) {
-	i := q.rank(e)
-	if i >= len(q.ranks) {
+	if e.rank >= len(q.ranks) {
 		q.ranks = append(q.ranks, nil)
 	}
-	q.ranks[i] = append(q.ranks[i], e)
+	q.ranks[e.rank] = append(q.ranks[e.rank], e)
 }
 
 // Drop forgets news.
 func (q *Queue[T]) Drop(item T) {
 	if e := q.news[item]; e != nil {
-		list := &q.ranks[q.rank(e)]
+		list := &q.ranks[e.rank]
 		i := slices.Index(*list, e)
 		*list = slices.Delete(*list, i, i+1)
 		delete(q.news, item)
@@ -113,18 +105,29 @@ func (q *Queue[T]) Take(n int, fits func(T) bool) {
 		}
 		q.ranks[times] = list
 	}
-	limit := q.Copies(n)
+	limit, round := q.Copies(n), 1
+	if q.Together {
+		round = max(1, min(q.nodes, n-1))
+	}
+	again := taken[:0] // for the next packet of this round
 	for _, e := range taken {
 		e.sent++
 		told := e.sent
 		if !e.urgent && e.sent >= q.nodes {
 			told += e.heard // members that have told us need not hear it from us
 		}
-		if told >= limit {
+		switch {
+		case told >= limit:
 			delete(q.news, e.item)
-		} else {
+		case e.sent%round != 0:
+			again = append(again, e)
+		default:
+			e.rank++
 			q.rankNews(e)
 		}
+	}
+	for _, e := range slices.Backward(again) {
+		q.ranks[e.rank] = slices.Insert(q.ranks[e.rank], 0, e)
 	}
 	if len(q.news) == 0 {
 		q.Clear()
