@@ -130,6 +130,77 @@ func TestBroadcastsAreHandledInOrder(t *testing.T) {
 	}
 }
 
+// Nobody handles a message twice, also if for minutes there are more of them than gossip can repeat.
+func TestAFloodRepeatsNoBroadcast(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		var got [2]atomic.Int64
+		for i, n := range c.nodes {
+			n.Handle("topic", func(nekton.Message) ([]byte, error) { got[i].Add(1); return nil, nil })
+		}
+		const seconds, each = 100, 40
+		for range seconds {
+			for range each {
+				if err := c.nodes[0].Broadcast("topic", make([]byte, nekton.MaxBroadcast)); err != nil {
+					c.Fatal(err)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+		time.Sleep(2 * time.Minute)
+		if own, other := got[0].Load(), got[1].Load(); own != 0 || other != seconds*each {
+			c.Errorf("of %d messages, the sender has handled %d and the other member %d", seconds*each, own, other)
+		}
+	})
+}
+
+// Close waits until the broadcasts of the node are sent. If its second is too short for that, it says how many are lost.
+func TestCloseSendsTheLastBroadcasts(t *testing.T) {
+	for _, test := range []struct {
+		size, messages int
+		lose           float64
+		within         time.Duration
+		tooMany        bool
+	}{
+		{size: 10, messages: 0, within: 10 * time.Millisecond},
+		{size: 10, messages: 1, within: 100 * time.Millisecond},
+		{size: 2, messages: 10, within: time.Second},
+		{size: 10, messages: 10, lose: 0.2, within: time.Second},
+		{size: 10, messages: 60, within: time.Second},
+		{size: 3, messages: 300, within: time.Second, tooMany: true},
+	} {
+		t.Run(fmt.Sprintf("%d among %d", test.messages, test.size), func(t *testing.T) {
+			virtual(t, test.size, nil, func(c *cluster) {
+				got := make([]atomic.Int64, test.size)
+				for i, n := range c.nodes {
+					n.Handle("topic", func(nekton.Message) ([]byte, error) { got[i].Add(1); return nil, nil })
+				}
+				c.Lose(test.lose)
+				for range test.messages {
+					if err := c.nodes[0].Broadcast("topic", make([]byte, nekton.MaxBroadcast)); err != nil {
+						c.Fatal(err)
+					}
+				}
+				began := time.Now()
+				if err := c.nodes[0].Close(); err != nil || time.Since(began) > test.within {
+					c.Errorf("Close has taken %v, and %v is allowed; error: %v", time.Since(began), test.within, err)
+				}
+				time.Sleep(10 * time.Second)
+				lost := test.messages - int(got[1].Load())
+				for i, n := range c.nodes[1:] {
+					if handled := int(got[i+1].Load()); handled != test.messages-lost || (lost > 0) != test.tooMany {
+						c.Errorf("%s has got %d of %d messages", n.Name(), handled, test.messages)
+					}
+				}
+				// The socket may close while the last packet is on its way there.
+				counted := c.log.count(fmt.Sprintf("unsent=%d\n", lost))+c.log.count(fmt.Sprintf("unsent=%d\n", lost-1)) == 1
+				if warned := c.log.count("broadcasts are lost") > 0; warned != test.tooMany || warned && !counted {
+					c.Errorf("%d are lost, and the log has: %s", lost, c.log.text.String())
+				}
+			})
+		})
+	}
+}
+
 // Values do not wait for broadcasts, although these fill every packet.
 func TestBroadcastsHoldUpNoValue(t *testing.T) {
 	virtual(t, 8, nil, func(c *cluster) {

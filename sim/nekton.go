@@ -135,7 +135,7 @@ func (r *real) Ready(now time.Duration) (ready Ready) {
 		}
 		ready.Events = append(ready.Events, Event{Kind: kind})
 	}
-	if _, _, done := r.Core().Departed(); r.leaving && done {
+	if _, _, done := r.Departed(); r.leaving && done {
 		r.leaving = false
 		ready.Events = append(ready.Events, Event{Kind: Departed})
 	}

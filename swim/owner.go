@@ -47,6 +47,9 @@ func (c *Core) Join(now time.Duration, seeds []netip.AddrPort) { c.repairs.Seeds
 // News says that the application has something new to tell.
 func (c *Core) News() { c.rounds.Fresh() }
 
+// LeftOver says that a packet had no room for something that the application has not told yet.
+func (c *Core) LeftOver() { c.rounds.LeftOver() }
+
 // Repeat tells the news about a member once more, since the owner has something to add to it.
 func (c *Core) Repeat(name string) {
 	c.news.Add(name, false)

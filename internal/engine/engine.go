@@ -469,12 +469,12 @@ func (e *Engine) admits(c *member.Claim) bool {
 	return e.cfg.Admit == nil || c.State != member.Alive || e.cfg.Admit(c) == nil
 }
 
-// Leave tells the others that the node leaves. It waits until some have heard it, or no other member
-// is left, or ctx ends. It returns how many have heard it, and how many may be alive and have not.
+// Leave tells the others that the node leaves. It waits until some have heard it and the node's own messages are sent, or no
+// other member is left, or ctx ends. It returns how many have heard it, and how many may be alive and have not.
 func (e *Engine) Leave(ctx context.Context) (heard, missed int) {
 	e.input(func(now time.Duration, n *node.Node) { n.Core().Leave(now) })
 	_ = e.Until(ctx, func(n *node.Node) (done bool) {
-		heard, missed, done = n.Core().Departed()
+		heard, missed, done = n.Departed()
 		return done
 	})
 	return heard, missed

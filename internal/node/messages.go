@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 // A message of the program to all members travels as a piece of a packet:
@@ -16,15 +18,20 @@ import (
 type message struct {
 	number uint64
 	piece  []byte
+	since  time.Duration // when we have sent it first; member.Never until then
 }
 
 const messageKind = 1 // deltas of the store begin with other bytes
 
-// maxMessages is how many messages are under way at a time.
+// maxMessages is how many of our messages are under way at a time, and how many of others we pass on.
 const maxMessages = 1 << 12
 
 // maxSeen is how many messages we take within keepValues: some thousands a second, more than gossip can carry.
 const maxSeen = 1 << 18
+
+// fewMembers is the least number of members for which the copies of a message are counted. With the eight copies of smaller
+// clusters, chance leaves a member out once in some thousand messages.
+const fewMembers = 10
 
 var errFlood = errors.New("too many messages")
 
@@ -40,33 +47,71 @@ func (n *Node) MaxText() int { return n.longest - messageHead - len(n.cfg.Name) 
 
 // Broadcast sends text to all other members, unless too many messages are under way. On memberlist's
 // wire, messages are the program's business.
-func (n *Node) Broadcast(now time.Duration, text []byte) (ok bool) {
-	if !n.open || n.messages.Len() >= maxMessages {
+func (n *Node) Broadcast(text []byte) (ok bool) {
+	if !n.open || len(n.own) >= maxMessages {
 		return false
 	}
 	if first := noneYet(n.core.View().Self()); n.sent&^countMask != first {
 		n.sent = first
 	}
 	n.sent = next(n.sent)
-	m := &message{number: n.sent}
+	m := &message{number: n.sent, since: member.Never}
 	m.piece = binary.BigEndian.AppendUint64([]byte{messageKind}, m.number)
 	m.piece = append(append(m.piece, byte(len(n.cfg.Name))), n.cfg.Name...)
 	m.piece = append(m.piece, text...)
-	n.seen[m.number] = now
 	n.messages.Add(m, false)
+	n.own = append(n.own, m)
 	n.core.News()
 	return true
 }
 
 // addMessages adds messages to a packet, as far as there is room. The newest is first there, as others expect.
-func (n *Node) addMessages(p *swim.Packet, live int) {
+func (n *Node) addMessages(now time.Duration, p *swim.Packet, live int) {
+	if live-1 > n.cfg.Protocol.GossipNodes { // a round leaves some out
+		live = max(live, fewMembers)
+	}
 	before := len(p.Pieces)
 	n.messages.Take(live, func(m *message) bool {
 		fits := p.Room >= len(m.piece)+pieceHead
 		n.crowded = n.crowded || !fits
+		if fits && m.since == member.Never {
+			m.since, n.seen[m.number] = now, now
+		} else if m.since == member.Never {
+			n.core.LeftOver()
+		}
 		return fits && n.addPiece(p, m.piece)
 	})
 	slices.Reverse(p.Pieces[before:])
+	for len(n.own) > 0 && !n.messages.Has(n.own[0]) {
+		n.own[0], n.own = nil, n.own[1:]
+	}
+	if len(n.own) > 0 && n.core.View().Self().State == member.Left {
+		n.crowded = true // the owner waits for them: see Departed
+	}
+}
+
+// Departed is that of the core, but done waits until our own messages are sent as often as any other: nobody else has them yet.
+// If no member has heard that we go, there is nobody to send them to.
+func (n *Node) Departed() (heard, missed int, done bool) {
+	heard, missed, done = n.core.Departed()
+	return heard, missed, done && (heard == 0 || len(n.own) == 0)
+}
+
+// Unsent is how many of our own messages wait, and were in no packet yet.
+func (n *Node) Unsent() (count int) {
+	for _, m := range n.own {
+		if m.since == member.Never {
+			count++
+		}
+	}
+	return count
+}
+
+// forgetMessages stops passing on old messages, and forgets much older ones. While new ones fill all packets, copies of the others
+// wait. If they were sent when members have forgotten the message, these would handle it again.
+func (n *Node) forgetMessages(now time.Duration) {
+	n.messages.DropFunc(func(m *message) bool { return now-m.since >= sweepInterval })
+	maps.DeleteFunc(n.seen, func(_ uint64, at time.Duration) bool { return now-at >= keepValues })
 }
 
 // noteInput notes that this process runs. If it stood still for long, others may have forgotten the messages that wait in its
@@ -99,8 +144,8 @@ func (n *Node) hearMessage(now time.Duration, piece []byte) {
 		return
 	}
 	n.seen[number] = now
-	if len(piece) <= n.longest && n.messages.Len() < maxMessages/2 { // otherwise others pass it on
-		n.messages.Add(&message{number, bytes.Clone(piece)}, false)
+	if len(piece) <= n.longest && n.messages.Len()-len(n.own) < maxMessages { // otherwise others pass it on
+		n.messages.Add(&message{number, bytes.Clone(piece), member.Never}, false)
 		n.core.News()
 	}
 	m := n.core.View().Get(string(piece[messageHead:end]))

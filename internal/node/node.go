@@ -67,6 +67,7 @@ type Node struct {
 	wire       Wire
 	news       *gossip.Queue[string]   // whose values there are to tell
 	messages   *gossip.Queue[*message] // of the program, to all
+	own        []*message              // ours among them, from the oldest that is still to be sent
 	seen       map[uint64]time.Duration
 	sent       uint64                  // number of our latest message
 	handled    map[string]uint64       // and of the one that was handled last, by sender
@@ -85,7 +86,7 @@ type Node struct {
 	voting     voting
 	longest    int           // piece that fits into a packet of ours. Bytes
 	waiting    bool          // the owner has messages of the program
-	crowded    bool          // a packet had no room for all messages
+	crowded    bool          // a packet had no room for all messages, or they cannot wait
 	divided    bool          // some members do not list us
 	valuesNext bool          // values come first in the next packet, and not messages
 	sweep      time.Duration // when to look for values that nobody needs
@@ -143,7 +144,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	n.news = gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes)
 	n.messages = gossip.NewQueue[*message](2*cfg.RetransmitMult, cfg.GossipNodes) // nothing repairs a message whose copies are all lost
 	n.messages.Together = cfg.GossipNodes > 0
-	n.handled, n.held = map[string]uint64{}, nil
+	n.handled, n.held, n.own = map[string]uint64{}, nil, nil
 	n.seen, n.early, n.earlyBytes = map[uint64]time.Duration{}, map[string][]earlyPiece{}, 0
 	n.goodbyes, n.known = map[string]goodbye{}, map[string]knowledge{}
 	n.arriving, n.pull = map[string]*arrival{}, pull{room: 4 * leastPull}
@@ -208,6 +209,7 @@ func (n *Node) Tick(now, wall time.Duration) {
 	if now >= n.sweep && !n.memberlist {
 		n.sweep = now + sweepInterval
 		n.forgetGone(now)
+		n.forgetMessages(now)
 	}
 }
 
@@ -236,6 +238,7 @@ func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
 func (n *Node) ready(now time.Duration, r *swim.Ready) {
 	if n.messages.Len() > 0 && (n.core.View().Others() == 0 || n.isBehind(now)) {
 		n.messages.Clear() // they are not for those who come later
+		n.own = nil
 	}
 	n.followCore(now)
 	n.core.Ready(now, n.waiting || n.news.Len()+n.messages.Len()+len(n.arriving) > 0, r)
@@ -253,7 +256,7 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 	kept := 0
 	for i := range r.Packets {
 		p := &r.Packets[i]
-		if n.fillPacket(p); n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
+		if n.fillPacket(now, p); n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
 			if kept < i { // a copy would share the memory of its claims, which the core uses again
 				r.Packets[kept], *p = *p, r.Packets[kept]
 			}

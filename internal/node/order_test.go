@@ -60,3 +60,38 @@ func TestALostMessageHoldsUpNobodyForLong(t *testing.T) {
 		t.Errorf("a second later: %q, want %q", got, want)
 	}
 }
+
+// Each message of a burst goes along the graph first, and not only the one that begins it: random members would leave some out.
+// A small cluster gets as many copies as one of ten, unless a round reaches all of it.
+func TestHowABurstOfMessagesIsSent(t *testing.T) {
+	for others, copies := range map[int]int{3: 8, 4: 16, 8: 16, 30: 16} {
+		n, _ := amid(t, others)
+		const burst = 4
+		for range burst {
+			n.Broadcast(make([]byte, 1000))
+		}
+		to := map[string][]string{}
+		var r swim.Ready
+		for now := time.Duration(0); now < time.Second; now = r.Next {
+			n.Tick(now, now)
+			n.Ready(now, &r, nil)
+			for _, p := range r.Packets {
+				for _, piece := range p.Pieces {
+					to[string(piece)] = append(to[string(piece)], p.To.Name)
+				}
+			}
+		}
+		first := map[string]bool{}
+		for _, names := range to {
+			if len(names) != copies {
+				t.Fatalf("among %d others, a message is sent %d times, and not %d", others, len(names), copies)
+			}
+			for _, name := range names[:2] { // the third successor may be the node itself
+				first[name] = true
+			}
+		}
+		if len(to) != burst || len(first) != 2 {
+			t.Errorf("among %d others, %d of %d messages are sent, and first to %v", others, len(to), burst, first)
+		}
+	}
+}

@@ -49,7 +49,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 const pieceHead = 3
 
 // fillPacket adds values and messages to a packet, as far as there is room.
-func (n *Node) fillPacket(p *swim.Packet) {
+func (n *Node) fillPacket(now time.Duration, p *swim.Packet) {
 	live := n.core.View().Live()
 	if !n.memberlist && p.Probe.Kind == probe.Ack {
 		n.addAccount(&p.Probe)
@@ -63,9 +63,9 @@ func (n *Node) fillPacket(p *swim.Packet) {
 	}
 	if n.valuesNext = !n.valuesNext; n.valuesNext { // neither kind holds up the other
 		n.addValues(p, live, added)
-		n.addMessages(p, live)
+		n.addMessages(now, p, live)
 	} else {
-		n.addMessages(p, live)
+		n.addMessages(now, p, live)
 		n.addValues(p, live, added)
 	}
 }

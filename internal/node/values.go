@@ -215,9 +215,4 @@ func (n *Node) forgetGone(now time.Duration) {
 			delete(n.handled, name)
 		}
 	}
-	for id, at := range n.seen {
-		if now-at >= keepValues {
-			delete(n.seen, id)
-		}
-	}
 }

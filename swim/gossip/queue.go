@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"maps"
 	"math"
 	"slices"
 )
@@ -58,6 +59,14 @@ func (q *Queue[T]) Drop(item T) {
 		i := slices.Index(*list, e)
 		*list = slices.Delete(*list, i, i+1)
 		delete(q.news, item)
+	}
+}
+
+// DropFunc forgets all news for which old is true.
+func (q *Queue[T]) DropFunc(old func(T) bool) {
+	maps.DeleteFunc(q.news, func(item T, _ *news[T]) bool { return old(item) })
+	for i, list := range q.ranks {
+		q.ranks[i] = slices.DeleteFunc(list, func(e *news[T]) bool { return !q.Has(e.item) })
 	}
 }
 

@@ -15,6 +15,7 @@ type Rounds struct {
 	rng      *rand.Rand
 	next     time.Duration // not before this time
 	fresh    bool          // there is news that no round has told
+	leftOver bool          // there is some for which the last round had no room
 }
 
 // NewRounds makes rounds to as many members as nodes says, at most one per interval on average. If
@@ -25,6 +26,10 @@ func NewRounds(interval time.Duration, nodes int, rng *rand.Rand) *Rounds {
 
 // Fresh says that there is something that was not told yet.
 func (r *Rounds) Fresh() { r.fresh = true }
+
+// LeftOver says that something was not told yet for lack of room. The next round goes to the same members as for fresh news, but
+// no earlier for that.
+func (r *Rounds) LeftOver() { r.leftOver = true }
 
 // Hurry says that the last round had no room for all that is new. The next one comes soon, or at once if more is new.
 func (r *Rounds) Hurry(now time.Duration) {
@@ -61,10 +66,10 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 		return nil, false
 	}
 	r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
-	if r.fresh && view.Suspects() < 2 {
+	if (r.fresh || r.leftOver) && view.Suspects() < 2 {
 		targets = r.successors(view)
 	}
-	r.fresh = false
+	r.fresh, r.leftOver = false, false
 	return targets, true
 }
 
