@@ -70,13 +70,16 @@ func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
 		writer.Meet(many)
 		synctest.Wait()
 		costs(t, "Set and Member among many members", 20_000, set)
-		costs(t, "EachMember", 0, func() {
+		allocs := testing.AllocsPerRun(20, func() { // bytes would show what the runtime allocates for itself now and then
 			for m := range writer.EachMember() {
 				if m.Name == "" {
 					t.Error("a member without a name")
 				}
 			}
 		})
+		if allocs > 0 {
+			t.Errorf("EachMember allocates %v times", allocs)
+		}
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -204,10 +205,15 @@ func TestErrorsNameWhatIsWrong(t *testing.T) {
 // A keeping program works later with what it was given, as many do in another goroutine.
 type keeping struct {
 	*program
-	states [][]byte
+	merging sync.Mutex // several members may join at once
+	states  [][]byte
 }
 
-func (k *keeping) MergeRemoteState(b []byte, _ bool) { k.states = append(k.states, b) }
+func (k *keeping) MergeRemoteState(b []byte, _ bool) {
+	k.merging.Lock()
+	defer k.merging.Unlock()
+	k.states = append(k.states, b)
+}
 
 func TestAProgramMayKeepTheStatesOfOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
