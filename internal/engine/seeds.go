@@ -74,6 +74,10 @@ func (s *Seeds) look(ctx context.Context) {
 	names, bad := s.names(listing)
 	cancel()
 	s.mu.Lock()
+	if ctx.Err() != nil { // Wait may have begun
+		s.mu.Unlock()
+		return
+	}
 	places := map[string]*place{}
 	for _, name := range names {
 		p := s.places[name]
@@ -156,8 +160,13 @@ func isSilence(err error) bool {
 	return errors.As(err, &silence) && silence.Timeout()
 }
 
-// Wait waits for look-ups that are under way. They end with the context of Find.
-func (s *Seeds) Wait() { s.group.Wait() }
+// Wait waits for look-ups that are under way. They end with the context of Find, and after that none begins.
+func (s *Seeds) Wait() {
+	s.mu.Lock() // until look has begun all that it will
+	group := &s.group
+	s.mu.Unlock()
+	group.Wait()
+}
 
 // Tried notes the result of looking for others at an address, see Config.Tried.
 func (s *Seeds) Tried(at netip.AddrPort, err error) {

@@ -48,3 +48,21 @@ func TestTheLastAddressesCountWhileNameServersAreSilent(t *testing.T) {
 		s.Wait()
 	})
 }
+
+// Whoever has ended the context and waited knows that no look-up runs, although another goroutine still calls Find.
+func TestNoLookUpBeginsAfterTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		var s *Seeds
+		s = NewSeeds(func(context.Context) ([]string, error) {
+			cancel()
+			s.Wait()
+			return []string{"seed"}, nil
+		}, func(context.Context, string) ([]netip.AddrPort, error) {
+			t.Error("a look-up begins after Wait has returned")
+			return nil, nil
+		})
+		s.Find(ctx, netip.AddrPort{}, true)
+		synctest.Wait()
+	})
+}
