@@ -251,7 +251,9 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 	if ioDeadline <= 0 {
 		ioDeadline = idleTimeout
 	}
-	defer context.AfterFunc(l.life, func() { _ = listener.Close() })()
+	closeListener := sync.OnceFunc(func() { _ = listener.Close() })
+	defer closeListener() // waits for the first call, so that the port is free
+	defer context.AfterFunc(l.life, closeListener)()
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
 	for {

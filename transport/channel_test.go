@@ -283,3 +283,30 @@ func TestAChannelForgetsOldConnections(t *testing.T) {
 	}
 	eventually(t, "the connections are forgotten", func() bool { runtime.GC(); return forgotten.Load() == 10 })
 }
+
+// When RunOnRcvData has returned, its port is free for the next one.
+func TestAChannelThatHasEndedHasClosedItsListener(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	slow := &slowListener{Listener: listener}
+	l := NewRunnableMessageChannel(listener.Addr().String(), answer).(*listening)
+	l.Close()
+	if l.serve(slow, 0); !slow.closed.Load() {
+		t.Error("the listener is still being closed")
+	}
+}
+
+// A slowListener ends Accept at once, and then takes a moment to close.
+type slowListener struct {
+	net.Listener
+	closed atomic.Bool
+}
+
+func (l *slowListener) Close() error {
+	defer l.closed.Store(true)
+	err := l.Listener.Close()
+	<-time.After(10 * time.Millisecond)
+	return err
+}
