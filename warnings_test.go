@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -237,11 +238,12 @@ func (l narrowListener) Accept() (net.Conn, error) {
 
 type narrowConn struct {
 	net.Conn
-	lost bool
+	lost atomic.Bool
 }
 
 func (c *narrowConn) Write(b []byte) (int, error) {
-	if c.lost = c.lost || len(b) > 1280; c.lost {
+	if len(b) > 1280 || c.lost.Load() {
+		c.lost.Store(true)
 		return len(b), nil
 	}
 	return c.Conn.Write(b)
@@ -249,7 +251,7 @@ func (c *narrowConn) Write(b []byte) (int, error) {
 
 // Close is what the other side never hears of, either.
 func (c *narrowConn) Close() error {
-	if c.lost {
+	if c.lost.Load() {
 		return nil
 	}
 	return c.Conn.Close()
