@@ -43,9 +43,16 @@ func setting(t *testing.T, f func(set func(), writer, reader *nekton.Node)) {
 	})
 }
 
-// costs fails the test if f allocates more, in all goroutines. Memory stands for work here: what copies or sorts a table allocates it.
+// costs fails the test if f allocates more. Memory stands for work here: what copies or sorts a table allocates it.
 func costs(t *testing.T, what string, most uint64, f func()) {
 	t.Helper()
+	if each := bytesPerCall(f); each > most {
+		t.Errorf("%s: %d bytes are allocated, want %d at most", what, each, most)
+	}
+}
+
+// bytesPerCall is how much all goroutines allocate while f runs.
+func bytesPerCall(f func()) uint64 {
 	const runs = 20
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -53,9 +60,7 @@ func costs(t *testing.T, what string, most uint64, f func()) {
 		f()
 	}
 	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / runs; each > most {
-		t.Errorf("%s: %d bytes are allocated, want %d at most", what, each, most)
-	}
+	return (after.TotalAlloc - before.TotalAlloc) / runs
 }
 
 // A change of one of many values costs the work of one, at the node that makes it and at those that read it.
@@ -70,17 +75,36 @@ func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
 		writer.Meet(many)
 		synctest.Wait()
 		costs(t, "Set and Member among many members", 20_000, set)
-		allocs := testing.AllocsPerRun(20, func() { // bytes would show what the runtime allocates for itself now and then
-			for m := range writer.EachMember() {
-				if m.Name == "" {
-					t.Error("a member without a name")
-				}
-			}
-		})
-		if allocs > 0 {
-			t.Errorf("EachMember allocates %v times", allocs)
-		}
 	})
+}
+
+// EachMember allocates nothing, also in the first call after a change. The runtime allocates for itself now and then, so a second
+// cluster has the last word: what EachMember allocates shows in both.
+func TestEachMemberAllocatesNothing(t *testing.T) {
+	measure := func() (each uint64) {
+		virtual(t, 2, nil, func(c *cluster) {
+			n := c.nodes[0]
+			n.Meet(many)
+			if err := n.Set("key", 1); err != nil {
+				c.Fatal(err)
+			}
+			synctest.Wait()
+			each = bytesPerCall(func() { visitMembers(t, n) })
+		})
+		return each
+	}
+	if each := measure(); each > 0 && measure() > 0 {
+		t.Errorf("%d bytes are allocated", each)
+	}
+}
+
+// visitMembers is a function of its own. The compiler copies the closures of measure, and inlines no iterator in the copies.
+func visitMembers(t *testing.T, n *nekton.Node) {
+	for m := range n.EachMember() {
+		if m.Name == "" {
+			t.Error("a member without a name")
+		}
+	}
 }
 
 // BenchmarkSet changes one of many values among many members, and looks a member up.
