@@ -291,19 +291,6 @@ func (s *Stream) Limits() Limits { return s.conn.pool.cfg.Limits }
 // Renew gives the stream its whole time again, from now on.
 func (s *Stream) Renew() { _ = s.conn.SetDeadline(time.Now().Add(s.Limits().Timeout)) }
 
-// Stay waits until the other side or the node ends the stream, however long that takes. It is for streams on which nothing is
-// sent. The systems at both ends ask each other now and then, so that no router forgets the stream, and a host that is gone
-// is noticed.
-func (s *Stream) Stay() {
-	if tcp, ok := s.conn.Conn.(interface {
-		SetKeepAliveConfig(net.KeepAliveConfig) error
-	}); ok {
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interval: 15 * time.Second, Count: 4})
-	}
-	_ = s.conn.Conn.SetDeadline(time.Time{})
-	_, _ = s.conn.Conn.Read(make([]byte, 1)) // not by s.conn, since a stream that waits there may have to make room
-}
-
 // Prove says that something authentic has come on a stream that another node has opened, which ends the
 // limits of a stranger. It is called by the goroutine that reads.
 func (s *Stream) Prove() {
