@@ -106,11 +106,14 @@ func (n *Node) run(t transport.Transport) error {
 			return fmt.Errorf("value %q: %w", key, err)
 		}
 	}
-	n.engine = engine.Start(us, engine.Config{
+	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
 		Logger: n.config.Logger, Follow: n.follow, Answer: n.answer, Tried: n.haveTried, Describe: n.describe,
 	})
 	n.warnOfConfig()
+	n.mu.Lock() // a process with the same name can stop this node as soon as it runs, and stop must find all goroutines started
+	defer n.mu.Unlock()
+	n.engine.Run()
 	n.spawn(func() { n.locate(t.LocalAddr(), located) })
 	n.spawn(n.look)
 	n.spawn(n.warn)

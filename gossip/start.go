@@ -95,7 +95,7 @@ func (g *gossiper) open() error {
 	if err != nil {
 		return errors.Join(err, carrier.Close())
 	}
-	e := engine.Start(g.node, engine.Config{
+	e := engine.New(g.node, engine.Config{
 		Transport: carrier, Advertise: at, Layer: seal.V2(nil), Wire: wirev2.New(g.meta.ClusterId + "\x00" + g.meta.GossipVersion),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
 		Follow: g.follow, Answer: noMessages, Tried: g.tried, Other: g.onMemberlist, Describe: g.describe,
@@ -103,6 +103,7 @@ func (g *gossiper) open() error {
 	g.mu.Lock()
 	g.engine = e
 	g.mu.Unlock()
+	e.Run()
 	g.group.Add(1)
 	go g.watch()
 	return nil

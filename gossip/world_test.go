@@ -176,12 +176,13 @@ func (w *world) original(id string, seeds ...string) *original {
 	if err != nil {
 		w.Fatal(err)
 	}
-	o.Engine = engine.Start(n, engine.Config{
+	o.Engine = engine.New(n, engine.Config{
 		Transport: carrier, Advertise: carrier.LocalAddr(), Layer: layer, Wire: wirev1.Wire{}, Logger: slog.Default(),
 		Follow: func(time.Duration, *node.Node, []node.Event) {}, Tried: func(netip.AddrPort, error) {},
 		Answer:  func(string, []byte) ([]byte, error) { return nil, errors.New("none") },
 		Program: engine.Program{State: o.state, Merge: o.merge},
 	})
+	o.Run()
 	var addrs []netip.AddrPort
 	for _, seed := range seeds {
 		addrs = append(addrs, netip.MustParseAddrPort(at(seed)))

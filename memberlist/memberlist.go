@@ -136,10 +136,11 @@ func (m *Memberlist) start() error {
 	if own {
 		cfg.Send = carrier.send
 	}
-	m.engine = engine.Start(n, cfg)
+	m.engine = engine.New(n, cfg)
 	m.mu.Lock()
 	m.core = n.Core()
 	m.mu.Unlock()
+	m.engine.Run()
 	if own {
 		go carrier.deliver(m.engine)
 	}

@@ -117,8 +117,9 @@ type output struct {
 	buffers seal.Buffers
 }
 
-// Start makes the node a member, alone at first. From now on it belongs to the engine; use Do.
-func Start(n *node.Node, cfg Config) *Engine {
+// New makes the node a member, alone at first. From then on the node belongs to the engine; use Do. The engine reads nothing from the
+// network until Run, so the owner can finish its own setup before any request reaches its callbacks.
+func New(n *node.Node, cfg Config) *Engine {
 	if cfg.Lock == nil {
 		cfg.Lock = new(sync.Mutex)
 	}
@@ -126,9 +127,13 @@ func Start(n *node.Node, cfg Config) *Engine {
 	cfg.Streams.Member = e.lives
 	e.streams = transport.NewStreams(cfg.Transport, cfg.Streams)
 	e.open()
+	return e
+}
+
+// Run starts to read packets and accept connections. It does not block. Call it once, before Close.
+func (e *Engine) Run() {
 	e.spawn(e.read)
 	e.spawn(func() { e.streams.Serve(e.serve) })
-	return e
 }
 
 // Beside makes another node of ours a member, on memberlist's wire, with the address, the lock and
