@@ -57,13 +57,16 @@ func (n *Node) haveTried(addr netip.AddrPort, err error) {
 	n.seeds.Tried(addr, err)
 }
 
-// joined reports whether the node has met another one, or there is none to meet.
-func (n *Node) joined(node *node.Node) bool {
+// joined reports whether the node has caught up with another member at some time, or has no member to join. It is called with the
+// engine's lock held.
+func (n *Node) joined(*node.Node) bool {
+	return n.engine.HasJoinedLocked() || n.alone() && !n.expectsOthers()
+}
+
+// expectsOthers reports whether Config.Join or Config.Discover names another node, or may do so once its names are resolved.
+func (n *Node) expectsOthers() bool {
 	found := n.seeds.Outcome()
-	if !n.alone() {
-		return found.Met && !node.Meeting()
-	}
-	return !found.Open && found.Err == nil && !found.Others
+	return found.Open || found.Err != nil || found.Others
 }
 
 // whyAlone says why nobody was found.

@@ -74,7 +74,7 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 		if !node.IsOpen() {
 			return
 		}
-		if n.alone() && !n.joined(node) {
+		if n.alone() && n.expectsOthers() {
 			add("the node is alone, and goes on trying", "error", n.whyAlone())
 		}
 		view := core.View()

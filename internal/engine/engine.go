@@ -103,6 +103,7 @@ type Engine struct {
 	filled   atomic.Bool                         // the program had messages when it was asked last
 	dialling atomic.Int32                        // streams that carry pings
 	sending  atomic.Int32                        // packets that Config.Send is sending
+	joining  joining
 	history  history
 	paths    paths
 	answers  answers
@@ -226,6 +227,7 @@ func (e *Engine) collect(now time.Duration, out *output) {
 	e.node.Waiting(e.filled.Load())
 	e.node.SetEncrypted(e.cfg.Layer.Private())
 	e.events = e.node.Ready(now, &out.ready, e.events[:0])
+	e.updateJoining()
 	for i := range e.events {
 		e.note(&e.events[i])
 		if v := e.events[i].Ping; e.events[i].Kind == node.Pinged {
@@ -461,6 +463,7 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 		now := time.Since(e.began)
 		e.noteEcho(&p.Probe)
 		e.node.Receive(now, from, p)
+		e.noteFingerprint(p.From, p.Print)
 		e.collect(now, out)
 	}
 	e.mu.Unlock()

@@ -244,6 +244,7 @@ func (e *Engine) frame(s *transport.Stream, d *swim.Dial, f *swim.Frame) (answer
 			n.Core().Spoke(f.From.Name, netip.AddrPortFrom(s.Peer().Addr(), 0))
 		}
 		answer, more = n.Frame(now, d, f)
+		e.noteFrame(f)
 	})
 	return answer, more
 }

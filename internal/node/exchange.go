@@ -98,7 +98,8 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 			n.pull.end(now, dial)
 		}
 		n.mergeValues(now, f, &answer, dial == nil || !dial.First.Join)
-		if len(answer.State) > 0 {
+		// A request for values is answered even if we hold none of them yet, or the peer would see a broken connection.
+		if _, asked := EntryIn(f.State, wants); asked {
 			answer.Kind, answer.From = swim.FrameState, repair.Row{Claim: n.core.View().Self().Claim}
 		}
 	case swim.FramePing:
