@@ -39,7 +39,8 @@ func AppendQuestion(state []byte, q report.Question) []byte {
 // AnswerIn returns the answer in the state of an ack. The error is report.ErrSilent if there is none.
 func AnswerIn(state []byte) (a report.Answer, err error) {
 	if b, ok := node.EntryIn(state, hasAnswer); ok {
-		return a, json.Unmarshal(b, &a)
+		err = json.Unmarshal(b, &a)
+		return a, err
 	}
 	return a, report.ErrSilent
 }
