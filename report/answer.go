@@ -35,6 +35,9 @@ type Answer struct {
 	Majority bool              `json:"majority"`         // it is in the majority
 	Keys     []string          `json:"keys,omitempty"`   // fingerprints of its keys; the first one encrypts
 
+	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Older nodes omit it.
+	MissingVoters []string `json:"missingVoters,omitempty"`
+
 	Joined  bool          `json:"joined"`            // it knows the others, or there is nobody to join
 	Health  int           `json:"health"`            // the local health score: 0 is healthy, 7 the worst
 	Late    time.Duration `json:"late,omitempty"`    // how much too late its process was woken in the last minute, at worst

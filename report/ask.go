@@ -98,8 +98,8 @@ func askEach(ctx context.Context, from Source, members []Member, first *Answer) 
 	return replies
 }
 
-// askMember asks a member through the first node, and then directly. If it lists more or fewer members than the first one, its
-// answer has to be whole.
+// askMember asks a member through the first node, and then directly. A summary is relative to the first answer, so the full answer
+// is fetched if the member sees a different number of live members, or the first node does not see it as live.
 func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply {
 	if m.Foreign {
 		return Reply{Answer: Answer{Name: m.Name, Addr: m.Addr}, Err: ErrWire}
@@ -119,7 +119,8 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 			r = direct
 		}
 	}
-	if r.Err == nil && r.live() != first.live() {
+	seen, _ := first.Sees(m.Name)
+	if r.Err == nil && r.Summary && (r.live() != first.live() || !seen.isLive()) {
 		q.Summary, q.Try = false, false
 		if whole := ask(ctx, from, at, q); whole.Err == nil && whole.Name == m.Name {
 			r = whole

@@ -18,10 +18,17 @@ type Finding struct {
 	What    string   `json:"what"`
 	Do      string   `json:"do,omitempty"`   // what helps
 	Note    bool     `json:"note,omitempty"` // nothing is broken, and it is worth knowing
+
+	// Kind is [QuorumLost], [Partition] or [QuorumAtRisk] for a finding about the whole cluster, whose What is a complete sentence. It is
+	// empty for a finding about individual members.
+	Kind string `json:"kind,omitempty"`
 }
 
 // String returns "b and c: what is wrong", without what to do.
 func (f *Finding) String() string {
+	if f.Kind != "" {
+		return f.What
+	}
 	if len(f.Members) > 1 {
 		return "each of " + some(f.Members) + ": " + f.What
 	}
@@ -41,8 +48,7 @@ type sign struct {
 type kind int
 
 const (
-	noMajority kind = iota
-	isDown
+	isDown kind = iota
 	isCutOff
 	isMisjudged
 	isUnmet
@@ -66,15 +72,25 @@ const (
 
 // Findings returns what is wrong, the worst first. before has what the same nodes have said some seconds ago. Then only that counts
 // which was so at both times, since a member may be just starting, or busy for a moment. It may be nil.
-func (c *Cluster) Findings(before *Cluster) (list []Finding) {
+//
+// If there are voters, lost quorum comes first, followed by a partition. Both describe c alone, whatever before says: a node without
+// quorum is not serving, however briefly.
+func (c *Cluster) Findings(before *Cluster) []Finding {
+	s := c.survey()
+	problems, notes := s.quorumFindings()
+	return slices.Concat(problems, s.memberFindings(before), notes)
+}
+
+// memberFindings merges the signs that are present in both surveys into findings about individual members.
+func (s *survey) memberFindings(before *Cluster) (list []Finding) {
 	type mark struct {
 		kind       kind
 		who, other string
 	}
 	then := map[mark]bool{}
 	if before != nil {
-		for _, s := range before.signs() {
-			then[mark{s.kind, s.who, s.other}] = true
+		for _, sign := range before.survey().signs() {
+			then[mark{sign.kind, sign.who, sign.other}] = true
 		}
 	}
 	type text struct {
@@ -82,21 +98,21 @@ func (c *Cluster) Findings(before *Cluster) (list []Finding) {
 		what, do string
 	}
 	at, failed := map[text]int{}, [][2]time.Duration{} // by finding: the latest, and the first
-	signs := c.signs()
+	signs := s.signs()
 	slices.SortStableFunc(signs, func(a, b sign) int { return cmp.Compare(a.kind, b.kind) })
-	for _, s := range signs {
-		if before != nil && !then[mark{s.kind, s.who, s.other}] {
+	for _, sign := range signs {
+		if before != nil && !then[mark{sign.kind, sign.who, sign.other}] {
 			continue
 		}
-		t := text{s.kind, logs.Sentence(s.what), s.do} // other nodes may have written a part of it
+		t := text{sign.kind, logs.Sentence(sign.what), sign.do} // other nodes may have written a part of it
 		i, known := at[t]
 		if !known {
 			i = len(list)
-			at[t], list = i, append(list, Finding{What: t.what, Do: s.do, Note: s.kind >= isSilent})
-			failed = append(failed, [2]time.Duration{s.failed, s.failed})
+			at[t], list = i, append(list, Finding{What: t.what, Do: sign.do, Note: sign.kind >= isSilent})
+			failed = append(failed, [2]time.Duration{sign.failed, sign.failed})
 		}
-		failed[i] = [2]time.Duration{min(failed[i][0], s.failed), max(failed[i][1], s.failed)}
-		list[i].Members = add(list[i].Members, s.who)
+		failed[i] = [2]time.Duration{min(failed[i][0], sign.failed), max(failed[i][1], sign.failed)}
+		list[i].Members = add(list[i].Members, sign.who)
 	}
 	for i := range list {
 		if latest, first := Short(failed[i][0]), Short(failed[i][1]); latest != first {
@@ -109,15 +125,15 @@ func (c *Cluster) Findings(before *Cluster) (list []Finding) {
 }
 
 // signs returns all that looks wrong.
-func (c *Cluster) signs() (all []sign) {
+func (s *survey) signs() (all []sign) {
 	note := func(k kind, who, other, what, do string) { all = append(all, sign{k, who, other, what, do, 0}) }
 	down := map[string]bool{} // or cut off, so that what is between them and others is no news
-	for i := range c.Nodes {
-		r := &c.Nodes[i]
+	for i := range s.Nodes {
+		r := &s.Nodes[i]
 		if down[r.Name] = r.Alone && len(r.Members) > 1; down[r.Name] {
 			continue
 		}
-		if what, do, failed := c.whyDown(r); what != "" {
+		if what, do, failed := s.whyDown(r); what != "" {
 			down[r.Name] = true
 			all = append(all, sign{isDown, r.Name, "", what, do, failed})
 		} else if errors.Is(r.Err, ErrSilent) {
@@ -126,14 +142,13 @@ func (c *Cluster) signs() (all []sign) {
 			note(isSilent, r.Name, "", "speaks memberlist's wire, and so cannot answer", "")
 		}
 	}
-	for i := range c.Nodes {
-		if r := &c.Nodes[i]; r.Err == nil {
-			c.judge(r, note)
+	for i := range s.Nodes {
+		if r := &s.Nodes[i]; r.Err == nil {
+			s.judge(r, note)
 		}
 	}
-	c.comparePaths(down, note)
-	c.compareNodes(note)
-	c.countVotes(down, note)
+	s.comparePaths(down, note)
+	s.compareNodes(note)
 	return all
 }
 
@@ -143,12 +158,12 @@ type noter func(k kind, who, other, what, do string)
 
 // whyDown says what is the matter with a member that does not answer, and how long ago it failed; 0 if it did not. It says nothing if
 // the member answers, or has been gone for long.
-func (c *Cluster) whyDown(r *Reply) (what, do string, failed time.Duration) {
+func (s *survey) whyDown(r *Reply) (what, do string, failed time.Duration) {
 	if r.Err == nil || errors.Is(r.Err, ErrSilent) || errors.Is(r.Err, ErrWire) {
 		return "", "", 0
 	}
 	paths, heard := map[Path]int{}, 0
-	for _, v := range c.views(r.Name) {
+	for _, v := range s.witnesses(r.Name) {
 		if v.speaks() {
 			heard++
 		}
@@ -183,37 +198,20 @@ func (c *Cluster) whyDown(r *Reply) (what, do string, failed time.Duration) {
 	return what, do, failed
 }
 
-// A view is what one node knows of another.
-type view struct {
-	Member
-	by *Reply
-}
-
 // speaks reports whether something came from a member after it was suspect, and it did not object: then it does not hear others.
 func (v *view) speaks() bool {
 	return v.Why != nil && v.Heard.Sub(v.Since.Add(-v.Why.Waited)) > time.Second
 }
 
-// views returns what all others know of a member, but for nodes that are cut off. Of those who gave a summary, it has only what is not
-// as it should be.
-func (c *Cluster) views(name string) (list []view) {
-	for i := range c.Nodes {
-		r := &c.Nodes[i]
-		if m, ok := r.Sees(name); ok && r.Err == nil && r.Name != name && !r.Alone {
-			list = append(list, view{m, r})
-		}
-	}
-	return list
-}
-
 // judge looks at one node that answers.
-func (c *Cluster) judge(r *Reply, note noter) {
+func (s *survey) judge(r *Reply, note noter) {
 	var failed, suspect, hear []string
-	for _, v := range c.views(r.Name) {
-		switch v.State {
-		case Failed:
+	for _, v := range s.witnesses(r.Name) {
+		switch {
+		case s.partitioned(r.Name, v.by.Name):
+		case v.State == Failed:
 			failed = append(failed, v.by.Name)
-		case Suspect:
+		case v.State == Suspect:
 			suspect = append(suspect, v.by.Name)
 		}
 		if v.speaks() {
@@ -222,7 +220,7 @@ func (c *Cluster) judge(r *Reply, note noter) {
 	}
 	hears := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name != r.Name && r.Time.Sub(m.Heard) < justNow })
 	switch {
-	case len(c.Nodes) == 1 && !r.Joined:
+	case len(s.Nodes) == 1 && !r.Joined:
 		note(isCutOff, r.Name, "", "runs alone, and has not reached any of the nodes that it is to join",
 			"its log says why; compare its Join, its keys and its Cluster with those of the others, and look for a firewall")
 	case r.Alone && len(hear) > 0:
@@ -239,7 +237,7 @@ func (c *Cluster) judge(r *Reply, note noter) {
 		note(isCutOff, r.Name, "", "reaches others, and nobody can reach it", "see its Advertise, and whether a firewall lets others in")
 	}
 	for _, u := range r.Unmet {
-		if slices.ContainsFunc(c.views(u.Name), func(v view) bool { return v.State == Failed && !v.by.hasNotMet(u.Name) }) {
+		if s.failedAfterJoin[u.Name] {
 			continue // the same process has failed for another node, and this one had never met it
 		}
 		note(isUnmet, u.Name, "", fmt.Sprintf("wants to be a member, and does not answer at %v, where it says that it is", u.Addr),
@@ -270,11 +268,6 @@ func (c *Cluster) judge(r *Reply, note noter) {
 	}
 }
 
-// hasNotMet reports whether a node knows of a member only that others have heard of it.
-func (a *Answer) hasNotMet(name string) bool {
-	return slices.ContainsFunc(a.Unmet, func(u Unmet) bool { return u.Name == name })
-}
-
 // rivalOf returns a name that has gone from one address to another and back within a few minutes.
 func rivalOf(r *Reply) string {
 	places := map[string][]string{}
@@ -298,7 +291,7 @@ func rivalOf(r *Reply) string {
 
 // comparePaths finds out between whom something does not get through. If that is so between one node and several others, it is
 // most likely the network of that node.
-func (c *Cluster) comparePaths(down map[string]bool, note noter) {
+func (s *survey) comparePaths(down map[string]bool, note noter) {
 	texts := map[Path][2]string{
 		NoPackets: {"only TCP gets through", "open UDP in firewalls on the way, in both directions"},
 		NoStreams: {"only UDP gets through", "open TCP in firewalls on the way, in both directions"},
@@ -309,30 +302,25 @@ func (c *Cluster) comparePaths(down map[string]bool, note noter) {
 		Hanging:  {"connections open, and nothing follows", "look for a firewall or a proxy on the way"},
 	}
 	for _, path := range slices.Sorted(maps.Keys(texts)) {
-		with := map[string][]string{}
-		for _, r := range c.Nodes {
-			for _, m := range r.Members {
-				if r.Err == nil && m.Path == path && !down[m.Name] && !down[r.Name] {
-					with[r.Name], with[m.Name] = add(with[r.Name], m.Name), add(with[m.Name], r.Name)
+		broken := brokenPaths{}
+		for i := range s.Nodes {
+			r := &s.Nodes[i]
+			for j := range r.Members {
+				m := &r.Members[j]
+				explained := down[m.Name] || down[r.Name] || path == Nothing && s.partitioned(r.Name, m.Name)
+				if r.Err == nil && m.Path == path && !explained {
+					broken.add(r.Name, m.Name)
 				}
 			}
 		}
-		for len(with) > 0 {
-			worst := slices.MaxFunc(slices.Sorted(maps.Keys(with)), func(a, b string) int { return cmp.Compare(len(with[a]), len(with[b])) })
-			others := with[worst]
-			note(badPath, worst, string(path), fmt.Sprintf("between it and %s, %s", some(others), texts[path][0]), texts[path][1])
-			delete(with, worst)
-			for _, o := range others {
-				if with[o] = slices.DeleteFunc(with[o], func(name string) bool { return name == worst }); len(with[o]) == 0 {
-					delete(with, o)
-				}
-			}
+		for name, peers := range broken.blame() {
+			note(badPath, name, string(path), fmt.Sprintf("between it and %s, %s", some(peers), texts[path][0]), texts[path][1])
 		}
 	}
-	for _, r := range c.Nodes {
+	for _, r := range s.Nodes {
 		var slow time.Duration
-		by, elsewhere, at := 0, 0, Member{}
-		for _, v := range c.views(r.Name) {
+		by, elsewhere, at := 0, 0, new(Member)
+		for _, v := range s.witnesses(r.Name) {
 			if v.by.Summary && v.State == Alive && v.RoundTrip > 20*time.Millisecond {
 				slow, by = max(slow, v.RoundTrip), by+1
 			}
@@ -340,12 +328,16 @@ func (c *Cluster) comparePaths(down map[string]bool, note noter) {
 				elsewhere, at = elsewhere+1, v.Member
 			}
 		}
-		if elsewhere > 0 && elsewhere == c.answering(r.Name) {
+		others := s.answered
+		if r.Err == nil {
+			others--
+		}
+		if elsewhere > 0 && elsewhere == others {
 			const what = "says that it lives at %v, and nobody reaches it there. Others have found it at %v"
 			note(isUnmet, r.Name, "", fmt.Sprintf(what, at.Names, at.Addr),
 				"correct its Advertise, or leave it out if no address is mapped: some nodes may not find it")
 		}
-		if by > len(c.Nodes)/2 {
+		if by > len(s.Nodes)/2 {
 			note(isSlow, r.Name, "", fmt.Sprintf("takes up to %s to answer, and others do not", Short(slow)),
 				"the path to it is slow, or its processor is busy")
 		}
@@ -410,32 +402,4 @@ func orNone(text string) string {
 		return "empty"
 	}
 	return logs.Word(text)
-}
-
-// countVotes finds out whether somebody has the majority.
-func (c *Cluster) countVotes(down map[string]bool, note noter) {
-	if len(c.Nodes) == 0 {
-		return
-	}
-	first := &c.Nodes[0]
-	if len(first.Voters) == 0 || slices.ContainsFunc(c.Nodes, func(r Reply) bool { return r.Err == nil && r.Majority }) {
-		return
-	}
-	for _, name := range first.Voters {
-		_, known := first.Sees(name)
-		if down[name] || !known {
-			note(noMajority, name, "", fmt.Sprintf("missing, so nobody has the majority of the voters %s", some(first.Voters)),
-				"bring them back, or take those that are gone for good out of Voters, on every node")
-		}
-	}
-}
-
-// answering is how many other nodes have answered.
-func (c *Cluster) answering(name string) (count int) {
-	for _, r := range c.Nodes {
-		if r.Err == nil && r.Name != name {
-			count++
-		}
-	}
-	return count
 }

@@ -30,16 +30,23 @@ func (c *Cluster) History(name string) (list []*Moment) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Moment) int { return a.Time.Compare(b.Time) })
-	open := map[[2]string]*Moment{}
+	type witness struct {
+		of   *Moment
+		name string
+	}
+	open, seen := map[[2]string]*Moment{}, map[witness]bool{}
 	for _, m := range all {
 		key := [2]string{m.Member, m.What}
-		if o := open[key]; o != nil && m.Time.Sub(o.Time) < together && !slices.Contains(o.By, m.By[0]) {
-			o.By = add(o.By, m.By[0])
+		if o := open[key]; o != nil && m.Time.Sub(o.Time) < together && !seen[witness{o, m.By[0]}] {
+			o.By, seen[witness{o, m.By[0]}] = append(o.By, m.By[0]), true
 			o.Why = o.Why.with(m.Why)
 			continue
 		}
-		open[key] = &m
+		open[key], seen[witness{&m, m.By[0]}] = &m, true
 		list = append(list, &m)
+	}
+	for _, m := range list {
+		slices.Sort(m.By)
 	}
 	return list
 }
@@ -89,13 +96,14 @@ func (c *Cluster) Why(name string) (story []string) {
 		r := &c.Nodes[i]
 		say("It runs, and has answered just now. It has been a member for %s.", Short(r.Time.Sub(r.Began)))
 	}
-	about := 0
 	for _, f := range c.Findings(nil) {
-		if slices.Contains(f.Members, name) {
-			say("%s: %s.", word, f.What)
-			if about++; f.Do != "" {
-				say("  What helps: %s.", f.Do)
-			}
+		if !slices.Contains(f.Members, name) {
+			continue
+		}
+		f.Members = []string{name}
+		say("%v.", &f)
+		if f.Do != "" {
+			say("  What helps: %s.", f.Do)
 		}
 	}
 	history := c.History(name)

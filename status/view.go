@@ -13,6 +13,7 @@ import (
 type view struct {
 	Pause    int64     `json:"pause"`    // ask again after so many milliseconds
 	Cluster  string    `json:"cluster"`  // its Config.Cluster
+	Quorum   string    `json:"quorum"`   // see report.Cluster.Quorum; empty without voters
 	Names    []string  `json:"names"`    // all members
 	Nodes    []node    `json:"nodes"`    // those that are drawn
 	Broken   []way     `json:"broken"`   // where something does not get through
@@ -46,7 +47,9 @@ type way struct {
 type finding struct {
 	Text string `json:"text"`
 	Do   string `json:"do"`
-	Of   string `json:"of"` // the first member that it is about
+	Of   string `json:"of"`   // the first member that it is about
+	Kind string `json:"kind"` // see report.Finding
+	Note bool   `json:"note"`
 }
 
 type event struct {
@@ -67,14 +70,14 @@ func look(all *report.Cluster, before *view) *view {
 	now := time.Now()
 	v := &view{
 		Pause: pause.Milliseconds(), Cluster: all.Nodes[0].Settings["Cluster"], Zone: now.Format("MST"),
-		Events: []event{}, Broken: []way{}, all: all, at: now,
+		Quorum: all.Quorum(), Events: []event{}, Broken: []way{}, all: all, at: now,
 	}
 	v.draw()
 	if before != nil {
 		v.Pause += int64(len(all.Nodes)) * pausePerMember.Milliseconds()
 		v.Findings = []finding{}
 		for _, f := range all.Findings(before.all) {
-			v.Findings = append(v.Findings, finding{f.String(), f.Do, f.Members[0]})
+			v.Findings = append(v.Findings, finding{f.String(), f.Do, f.Members[0], f.Kind, f.Note})
 		}
 	}
 	history := all.History("")
@@ -86,9 +89,9 @@ func look(all *report.Cluster, before *view) *view {
 
 // draw finds out who believes what of whom.
 func (v *view) draw() {
-	nodes := map[string]*node{}
+	nodes, current := map[string]*node{}, currentMembers(v.all)
 	for i := range v.all.Nodes {
-		if r := &v.all.Nodes[i]; r.Err == nil || !gone(v.all, r.Name) {
+		if r := &v.all.Nodes[i]; r.Err == nil || current[r.Name] {
 			v.Names = append(v.Names, r.Name)
 			nodes[r.Name] = &node{Name: r.Name, Runs: !errors.Is(r.Err, report.ErrEnded), Note: note(r), answers: r.Err == nil}
 		}
@@ -145,15 +148,17 @@ func (v *view) others() (addresses []string) {
 	return addresses
 }
 
-// gone reports whether a member has failed long ago, and nobody holds it alive.
-func gone(all *report.Cluster, name string) bool {
+// currentMembers returns the members that some node sees as live, or that failed or left recently.
+func currentMembers(all *report.Cluster) map[string]bool {
+	current := map[string]bool{}
 	for i := range all.Nodes {
-		m, ok := all.Nodes[i].Sees(name)
-		if ok && (m.State != report.Failed && m.State != report.Left || time.Since(m.Since) < longGone) {
-			return false
+		for _, m := range all.Nodes[i].Members {
+			if m.State != report.Failed && m.State != report.Left || time.Since(m.Since) < longGone {
+				current[m.Name] = true
+			}
 		}
 	}
-	return true
+	return current
 }
 
 // note says in a word or two why a node tells nothing, or that it is not well.

@@ -3,15 +3,18 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )
 
-const doctorHelp = `Asks all members, and says what is broken or differs, the worst first, and what to do about it. The exit
-status is 1 if there is something.
+const doctorHelp = `Queries all members and reports what is broken or inconsistent, the worst first, with a remedy. If the
+cluster has voters, lost quorum and partitions come first. The exit status is 1 if there is a problem, and 0
+if there are only notes, such as "One more failure loses quorum".
 
   nekton doctor 10.0.0.7:7946
 `
@@ -30,8 +33,7 @@ func doctor(ctx context.Context, c *command) error {
 		return err
 	}
 	found := cluster.Findings(nil)
-	broken := func(f report.Finding) bool { return !f.Note }
-	if slices.ContainsFunc(found, broken) {
+	if slices.ContainsFunc(found, isProblem) {
 		fmt.Fprintln(c.err, "Something is odd. Asking once more …")
 		select {
 		case <-time.After(askAgain):
@@ -44,29 +46,49 @@ func doctor(ctx context.Context, c *command) error {
 		}
 		found = cluster.Findings(before)
 	}
+	printDiagnosis(c.out, cluster, found)
+	if slices.ContainsFunc(found, isProblem) {
+		return errTold
+	}
+	return nil
+}
+
+func isProblem(f report.Finding) bool { return !f.Note }
+
+// printDiagnosis prints lost quorum and partitions first, then a summary, then the other findings.
+func printDiagnosis(w io.Writer, cluster *report.Cluster, found []report.Finding) {
+	var paragraphs []string
+	for _, f := range found {
+		text := f.String() + ".\n"
+		if f.Do != "" {
+			text += "  → " + f.Do + "\n"
+		}
+		paragraphs = append(paragraphs, text)
+	}
+	urgent := 0
+	for urgent < len(found) && (found[urgent].Kind == report.QuorumLost || found[urgent].Kind == report.Partition) {
+		urgent++
+	}
+	summary := summarize(cluster, !slices.ContainsFunc(found, isProblem))
+	saidAlready := urgent > 0 && found[urgent-1].Kind == report.Partition
+	if quorum := cluster.Quorum(); quorum != "" && !saidAlready {
+		summary += quorum + ".\n"
+	}
+	fmt.Fprint(w, strings.Join(slices.Insert(paragraphs, urgent, summary), "\n"))
+}
+
+func summarize(cluster *report.Cluster, healthy bool) string {
 	answered := 0
 	for _, r := range cluster.Nodes {
 		if r.Err == nil {
 			answered++
 		}
 	}
-	well := !slices.ContainsFunc(found, broken)
 	switch {
-	case well && len(cluster.Nodes) == 1:
-		fmt.Fprintf(c.out, "All well: %s is the only member.\n", logs.Word(cluster.Nodes[0].Name))
-	case well:
-		fmt.Fprintf(c.out, "All well: %d members agree on who is alive, and on settings, and reach each other.\n", answered)
-	default:
-		fmt.Fprintf(c.out, "%d of %d members have answered.\n", answered, len(cluster.Nodes))
+	case healthy && len(cluster.Nodes) == 1:
+		return fmt.Sprintf("All well: %s is the only member.\n", logs.Word(cluster.Nodes[0].Name))
+	case healthy:
+		return fmt.Sprintf("All well: %d members agree on who is alive, and on settings, and reach each other.\n", answered)
 	}
-	for _, f := range found {
-		fmt.Fprintf(c.out, "\n%v.\n", &f)
-		if f.Do != "" {
-			fmt.Fprintf(c.out, "  → %s\n", f.Do)
-		}
-	}
-	if well {
-		return nil
-	}
-	return errTold
+	return fmt.Sprintf("%d of %d members have answered.\n", answered, len(cluster.Nodes))
 }

@@ -35,6 +35,9 @@ func (e *Engine) Report(q report.Question) report.Answer {
 	for _, id := range e.node.Quorum.Nodes() { // sorted
 		if n, _ := e.node.Quorum.Node(id); n.QuorumMember {
 			a.Voters = append(a.Voters, string(id))
+			if !e.node.Quorum.Votes(id) {
+				a.MissingVoters = append(a.MissingVoters, string(id))
+			}
 		}
 	}
 	a.Name, a.Addr, a.Release, a.Began = self.Name, self.Addr, e.node.Release(self.Name), e.began

@@ -68,12 +68,12 @@ function show(seen) {
 // showFindings changes the texts of the buttons that are there. If they were replaced, a click in that moment would get lost.
 function showFindings(findings) {
   const well = findings ? 'Nothing: all agree, and reach each other.' : 'Looking twice …', list = $('#wrong')
-  const all = findings?.length ? findings : [{text: well, do: '', of: ''}]
+  const all = findings?.some(f => !f.note) ? findings : [{text: well, do: '', of: ''}, ...findings ?? []]
   while (list.children.length > all.length) list.lastChild.remove()
-  all.forEach(({text, do: help, of}, i) => {
+  all.forEach(({text, do: help, of, note}, i) => {
     if (!list.children[i]) list.appendChild(document.createElement('li')).append(document.createElement('button'), document.createElement('p'))
     const item = list.children[i], [button, advice] = item.children
-    item.className = of ? '' : 'well'
+    item.className = note ? 'note' : of ? '' : findings ? 'well' : 'pending'
     button.replaceChildren(...words(text))
     button.onclick = () => of && choose(of)
     advice.replaceChildren(...words(help && `→ ${help}`))
@@ -81,16 +81,21 @@ function showFindings(findings) {
 }
 
 // summarize says the most important in the heading, and in the name of the tab.
-function summarize({cluster: name, names, findings}) {
+function summarize({cluster: name, names, findings, quorum}) {
   const count = {}
   for (const node of cluster.nodes) {
     const {count: votes} = believed(cluster, node.name), most = Object.keys(votes).reduce((a, b) => votes[b] > votes[a] ? b : a)
     count[most] = (count[most] || 0) + 1
   }
   const bad = ['suspect', 'dead'].filter(state => count[state]).map(state => `${count[state]} ${states[state].word}`)
-  const text = `${names.length} member${names.length === 1 ? '' : 's'}${name && ` of ${name}`}${bad.length ? `, ${bad.join(', ')}` : ''}`
+  const lost = quorum === 'Quorum: none', partition = findings?.some(f => f.kind === 'partition')
+  const alarm = lost ? 'Quorum lost: ' : partition ? 'Network partition: ' : ''
+  const members = `${names.length} member${names.length === 1 ? '' : 's'}${name && ` of ${name}`}`
+  const text = alarm + [members, ...bad].join(', ')
+  $('h1').classList.toggle('alarm', !!alarm)
+  $('#quorum').textContent = lost ? '' : quorum
   if ($('h1').textContent !== text) $('h1').textContent = text
-  document.title = `${bad.length || findings?.length ? '✕' : '●'} ${text}`
+  document.title = `${alarm || bad.length || findings?.some(f => !f.note) ? '✕' : '●'} ${text}`
   $('#drawn').textContent = cluster.nodes.length < names.length ? `${cluster.nodes.length} are drawn: those with trouble come first` : ''
 }
 

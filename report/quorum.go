@@ -1,0 +1,294 @@
+package report
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
+// The values of [Finding.Kind]. They occur only in clusters with voters.
+const (
+	// QuorumLost means that nodes have no quorum. Members are the missing voters if no node that answered has quorum, and otherwise
+	// the nodes without it.
+	QuorumLost = "quorum lost"
+	// Partition means that groups of nodes answered the query but do not see each other. Members are the nodes without quorum or, if
+	// all have it, the nodes outside the first group.
+	Partition = "partition"
+	// QuorumAtRisk is a note: one more failure loses quorum. Members are the voters that still count.
+	QuorumAtRisk = "quorum at risk"
+)
+
+// A group is a set of nodes that are on the same side of any partition, have the same voter list, and agree on whether they have quorum.
+type group struct {
+	names            []string
+	quorum           bool
+	side             int
+	voters           []string
+	present, missing []string // the voters that count for the group's first node, and the others
+}
+
+func (g *group) needed() int { return len(g.voters)/2 + 1 }
+
+func (g *group) tally() string {
+	return fmt.Sprintf("%d of %d %s", len(g.present), len(g.voters), verb(g.voters, "voter", "voters"))
+}
+
+// Quorum returns a line that names the nodes with quorum among those that answered: "Quorum: a,b,c (3 of 5 voters)" or
+// "Quorum: none". It is empty if none of them has voters.
+func (c *Cluster) Quorum() string { return quorumLine(c.groups(c.sides())) }
+
+func quorumLine(groups []*group) string {
+	if len(groups) == 0 {
+		return ""
+	}
+	var holders []string
+	for _, g := range groups {
+		if g.quorum {
+			holders = append(holders, fmt.Sprintf("%s (%s)", commaList(g.names), g.tally()))
+		}
+	}
+	return "Quorum: " + cmp.Or(strings.Join(holders, " and "), "none")
+}
+
+// sides numbers the sides of a partition, starting with 0 for that of the first node. It returns nil if no node has voters.
+//
+// A side consists of a node with a full answer and the nodes that it sees as live and that do not see it as failed. AskAll fetches
+// a full answer from every node that the first one does not see as live, so each side has one.
+func (c *Cluster) sides() map[string]int {
+	answered, hasVoters := map[string]*Reply{}, false
+	for i := range c.Nodes {
+		if r := &c.Nodes[i]; r.Err == nil {
+			answered[r.Name], hasVoters = r, hasVoters || len(r.Voters) > 0
+		}
+	}
+	if !hasVoters {
+		return nil
+	}
+	side, next := map[string]int{}, 0
+	for i := range c.Nodes {
+		r := &c.Nodes[i]
+		if _, placed := side[r.Name]; placed || r.Err != nil || r.Summary && !r.seesFailed(c.Nodes[0].Name) {
+			continue
+		}
+		var peers []string
+		joined := next
+		for _, m := range r.Members {
+			if other := answered[m.Name]; other != nil && m.isLive() && !other.seesFailed(r.Name) {
+				peers = append(peers, m.Name)
+				if known, placed := side[m.Name]; placed { // r has just joined, or only some nodes fail to reach it
+					joined = min(joined, known)
+				}
+			}
+		}
+		for _, name := range append(peers, r.Name) {
+			if _, placed := side[name]; !placed {
+				side[name] = joined
+			}
+		}
+		next = max(next, joined+1)
+	}
+	return side
+}
+
+func (m *Member) isLive() bool { return m.State == Alive || m.State == Suspect }
+
+func (a *Answer) seesFailed(name string) bool {
+	m, ok := a.Sees(name)
+	return ok && m.State == Failed
+}
+
+// groups returns the nodes that answered and have voters, in groups.
+func (c *Cluster) groups(side map[string]int) (groups []*group) {
+	type key struct {
+		side   int
+		quorum bool
+		voters string
+	}
+	byKey := map[key]*group{}
+	for i := range c.Nodes {
+		r := &c.Nodes[i]
+		if r.Err != nil || len(r.Voters) == 0 {
+			continue
+		}
+		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n")}
+		if byKey[k] == nil {
+			g := &group{quorum: r.Majority, side: k.side, voters: r.Voters}
+			g.present, g.missing = r.countVoters()
+			byKey[k], groups = g, append(groups, g)
+		}
+		byKey[k].names = add(byKey[k].names, r.Name)
+	}
+	return groups
+}
+
+// countVoters divides the voters into those that count for this node and those that do not. Older nodes send no MissingVoters, so the
+// member list is consulted as well.
+func (a *Answer) countVoters() (present, missing []string) {
+	for _, name := range a.Voters {
+		m, listed := a.Sees(name)
+		_, reported := slices.BinarySearch(a.MissingVoters, name)
+		if reported || listed && !m.isLive() || !listed && !a.Summary {
+			missing = append(missing, name)
+		} else {
+			present = append(present, name)
+		}
+	}
+	return present, missing
+}
+
+// quorumFindings returns the problems with quorum, the worst first, and the notes about it.
+func (s *survey) quorumFindings() (problems, notes []Finding) {
+	groups := s.groups(s.side)
+	sidesWithQuorum := map[int]bool{}
+	for _, g := range groups {
+		if g.quorum {
+			sidesWithQuorum[g.side] = true
+		}
+	}
+	for _, g := range groups {
+		switch {
+		case g.quorum && len(g.present) == g.needed():
+			notes = append(notes, s.quorumAtRisk(g))
+		case g.quorum:
+		case len(sidesWithQuorum) == 0:
+			problems = append(problems, s.quorumLost(g, g.missing))
+		case sidesWithQuorum[g.side]: // on other sides, the partition explains it
+			problems = append(problems, s.quorumLost(g, g.names))
+		}
+	}
+	if f, found := s.partition(groups); found {
+		problems = append(problems, f)
+	}
+	return problems, notes
+}
+
+func (s *survey) quorumAtRisk(g *group) Finding {
+	f := Finding{Kind: QuorumAtRisk, Note: true, Members: g.present, Do: "use at least three voters to tolerate a failure"}
+	f.What = fmt.Sprintf("One more failure loses quorum: %s available (%s)", g.tally(), commaList(g.present))
+	if len(g.missing) > 0 {
+		f.What += ". Missing: " + s.explainMissing(g)
+		f.Do = "restore the missing voters, or replace them with Node.ChangeVoters"
+	}
+	return f
+}
+
+func (s *survey) quorumLost(g *group, about []string) Finding {
+	f := Finding{Kind: QuorumLost, Members: about}
+	if len(about) == 0 {
+		f.Members = g.names
+	}
+	f.What = fmt.Sprintf("Quorum lost on %s: %s available, %d needed", commaList(g.names), g.tally(), g.needed())
+	if len(g.missing) > 0 {
+		f.What += ". Missing: " + s.explainMissing(g)
+	}
+	var unreachable []string
+	for _, name := range g.missing {
+		if s.whyMissing(g, name) == isUnreachable {
+			unreachable = append(unreachable, name)
+		}
+	}
+	f.Do = "restore the missing voters. If they are permanently gone, call Node.SetVoters with the same list on every remaining node"
+	if len(unreachable) >= g.needed() {
+		f.What += fmt.Sprintf(". If this is a network partition, {%s} may have quorum on the other side", commaList(unreachable))
+		f.Do = "run nekton doctor against a missing voter. Do not call Node.SetVoters while they may be running: both sides would have quorum"
+	}
+	return f
+}
+
+// partition returns a finding if the nodes that answered are on more than one side.
+func (s *survey) partition(groups []*group) (f Finding, found bool) {
+	var sides [][]string
+	var withoutQuorum, outside []string
+	for i := range s.Nodes {
+		r := &s.Nodes[i]
+		side, placed := s.side[r.Name]
+		if !placed || r.Err != nil {
+			continue
+		}
+		for len(sides) <= side {
+			sides = append(sides, nil)
+		}
+		sides[side] = add(sides[side], r.Name)
+		if !r.Majority {
+			withoutQuorum = add(withoutQuorum, r.Name)
+		}
+		if side > 0 {
+			outside = add(outside, r.Name)
+		}
+	}
+	if len(sides) < 2 {
+		return f, false
+	}
+	slices.SortStableFunc(sides, func(a, b []string) int { return cmp.Or(cmp.Compare(len(b), len(a)), slices.Compare(a, b)) })
+	var sets []string
+	for _, names := range sides[:min(len(sides), maxListed)] {
+		sets = append(sets, "{"+commaList(names)+"}")
+	}
+	what := sets[0] + " cannot reach " + sets[1]
+	if len(sides) > 2 {
+		what = fmt.Sprintf("%d groups cannot reach each other: %s", len(sides), strings.Join(sets, " "))
+	}
+	f = Finding{Kind: Partition, Members: withoutQuorum, What: "Network partition: " + what + ". " + quorumLine(groups)}
+	f.Do = "check firewalls and routes between the groups; UDP and TCP must be open in both directions"
+	if len(withoutQuorum) == 0 {
+		f.Members = outside
+	}
+	return f, true
+}
+
+const isUnreachable = "unreachable"
+
+// whyMissing says in a few words why a voter does not count for a group.
+func (s *survey) whyMissing(g *group, name string) string {
+	r := s.replies[name]
+	switch {
+	case r != nil && r.Err == nil && len(r.Voters) > 0 && !slices.Equal(r.Voters, g.voters):
+		return "different Voters"
+	case r != nil && r.Err == nil:
+		return "running, but disconnected"
+	case r != nil && errors.Is(r.Err, ErrEnded):
+		return "process exited"
+	case r != nil:
+		return isUnreachable
+	case len(s.views[name]) > 0: // AskAll asks every listed member that has not left
+		return "left"
+	}
+	return "not a member"
+}
+
+// explainMissing returns "c,d (left); e (unreachable)".
+func (s *survey) explainMissing(g *group) string {
+	var reasons []string
+	names := map[string][]string{}
+	for _, name := range g.missing {
+		why := s.whyMissing(g, name)
+		if names[why] == nil {
+			reasons = append(reasons, why)
+		}
+		names[why] = append(names[why], name)
+	}
+	for i, why := range reasons {
+		reasons[i] = fmt.Sprintf("%s (%s)", commaList(names[why]), why)
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// maxListed is how many names, or sides of a partition, a finding lists before it only counts them.
+const maxListed = 7
+
+// commaList returns "a,b,c", or "a,b,c,d,e,f,g and 3 more".
+func commaList(names []string) string {
+	words := make([]string, min(len(names), maxListed))
+	for i := range words {
+		words[i] = logs.Word(names[i])
+	}
+	text := strings.Join(words, ",")
+	if more := len(names) - len(words); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}

@@ -1,0 +1,62 @@
+package report
+
+// A survey indexes the replies of a cluster by member, so that computing all findings takes time linear in the size of the replies.
+type survey struct {
+	*Cluster
+	replies  map[string]*Reply
+	views    map[string][]view // what the other nodes report about a member. A summary contributes only members that are not healthy
+	side     map[string]int    // see Cluster.sides
+	answered int               // number of replies without an error
+
+	// failedAfterJoin has the members that some node reports as failed and not as a pending join.
+	failedAfterJoin map[string]bool
+}
+
+// A view is what one node reports about another.
+type view struct {
+	*Member
+	by *Reply
+}
+
+func (c *Cluster) survey() *survey {
+	s := &survey{Cluster: c, replies: map[string]*Reply{}, views: map[string][]view{}, side: c.sides(), failedAfterJoin: map[string]bool{}}
+	for i := range c.Nodes {
+		r := &c.Nodes[i]
+		if s.replies[r.Name] = r; r.Err != nil {
+			continue
+		}
+		s.answered++
+		unmet := map[string]bool{}
+		for _, u := range r.Unmet {
+			unmet[u.Name] = true
+		}
+		for j := range r.Members {
+			m := &r.Members[j]
+			if m.Name == r.Name {
+				continue
+			}
+			s.views[m.Name] = append(s.views[m.Name], view{m, r})
+			if m.State == Failed && !r.Alone && !unmet[m.Name] {
+				s.failedAfterJoin[m.Name] = true
+			}
+		}
+	}
+	return s
+}
+
+// witnesses returns the views of a member, except those of isolated nodes, which see every member as failed.
+func (s *survey) witnesses(name string) (list []view) {
+	for _, v := range s.views[name] {
+		if !v.by.Alone {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+// partitioned reports whether the Partition finding already says that two nodes cannot reach each other.
+func (s *survey) partitioned(a, b string) bool {
+	x, placedA := s.side[a]
+	y, placedB := s.side[b]
+	return placedA && placedB && x != y
+}
