@@ -106,7 +106,7 @@ func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
 		c.sendPacket(s.To, s.Msg)
 	}
 	for _, d := range out.Dials {
-		c.ready.Dials = append(c.ready.Dials, Dial{To: d.To.Addr, Name: d.To.Name, First: c.pingFrame(d)})
+		c.ready.Dials = append(c.ready.Dials, Dial{To: d.To.Addr, Name: d.To.Name, First: c.pingFrame(d), Verify: d.Life == member.Life{}})
 	}
 	answered, verdicts := out.Answered, out.Verdicts
 	out.Verdicts = nil // the calls below may begin further probes, which use the memory of out again

@@ -26,6 +26,7 @@ type Core struct {
 	farewell  farewell
 	selection *dialect.Selection
 	unmet     []Unmet
+	foreign   foreign
 
 	ready       Ready
 	counts      Stats
@@ -157,7 +158,7 @@ func (c *Core) compareTables(now time.Duration) {
 	regular := c.repairs.Regular(now)
 	if peer := c.repairs.Partner(now, c.view); peer.IsValid() {
 		for _, m := range c.chooseMembers(c.cfg.Partners, member.Member{Claim: member.Claim{Addr: peer}}) {
-			d := c.PushPull(m.Addr)
+			d := c.resync(now, m.Addr)
 			d.First.Bare = !regular
 			c.ready.Dials = append(c.ready.Dials, d)
 		}
@@ -167,12 +168,12 @@ func (c *Core) compareTables(now time.Duration) {
 // seekLost looks for members that we have lost, if it is time to.
 func (c *Core) seekLost(now, wall time.Duration) {
 	for _, place := range c.repairs.Seek(now, wall, c.view, c.members.CutOff) {
-		// Where a table does not name its cluster, a push-pull could unite two of them: a process of another cluster may have
-		// the address of a dead member now.
+		// A process of another cluster may have the address of a failed member. On memberlist's wire protocol a push-pull would merge
+		// the clusters before we could check, so the member has to answer a ping for its name first.
 		if m := c.view.Get(c.view.Whose(place)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(place) {
 			c.handleOutcome(now, c.probes.Ask(now, m, probe.Lost))
 		} else {
-			c.ready.Dials = append(c.ready.Dials, c.PushPull(place))
+			c.ready.Dials = append(c.ready.Dials, c.resync(now, place))
 		}
 	}
 }

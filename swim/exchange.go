@@ -34,6 +34,11 @@ func (c *Core) pingFrame(d probe.Dial) Frame {
 	return f
 }
 
+// ackFrame is the answer to a ping on a stream.
+func (c *Core) ackFrame(ping *Frame) Frame {
+	return Frame{Kind: FrameAck, From: c.ownRow(), Seq: ping.Seq, Print: c.view.Fingerprint()}
+}
+
 // Frame takes a frame of a stream. dial is nil if the other side has opened the stream. It returns our
 // answer, whose kind is 0 if there is none. ok is false if the frame makes no sense there, and was not
 // taken.
@@ -45,6 +50,9 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	}
 	if f.Kind == FrameAck && f.Seq != dial.First.Seq {
 		return answer, false // it may have been recorded
+	}
+	if !c.isTrusted(dial, f) {
+		return c.answerUntrusted(now, dial, f)
 	}
 	var at netip.AddrPort // where the sender has answered us, if it has
 	if dial != nil {
@@ -71,6 +79,9 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 		if len(dial.First.Sums) > 0 { // if none, we were cut off when we asked, and would accuse all others
 			answer.Rows = repair.Better(c.view, f.Buckets, f.Rows)
 		}
+		if !dial.First.Join && (len(dial.First.Sums) == 0 || len(f.Buckets) == 0) {
+			answer.Rows = []repair.Row{answer.From} // the other side may not know us, and then waits for this frame: see isTrusted
+		}
 		meet := probe.Meet
 		if c.view.Live() == 1 {
 			meet = probe.Learn
@@ -80,7 +91,7 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 		c.mergeFrame(now, f, at, probe.Meet)
 		if c.view.Answers(f.From.Name, f.Name, f.Life) {
 			c.reach.ping(now, f.From.Name)
-			answer = Frame{Kind: FrameAck, From: c.ownRow(), Seq: f.Seq, Print: c.view.Fingerprint()}
+			answer = c.ackFrame(f)
 		}
 	case FrameAck:
 		c.mergeFrame(now, f, at, probe.Meet)

@@ -31,6 +31,7 @@ type Stats struct {
 	AnswerTime  time.Duration // how long that took together
 	FalseAlarms int           // suspects that have refuted
 	Full        int           // claims of newcomers who were not listed, since there were MaxMembers
+	Foreign     int           // push-pulls that a process of another cluster has answered at the address of a member
 }
 
 // Stats returns the counts.
@@ -80,6 +81,7 @@ func (c *Core) Meeting() bool { return c.probes.Meeting() }
 // Reached notes at which address a stream has reached us; see member.Table.Move. If others answer, and have not pinged
 // us for ten periods, they do not find us: the host has another address now.
 func (c *Core) Reached(now time.Duration, at netip.Addr) {
+	c.forgiveStall(now)
 	lost := c.members.Astray() || !c.members.CutOff && c.view.Others() > 0 && now-c.reach.pinged > 10*c.cfg.ProbeInterval
 	c.handleChanges(now, c.members.Move(now, at, lost))
 }
@@ -89,7 +91,7 @@ func (c *Core) Reached(now time.Duration, at netip.Addr) {
 func (c *Core) Host(now time.Duration, has []netip.AddrPort) {
 	if c.members.Host(has); c.members.Astray() {
 		for _, m := range c.view.Pick(c.cfg.Rand, 1, func(m member.Member) bool { return m.State == member.Alive }) {
-			c.ready.Dials = append(c.ready.Dials, c.PushPull(m.Addr))
+			c.ready.Dials = append(c.ready.Dials, c.resync(now, m.Addr))
 		}
 	}
 }

@@ -66,6 +66,9 @@ func (c *Core) readNews(now time.Duration, p *Packet) (dead string) {
 
 // notePing notes what a ping says besides its question: its sender lives, and lists us.
 func (c *Core) notePing(now time.Duration, from netip.AddrPort, p *Packet) {
+	if p.Probe.Name != "" && p.Probe.Name != c.cfg.Self.Name {
+		return // it is for a member that had our address, possibly in another cluster
+	}
 	if p.From == c.cfg.Self.Name && !c.view.Here(from) { // a former process asks whether we are there
 		c.ready.Rivals = append(c.ready.Rivals, member.Claim{Name: p.From, Addr: from, State: member.Alive})
 	}

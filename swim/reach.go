@@ -80,7 +80,7 @@ func (c *Core) seekReach(now time.Duration) {
 	}
 	if r.rival != "" && now >= r.again {
 		r.again = now + period
-		d := c.PushPull(c.view.Get(r.rival).Addr)
+		d := c.resync(now, c.view.Get(r.rival).Addr)
 		d.Name, d.First.Bare = r.rival, true
 		c.ready.Dials = append(c.ready.Dials, d)
 	}
@@ -107,7 +107,7 @@ func (c *Core) askForPings() {
 // could not ask for it again.
 func (c *Core) lookForUs(now time.Duration, dial *Dial, table *Frame) {
 	r, with := &c.reach, table.From.Name
-	if dial.First.Join || with == "" {
+	if dial.First.Join || c.view.Live() == 1 || with == "" {
 		return
 	}
 	apart := repair.Apart(c.view, table.Buckets, table.Rows)

@@ -35,8 +35,15 @@ func (e *Engine) complain(at netip.AddrPort) {
 	}
 }
 
-// checkSystem logs that the system gives us no streams, which lasts until somebody does something about it.
+// checkSystem logs the problems around this node that last until an operator fixes them.
 func (e *Engine) checkSystem() {
+	e.mu.Lock()
+	peer, found := e.node.Core().TakeForeign()
+	e.mu.Unlock()
+	if found && e.pace.Due("foreign") {
+		e.cfg.Logger.Warn("nekton: ignoring a process of another cluster at the address of a former member; set Config.Cluster",
+			"addr", peer.Addr, "name", peer.Name)
+	}
 	t := e.Traffic()
 	if failed := e.failed.Swap(t.StreamsFailed); t.StreamsFailed > failed && e.pace.Due("system") {
 		e.cfg.Logger.Warn("nekton: the system opens no streams for this node; is the limit of open files reached (ulimit -n)?",

@@ -1,0 +1,137 @@
+package swim
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+// Addresses are reused, and clusters need not have different names. A ping or a push-pull for a failed member may therefore reach a
+// process of another cluster, even one with the member's name. One membership update in either direction would merge the clusters, so
+// both ends of a connection check whom they are talking to before they merge anything:
+//
+//   - The side that accepts ignores the updates of an unknown process, unless that process joins or addresses this very instance.
+//     It still answers, so that the dialer can decide. A dialer that is satisfied continues with FrameRest, which is merged.
+//   - The side that dials accepts an unknown process only after it has seen its member list: see isOurs.
+//
+// Packets need no such check, because their updates are bound to the receiver's instance: see Mark. The papers do not cover this.
+
+// staleSeed is how long after a member has gone its address may still be a seed only because DNS has not caught up.
+const staleSeed = time.Minute
+
+// resync returns a push-pull with the member that we have, or had, at an address. Any process is accepted at a seed address,
+// because the application has asked to join it.
+func (c *Core) resync(now time.Duration, with netip.AddrPort) Dial {
+	d := c.PushPull(with)
+	if c.cfg.WholeTables { // these have no instance IDs: see seekLost
+		return d
+	}
+	m := c.view.Get(c.view.Whose(with))
+	if !c.repairs.IsSeed(with) || m.State.Live() || m.State != member.Unknown && now < m.Since+staleSeed {
+		d.Verify, d.First.Join = true, false
+	}
+	return d
+}
+
+// knows reports whether the member list has the process of a claim, in any state.
+func (c *Core) knows(claim *member.Claim) bool {
+	m := c.view.Get(claim.Name)
+	return m.State != member.Unknown && m.Stamp.Life == claim.Stamp.Life
+}
+
+// isTrusted reports whether the membership updates of a frame may be merged. dial is nil if the other side has opened the connection.
+func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
+	switch self := c.view.Self(); {
+	case c.cfg.WholeTables || c.knows(&f.From.Claim):
+		return true
+	case f.Kind == FrameOpen:
+		return f.Join
+	case f.Kind == FramePing:
+		return f.Name == self.Name && f.Life == self.Stamp.Life
+	case f.Kind == FrameAck:
+		return !dial.Verify
+	case f.Kind == FrameAnswer:
+		return !dial.Verify || c.isOurs(dial, f)
+	}
+	return true // the later frames of a push-pull that the dialer has accepted
+}
+
+// isOurs reports whether the unknown process that has answered a push-pull belongs to this cluster. It does if it shares a member
+// with us. A member that has restarted without seeds shares none. It is recognized by its name and address, provided that it is
+// alone or lists another member that has restarted in the same way.
+func (c *Core) isOurs(dial *Dial, answer *Frame) bool {
+	for bucket, sum := range dial.First.Sums {
+		if sum != 0 && len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) {
+			return true // equal buckets are left out of the answer
+		}
+	}
+	if slices.ContainsFunc(answer.Rows, func(r repair.Row) bool { return c.knows(&r.Claim) }) {
+		return true
+	}
+	if !c.hadAt(answer.From.Name, dial.To) && !c.repairs.IsSeed(dial.To) {
+		return false
+	}
+	alone := true
+	for _, r := range answer.Rows {
+		if r.State.Live() && r.Name != answer.From.Name {
+			if c.hadAt(r.Name, r.Addr) {
+				return true
+			}
+			alone = false
+		}
+	}
+	return alone
+}
+
+// hadAt reports whether the member list has a name at an address.
+func (c *Core) hadAt(name string, addr netip.AddrPort) bool {
+	m := c.view.Get(name)
+	return m.State != member.Unknown && (m.Addr == addr || m.Says() == addr)
+}
+
+// answerUntrusted is Frame for a frame whose membership updates must not be merged.
+func (c *Core) answerUntrusted(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok bool) {
+	switch f.Kind {
+	case FrameOpen:
+		return c.Answer(f), true
+	case FramePing:
+		if c.view.Answers(f.From.Name, f.Name, f.Life) {
+			return c.ackFrame(f), true
+		}
+	case FrameAck: // the fingerprints differ, so a push-pull follows and decides
+		c.handleOutcome(now, c.probes.Acked(now, f.Seq))
+		c.noteFingerprint(now, dial.First.Name, f.Print)
+	case FrameAnswer:
+		c.rejectForeign(now, f.From.Name, dial.To)
+	}
+	return Frame{}, false
+}
+
+// rejectForeign records that a process of another cluster has answered at a member's address. If it has the member's name, it also
+// acknowledges that member's pings, so no probe would ever fail. It cannot refute a suspicion, though.
+func (c *Core) rejectForeign(now time.Duration, name string, at netip.AddrPort) {
+	c.counts.Foreign++
+	if peer := (probe.Peer{Name: name, Addr: at}); peer != c.foreign.Peer {
+		c.foreign = foreign{Peer: peer, unreported: true}
+	}
+	if m := c.view.Get(name); m.Addr == at && name != c.cfg.Self.Name {
+		c.suspectMember(now, probe.Verdict{Member: m})
+	}
+}
+
+// foreign is the process of another cluster that was found last.
+type foreign struct {
+	probe.Peer
+	unreported bool
+}
+
+// TakeForeign returns the process of another cluster that was last found at the address of a member, unless an earlier call has
+// returned it.
+func (c *Core) TakeForeign() (peer probe.Peer, ok bool) {
+	ok, c.foreign.unreported = c.foreign.unreported, false
+	return c.foreign.Peer, ok
+}
