@@ -162,6 +162,9 @@ func (c *Cluster) Leave(name string, patience time.Duration) {
 // happened tells the observers of an event, and does what the program of the node would do.
 func (c *Cluster) happened(p *process, e Event) {
 	p.goodbye = p.goodbye || e.Kind == Ended
+	if e.Kind == MajorityLost || e.Kind == MajorityGained {
+		p.inMajority = e.Kind == MajorityGained
+	}
 	for _, observe := range c.observers {
 		observe(p, e)
 	}
@@ -238,12 +241,13 @@ func (c *Cluster) up() []*process {
 type fault struct {
 	network.Fault
 	mend  func()
+	began time.Duration
 	until time.Duration // when it ended, or never
 }
 
 // Break adds a fault to the network, until mend is called or a line says heal.
 func (c *Cluster) Break(f network.Fault) (mend func()) {
-	made := &fault{Fault: f, mend: c.net.Break(f), until: notYet}
+	made := &fault{Fault: f, mend: c.net.Break(f), began: c.Now(), until: notYet}
 	c.faults = append(c.faults, made)
 	return func() { made.end(c.Now()) }
 }

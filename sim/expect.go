@@ -131,8 +131,22 @@ func (p *process) read(of, key string) int {
 
 func (c *Cluster) lacksStatus(a *Action, want types.NodeStatus) string {
 	return c.witnesses(a, func(p *process) string {
-		if p.node.Status() != want {
-			return fmt.Sprintf("is %v", p.node.Status())
+		switch status := p.node.Status(); {
+		case status == want:
+			return ""
+		case status == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM && want == types.NODE_STATUS_NOT_IN_QUORUM:
+			return fmt.Sprintf(`is %v: the legacy status waits for QuorumTimeout (%v); to test Node.InMajority, write "out of majority"`,
+				status, c.settings.QuorumTimeout)
+		default:
+			return fmt.Sprintf("is %v", status)
+		}
+	})
+}
+
+func (c *Cluster) lacksMajority(a *Action, want bool) string {
+	return c.witnesses(a, func(p *process) string {
+		if p.inMajority != want {
+			return fmt.Sprintf("has InMajority %v", p.inMajority)
 		}
 		return ""
 	})

@@ -52,6 +52,8 @@ type Condition struct {
 	Leaving bool // it says goodbye
 	CutOff  bool // it hears nobody
 	Status  types.NodeStatus
+
+	InMajority bool // what nekton.Node.InMajority returns
 }
 
 // Condition returns how a node is; ok is false if it was never started.
@@ -62,7 +64,7 @@ func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 	}
 	now = Condition{
 		Started: p.started, Runs: p.runs(), Paused: p.runs() && p.pauses > 0, Leaving: p.runs() && p.leaving != notYet,
-		CutOff: p.runs() && p.alone, Status: p.node.Status(),
+		CutOff: p.runs() && p.alone, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
 	}
 	if !now.Runs {
 		now.Ended = p.end

@@ -32,6 +32,7 @@ type real struct {
 	idle    map[uint64]idle       // streams that stay open
 	last    uint64
 	alone   bool
+	major   bool // as nekton.Node.InMajority
 	leaving bool
 	domains bool
 }
@@ -56,7 +57,9 @@ type idle struct {
 func newNode(s setup) (Node, error) {
 	protocol := node.Protocol(s.GossipIntervals)
 	protocol.ForgivenPause = s.ForgivenPause
-	n, err := node.New(node.Config{Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{}})
+	n, err := node.New(node.Config{
+		Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{}, NoIdleStreams: s.NoIdleStreams,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +128,14 @@ func (r *real) Ready(now time.Duration) (ready Ready) {
 	for i := range r.events {
 		if e := r.translate(&r.events[i]); e.Kind != 0 {
 			ready.Events = append(ready.Events, e)
+		}
+		if r.events[i].Kind == node.Status && r.major != r.Quorum.InQuorum() {
+			r.major = !r.major
+			kind := MajorityLost
+			if r.major {
+				kind = MajorityGained
+			}
+			ready.Events = append(ready.Events, Event{Kind: kind})
 		}
 	}
 	if r.alone != r.Core().CutOff() {

@@ -109,16 +109,19 @@ const (
 	Published                 // a member has changed what it publishes
 	CutOff                    // the node hears nobody
 	Connected                 // and hears somebody again
-	NewStatus                 // the own status is Name now
+	NewStatus                 // the own status in the API of package gossip is Name now
 	Departed                  // the own goodbye was heard, or nobody is left to hear it: the process may end
 	Ended                     // the node can take no part: it was refused, or a later process has its name
+
+	MajorityLost   // nekton.Node.InMajority has turned false
+	MajorityGained // it has turned true
 )
 
 // String says what has happened to a member.
 func (k Kind) String() string {
 	return [...]string{
 		"", "alive", "suspect", "refuted", "dead", "left", "had left", "has published", "hears nobody", "hears somebody", "",
-		"has been heard", "ends",
+		"has been heard", "ends", "InMajority false", "InMajority true",
 	}[k]
 }
 

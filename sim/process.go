@@ -30,7 +30,10 @@ type process struct {
 
 	idle map[int]*talk // idle streams, by the place of the other side on the ring
 
+	inMajority bool
+
 	pauses int
+	paused time.Duration // when the latest pause began
 	inbox  []func()      // what has come during a pause
 	due    time.Duration // when the node wants its Tick
 	wake   time.Duration // when woken is called next
@@ -166,7 +169,7 @@ func (p *process) woken() {
 
 // pause stops the process for a while, as SIGSTOP does: what arrives waits.
 func (p *process) pause(d time.Duration) {
-	p.pauses++
+	p.pauses, p.paused = p.pauses+1, p.cluster.Now()
 	p.cluster.After(d, func() {
 		p.hindered = p.cluster.Now()
 		if p.pauses--; p.pauses > 0 || !p.runs() {

@@ -31,6 +31,10 @@ func (c *Cluster) Report() *Report {
 
 // note takes in what a node has heard.
 func (r *Report) note(p *process, e Event) {
+	if e.Kind == MajorityLost && p.up() {
+		cause := r.c.lastFailure()
+		r.hear(p, majorityLost, [2]any{cause, majorityLost}, cause)
+	}
 	about := r.c.latest(e.Name)
 	if about == nil || about == p {
 		return
@@ -47,6 +51,21 @@ func (r *Report) note(p *process, e Event) {
 			}
 		}
 	}
+}
+
+// majorityLost is the row for the time from a failure until InMajority is false.
+const majorityLost = "majority lost"
+
+// lastFailure is when the latest network fault or pause began, a process ended, or the voters were set.
+func (c *Cluster) lastFailure() time.Duration {
+	at := c.voters.since
+	for _, f := range c.faults {
+		at = max(at, f.began)
+	}
+	for _, p := range c.processes {
+		at = max(at, p.ended, p.paused)
+	}
+	return at
 }
 
 // hear notes that a node has heard a news for the first time, if it was there when that began.
@@ -69,7 +88,7 @@ func (r *Report) hear(p *process, what string, about any, began time.Duration) {
 func (r *Report) Write(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "news\ttimes\tfirst knows\tall know\tslowest\t")
-	for _, what := range []string{"start", "kill", "poweroff", "leave", "publish"} {
+	for _, what := range []string{"start", "kill", "poweroff", "leave", "publish", majorityLost} {
 		var first, last []time.Duration
 		for _, n := range r.news {
 			if n.what == what {

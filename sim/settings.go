@@ -11,7 +11,8 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Settings are the same for all nodes of a cluster.
+// Settings are the same for all nodes of a cluster. They include every field of nekton.Timing, under the same name. QuorumTimeout
+// only delays the status of package gossip, and has no effect on nekton.Node.InMajority.
 type Settings struct {
 	types.GossipIntervals
 	// Cluster is the id of the cluster. Nodes of another one are refused.
@@ -20,6 +21,8 @@ type Settings struct {
 	Memberlist bool
 	// ForgivenPause is how long a suspect has to refute. Zero: SuspicionMult counts.
 	ForgivenPause time.Duration
+	// NoIdleStreams switches off the idle TCP connections that reveal a process crash at once.
+	NoIdleStreams bool
 	// Keys lets the nodes believe each other as if they had keys. Nothing is encrypted.
 	Keys bool
 	// Domains makes quorum a matter of failure domains: see [types.QUORUM_PROVIDER_FAILURE_DOMAINS].
@@ -78,8 +81,8 @@ func (s *Settings) set(name, value string) error {
 		}
 		field.SetInt(int64(n))
 	case bool:
-		field.SetBool(value == "on")
-		if value != "on" && value != "off" {
+		field.SetBool(value == "on" || value == "true")
+		if !field.Bool() && value != "off" && value != "false" {
 			err = fmt.Errorf("%q: want on or off", value)
 		}
 	}

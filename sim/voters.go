@@ -21,10 +21,12 @@ type election struct {
 	goal    []string // of the latest change
 	open    bool     // that change is not done, so some may have other voters than config
 	relapse bool     // a node has started with older voters than others have
+
+	since time.Duration // when the voters were last set, or began to change
 }
 
 func (c *Cluster) tellVoters() {
-	c.voters.goal, c.voters.open = c.voters.config, false
+	c.voters.goal, c.voters.open, c.voters.since = c.voters.config, false, c.Now()
 	for _, p := range c.processes {
 		p.counts = true
 		p.do(func(now time.Duration) { p.node.SetVoters(now, c.voters.config) })
@@ -41,7 +43,7 @@ func (c *Cluster) changeVoters(p *process, names []string) {
 		return
 	}
 	p.do(func(now time.Duration) {
-		c.voters.goal, c.voters.open = names, true
+		c.voters.goal, c.voters.open, c.voters.since = names, true, now
 		change, end := n.ChangeVoters(now, names), c.Later(patienceOfOperators)
 		var look func()
 		look = func() {

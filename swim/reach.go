@@ -107,8 +107,11 @@ func (c *Core) askForPings() {
 // could not ask for it again.
 func (c *Core) lookForUs(now time.Duration, dial *Dial, table *Frame) {
 	r, with := &c.reach, table.From.Name
-	if dial.First.Join || c.view.Live() == 1 || with == "" {
+	if dial.First.Join || with == "" {
 		return
+	}
+	if c.view.Live() == 1 {
+		return // we are joining again, after losing all members
 	}
 	apart := repair.Apart(c.view, table.Buckets, table.Rows)
 	if len(apart) == 0 {

@@ -26,6 +26,8 @@ network. Hours take seconds, and one seed gives one run, on every machine.
   nekton sim -set ProbeInterval=2s                 ... with my settings
   nekton sim "start a,b,c" "wait 5s" "kill a" "wait 10s"
                                                    any lines of the language below
+  nekton sim "start a,b,c" "voters all" "wait 10s" "split a from b,c" "expect a out of majority within 10s"
+                                                   when does InMajority turn false in a partition?
   nekton sim story.txt                             lines from a file; - is the standard input
   nekton sim -list                                 stories: exchanges and famous failures
   nekton sim memberlist-222                        one of them, and what happens here
@@ -46,7 +48,7 @@ func simulate(ctx context.Context, c *command) error {
 	r := simRun{out: c.out}
 	c.IntVar(&r.nodes, "nodes", 64, "on a usual day: how many nodes there are")
 	c.StringVar(&r.loss, "loss", "0%", "on a usual day: the `share` of packets that get lost")
-	c.Func("set", "a setting of all nodes, `NAME=VALUE`; may be repeated. With a wrong name, it lists them all", func(s string) error {
+	c.Func("set", "`NAME=VALUE` of any field of Timing or sim.Settings; may be repeated. A wrong name lists them all", func(s string) error {
 		r.set = append(r.set, s)
 		return nil
 	})

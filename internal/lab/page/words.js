@@ -12,8 +12,8 @@ export function shape(m) {
 
 const statuses = {
   NODE_STATUS_UP: 'in the majority',
-  NODE_STATUS_SUSPECT_NOT_IN_QUORUM: 'perhaps not in the majority',
-  NODE_STATUS_NOT_IN_QUORUM: 'not in the majority',
+  NODE_STATUS_SUSPECT_NOT_IN_QUORUM: 'not in the majority',
+  NODE_STATUS_NOT_IN_QUORUM: 'still not in the majority',
   NODE_STATUS_DOWN: 'takes no part',
 }
 
