@@ -44,7 +44,7 @@ func (e *KeyLengthError) Error() string {
 
 // A Keyring holds the keys of a cluster, and the [Policy] of the nodes that use it. The
 // primary key encrypts; every key decrypts, the primary is tried first. Keys and policy may change
-// while nodes use the keyring, and count from the next packet or stream on. To rotate a key, call
+// while nodes use the keyring, and count from the next packet or request on. To rotate a key, call
 // AddKey on all nodes, then UseKey on all nodes, then RemoveKey on all nodes.
 //
 // The zero value has no keys: until the first one is added, it is as if there were no keyring.

@@ -134,6 +134,7 @@ type crypt struct {
 	nonce   func([]byte)
 	seen    *window // of packets
 	opened  *window // of streams: of their first frames
+	queried *window // the same for streams with a read-only key
 }
 
 // Private is part of [Layer].
@@ -143,5 +144,8 @@ func (c *crypt) Private() bool {
 }
 
 func newCrypt(keys *Keyring) crypt {
-	return crypt{keyring: keys, nonce: new(counter).next, seen: newWindow(maxLate), opened: newWindow(maxLateStreams)}
+	return crypt{
+		keyring: keys, nonce: new(counter).next, seen: newWindow(maxLate), opened: newWindow(maxLateStreams),
+		queried: newWindow(maxLate),
+	}
 }

@@ -415,23 +415,3 @@ func TestStreamsOfBothVersionsAreToldApartByTheirFirstByte(t *testing.T) {
 		t.Error("a stream on which nothing comes is of some version")
 	}
 }
-
-// A node may lose its keys while a stream is open. Both sides go on with the keys that it began with.
-func TestAStreamKeepsItsKeys(t *testing.T) {
-	ours, theirs := ringOf(t, Required, 1), ringOf(t, Required, 1)
-	there, here := connected(t)
-	dialler, acceptor := V2(ours).Stream(new(Buffers), there, transport.Limits{}, true),
-		V2(theirs).Stream(new(Buffers), here, transport.Limits{}, false)
-	for range 2 {
-		for _, turn := range []struct{ from, to Framing }{{dialler, acceptor}, {acceptor, dialler}} {
-			if err := turn.from.Write([]byte("hello")); err != nil {
-				t.Fatal(err)
-			}
-			if got, err := turn.to.Next(); err != nil || string(got) != "hello" {
-				t.Fatalf("heard %q, %v", got, err)
-			}
-			_ = ours.Replace(Required)
-			_ = theirs.Replace(Required, keyOf(2, 16))
-		}
-	}
-}

@@ -114,7 +114,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 	case first[0] == v1Encrypt && ring == nil:
 		return nil, s.reject(DropNoKeys, "the message is encrypted, and encryption is not configured here")
 	case first[0] == v1Encrypt:
-		if message, err = s.decrypt(ring); err != nil {
+		if message, err = s.decrypt(); err != nil {
 			return nil, err
 		}
 		room = nil // who has a key is trusted
@@ -186,7 +186,7 @@ func (s *v1Stream) cutLabel() error {
 }
 
 // decrypt reads an encrypted message. Its memory grows as its bytes arrive.
-func (s *v1Stream) decrypt(ring *ring) ([]byte, error) {
+func (s *v1Stream) decrypt() ([]byte, error) {
 	head := make([]byte, 5)
 	if _, err := io.ReadFull(s.r, head); err != nil {
 		return nil, truncated(err)
@@ -199,6 +199,10 @@ func (s *v1Stream) decrypt(ring *ring) ([]byte, error) {
 	sealed.Reset()
 	if err := wirev1.Fill(sealed, s.r, size); err != nil {
 		return nil, truncated(err)
+	}
+	ring := s.layer.keyring.load() // only now, since a key may have been removed while the message was arriving
+	if ring == nil {
+		return nil, s.reject(DropNoKeys, "the message is encrypted, and encryption is not configured here")
 	}
 	plain, ok := openV1(ring, s.b.plain[:0], sealed.Bytes(), append(head, s.layer.cfg.Label...))
 	if !ok || len(plain) == 0 {

@@ -30,11 +30,14 @@ import (
 // was changed, removed, repeated or sent back, the conversation ends. The nonce of the first
 // frame is taken only once.
 //
+// Both sides load their keys anew for each frame of the dialler, and use the same keys for the response to it. So a removed
+// key stops working on open connections, and a request that was accepted is still answered.
+//
 // A refusal says why the acceptor does not read on. It is in clear and may be forged;
 // it ends the conversation, as cutting the connection would, and does nothing else.
 type v2Stream struct {
 	layer   *v2
-	ring    *ring // as it was when the stream began
+	ring    *ring // as it was at the latest frame of the dialler
 	b       *Buffers
 	conn    net.Conn
 	in      *bufio.Reader
@@ -62,18 +65,21 @@ const refusalLen = 1
 func (l *v2) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing {
 	b = b.forStream()
 	return &v2Stream{
-		layer: l, ring: l.keyring.load(), b: b, conn: conn, in: b.streams.reader(conn, readAhead), left: limits.WithDefaults().Stream,
+		layer: l, b: b, conn: conn, in: b.streams.reader(conn, readAhead), left: limits.WithDefaults().Stream,
 		dialled: dialled,
 	}
 }
 
-// Write sends one message. The first of a stream that we dialled settles whether the conversation is
-// encrypted.
+// Write sends one message. The dialler encrypts it if the conversation is already encrypted, or its policy says so.
 func (s *v2Stream) Write(parts ...[]byte) error {
 	s.b.packet = s.b.packet[:0]
 	size := length(parts)
-	if !s.begun && s.dialled {
-		s.begun, s.sealed = true, s.ring.encrypts()
+	if s.dialled {
+		s.ring = s.layer.keyring.load()
+		s.begun, s.sealed = true, s.sealed || s.ring.encrypts()
+	}
+	if s.sealed && s.ring == nil {
+		return s.reject(DropNoKeys)
 	}
 	if !s.sealed {
 		s.number++
@@ -97,6 +103,9 @@ func (s *v2Stream) Next() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !s.dialled {
+		s.ring = s.layer.keyring.load()
+	}
 	sealed := first == v2Sealed
 	if sealed && len(frame) == refusalLen {
 		return nil, s.refused(Drop(frame[0]))
@@ -104,6 +113,8 @@ func (s *v2Stream) Next() ([]byte, error) {
 	switch {
 	case sealed && s.ring == nil:
 		return nil, s.reject(DropNoKeys)
+	case s.rights == Reads: // a reader sends one frame
+		return nil, s.reject(DropKey)
 	case !sealed && (s.ring.demands() || s.begun && s.sealed):
 		return nil, s.reject(DropUnauthenticated)
 	}
@@ -116,18 +127,27 @@ func (s *v2Stream) Next() ([]byte, error) {
 	plain, ok := s.ring.open(s.b.plain[:0], frame, s.additional)
 	if !ok {
 		plain, ok = s.openForReader(frame)
-	} else if s.rights != Reads {
+	} else {
 		s.rights = Member
 	}
 	if !ok {
 		return nil, s.reject(DropKey)
 	}
-	if s.number == 0 && !s.dialled && !s.layer.opened.isNew(frame[:nonceLen]) {
+	if s.number == 0 && !s.dialled && !s.replayWindow().isNew(frame[:nonceLen]) {
 		return nil, s.reject(DropReplayed)
 	}
 	s.b.plain = plain
 	s.chain(frame)
 	return plain, nil
+}
+
+// replayWindow returns the window for the first frame. A reader chooses its nonces freely, so in the window of the members it could
+// mark a member's future nonces as old.
+func (s *v2Stream) replayWindow() *window {
+	if s.rights == Reads {
+		return s.layer.queried
+	}
+	return s.layer.opened
 }
 
 // frame reads a frame: its first byte, and what is in it. Memory grows with the bytes that arrive,
