@@ -85,6 +85,10 @@ func labHandler(addr string) http.Handler {
 			return
 		}
 		answer, err := simulator.Answer(r.Context(), question)
+		if errors.Is(err, lab.ErrTooLong) {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
 		reply(w, answer, err)
 	})
 	_, port, _ := net.SplitHostPort(addr)

@@ -56,6 +56,16 @@ func waits(line string) (time.Duration, bool) {
 // verb returns the first word of a line that makes sense.
 func verb(line string) string { return strings.Fields(line)[0] }
 
+// playAtMost is play, but stops after the virtual second in which it has recorded limit moments.
+func (p *Player) playAtMost(ctx context.Context, lines []string, until time.Duration, limit int) error {
+	for {
+		next := min(until, p.cluster.Now().Truncate(time.Second)+time.Second)
+		if err := p.play(ctx, lines, next); err != nil || next == until || len(p.moments) >= limit {
+			return err
+		}
+	}
+}
+
 // play lets lines happen until a moment. After the last line, time goes on. The error is that of ctx.
 func (p *Player) play(ctx context.Context, lines []string, until time.Duration) error {
 	for i := len(p.done); i < len(lines); i++ {

@@ -39,8 +39,22 @@ type Simulator struct {
 // runs is how many runs are kept: as many pages can play at a time without beginning anew.
 const runs = 4
 
-// Answer plays a story until a moment. The error is that of ctx, or something that has panicked.
+const (
+	// MaxUntil is the latest virtual time that a request may ask for.
+	MaxUntil = 24 * time.Hour
+	// maxMoments is the number of moments after which an answer ends early. The page stops at the same number.
+	maxMoments = 1e6
+)
+
+// ErrTooLong means that a request asks for a time after [MaxUntil].
+var ErrTooLong = fmt.Errorf("the lab simulates at most %v; use nekton sim for longer scenarios", MaxUntil)
+
+// Answer simulates a scenario until r.Until, or until the answer has about a million moments; Answer.Now says how far it got. The error
+// is [ErrTooLong], that of ctx, or a panic of the simulation.
 func (s *Simulator) Answer(ctx context.Context, r Request) (answer Answer, err error) {
+	if r.Until > MaxUntil {
+		return Answer{}, ErrTooLong
+	}
 	p := s.take(r)
 	if p == nil {
 		p, answer.Again = newPlayer(), true
@@ -50,7 +64,7 @@ func (s *Simulator) Answer(ctx context.Context, r Request) (answer Answer, err e
 			err = fmt.Errorf("panic at %v: %v", p.cluster.Now(), v)
 		}
 	}()
-	if err := p.play(ctx, r.Lines, r.Until); err != nil {
+	if err := p.playAtMost(ctx, r.Lines, r.Until, maxMoments); err != nil {
 		return Answer{}, err
 	}
 	answer.Now, answer.Moments = p.cluster.Now(), p.moments
