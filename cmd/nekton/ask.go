@@ -18,6 +18,9 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
+// queryTimeout is how long a command waits for the one member that it was given.
+const queryTimeout = 5 * time.Second
+
 const askHelp = `
 HOST:PORT is where any member listens, whatever program it is. If the cluster is encrypted, -keys
 names the file with its keys, or with what nekton keys has printed.
@@ -97,7 +100,7 @@ func members(ctx context.Context, c *command) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	a, err := cfg.Inspect(ctx, "", report.Question{})
 	foreign := errors.Is(err, report.ErrOther)
@@ -108,9 +111,11 @@ func members(ctx context.Context, c *command) error {
 		return unanswered(ctx, &cfg, err)
 	}
 	if *asJSON {
-		e := json.NewEncoder(c.out)
-		e.SetIndent("", "  ")
-		return e.Encode(a)
+		b, err := json.MarshalIndent(a, "", "  ")
+		if err == nil {
+			_, err = fmt.Fprintf(c.out, "%s\n", logs.EscapeJSON(b))
+		}
+		return err
 	}
 	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left} // what needs attention comes first
 	slices.SortStableFunc(a.Members, func(x, y report.Member) int {
@@ -137,7 +142,8 @@ func members(ctx context.Context, c *command) error {
 		if !m.Since.IsZero() {
 			since = report.Short(a.Time.Sub(m.Since))
 		}
-		fmt.Fprintf(w, "%s\t%v\t%s\t%s\t%s\t%s\t%s\n", name, m.Addr, logs.Word(m.State), since, took, release, cutText(last, 70))
+		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", name, addr, logs.Word(m.State), since, took, release, cutText(last, 70))
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/dialect"
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev1"
 	"github.com/nekton-go/nekton/report"
@@ -46,6 +47,8 @@ func isForeign(ctx context.Context, cfg *nekton.Config, err error) bool {
 
 // listForeign gets the table of a member on memberlist's wire. It sends an empty one, so this process becomes no member.
 func listForeign(ctx context.Context, cfg *nekton.Config, label string) (a report.Answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
 	keys := new(seal.Keyring)
 	if err := keys.Replace(seal.Required, cfg.Keys...); err != nil {
 		return a, err
@@ -73,7 +76,7 @@ func listForeign(ctx context.Context, cfg *nekton.Config, label string) (a repor
 		return a, err
 	}
 	if table.Kind != swim.FrameOpen {
-		return a, fmt.Errorf("%w: %s", nekton.ErrRefused, table.Refusal)
+		return a, fmt.Errorf("%w: %s", nekton.ErrRefused, logs.Sentence(table.Refusal))
 	}
 	a.Time, a.Name = time.Now(), dialect.Owner(table.Rows, transport.AddrOf(conn.RemoteAddr()), "").Name
 	states := [...]string{member.Alive: report.Alive, member.Suspect: report.Suspect, member.Dead: report.Failed, member.Left: report.Left}

@@ -22,8 +22,10 @@ func showPage(ctx context.Context, c *command) error {
 	if err != nil {
 		return err
 	}
-	if _, err := cfg.Inspect(ctx, "", report.Question{Summary: true}); err != nil {
-		return unanswered(ctx, &cfg, err)
+	first, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	if _, err := cfg.Inspect(first, "", report.Question{Summary: true, NoValues: true}); err != nil {
+		return unanswered(first, &cfg, err)
 	}
 	return c.serve(ctx, *listen, "The cluster", "/", func(string) http.Handler { return status.Handler(cfg) })
 }
