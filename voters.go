@@ -10,16 +10,37 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 )
 
-// InMajority reports whether more than half of [Config.Voters] are alive and can reach this node,
-// which is included if it votes. Without voters it is false. It is cheap enough to be
-// called with every request.
+// InMajority reports whether this node has quorum: more than half of [Config.Voters] are alive, can reach this node and have the same
+// voter list. The node counts itself if it is a voter. It is false without voters, and while another voter list has a quorum too: see
+// [VoterList.Conflict]. It is cheap enough to be called with every request.
 //
-// It is not a lock. After a cut, nodes on the smaller side take some six seconds to notice among ten members, and twelve among
-// sixty, while the others work on. If what both sides do in this time cannot be repaired, take package lease.
+// It is not a lock. After a network partition, the minority side takes about six seconds to notice among ten members, and twelve among
+// sixty, while the majority side carries on. If what both sides do in that time cannot be repaired, use package lease.
 func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 
-// Voters returns the names of the voters that are alive, and of those that are missing: they are not alive, have been suspect for
-// seconds, cannot reach this node and so do not count on it, or have other voters.
+// A VoterList is a node's voter list at one moment.
+type VoterList struct {
+	// Names are the voters, sorted.
+	Names []string
+	// StableFor is how long the node has had these voters without a conflict, by the monotonic clock. Every change resets it, including
+	// a change back to an earlier list. It is zero while another list has a quorum.
+	StableFor time.Duration
+	// Conflict is another voter list for which live members have formed a quorum for three seconds or more, or nil. Stale configuration
+	// or [Node.SetVoters] can cause that. A node with a conflict has no quorum and grants no leases, so if two lists have enough
+	// voters each, both sides stop until [Node.ChangeVoters] or a restart gives them one list.
+	Conflict []string
+}
+
+// VoterList returns this node's voter list. The caller owns the slices.
+func (n *Node) VoterList() (list VoterList) {
+	n.engine.Do(func(now time.Duration, node *node.Node) {
+		list = VoterList{slices.Clone(node.VoterList()), node.VotersStableFor(now), slices.Clone(node.ConflictingVoters())}
+	})
+	return list
+}
+
+// Voters returns the names of the voters that count for this node, and of those that are missing. A voter is missing if it is down, has
+// been suspect for several seconds, cannot reach this node, or has a different voter list.
 func (n *Node) Voters() (alive, missing []string) {
 	alive, missing = []string{}, []string{} // in JSON, nil would be null
 	n.engine.Do(func(_ time.Duration, node *node.Node) {
@@ -38,21 +59,23 @@ func (n *Node) Voters() (alive, missing []string) {
 	return alive, missing
 }
 
-// SetVoters replaces [Config.Voters] on this node only. A voter counts for a node only while both have the same voters, so call it on
-// every node. It is for emergencies: to go on after more than half of the voters are lost, name those that are left. For everything
-// else there is [Node.ChangeVoters].
+// SetVoters replaces [Config.Voters] on this node only. A voter counts for a node only while both have the same list, so call it on
+// every node. It is for emergencies: to continue after half of the voters or more are lost for good, name those that are left. For
+// everything else use [Node.ChangeVoters].
 func (n *Node) SetVoters(names ...string) {
+	n.warnOfVoters(names)
 	n.engine.Do(func(now time.Duration, node *node.Node) { node.Vote(now, names) })
 }
 
-// ChangeVoters gives the whole cluster other voters. It adds and removes one at a time, so that two sides of a cut never both have a
-// majority, and no node loses its majority meanwhile. It returns nil when all living members have the new list.
+// ChangeVoters changes the voter list of the whole cluster. It adds and removes one voter at a time, so that two sides of a partition
+// never both have quorum, and no node loses quorum meanwhile. It returns nil when all live members have the new list.
 //
-// Change Config.Voters as well before a member restarts, since it begins with those. If one has come back with old voters, call
-// ChangeVoters once more with the same names.
+// Change Config.Voters as well before a member restarts, since it starts with that list. If a member has come back with a stale list,
+// call ChangeVoters again with the same names.
 //
-// The error is [ErrVoters] if nothing was changed, or not all; it says why. That is harmless, and another call goes on from there.
-// While members run a release that cannot follow, nothing is changed, and the error names them.
+// The error is [ErrVoters] if the change did not complete, and says why. That is harmless: another call continues from there. Nothing is
+// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or while members run a release
+// that cannot follow; the error names them.
 func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	var change *node.Change
 	n.engine.Do(func(now time.Duration, node *node.Node) { change = node.ChangeVoters(now, names) })

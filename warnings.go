@@ -17,6 +17,10 @@ func (n *Node) log(level slog.Level, message string, facts ...any) {
 	n.config.Logger.Log(context.Background(), level, "nekton: "+message, facts...)
 }
 
+// Logger returns the node's logger, for packages that build on the node. It writes to [Config.Logger] through the node's queue, so it
+// never blocks.
+func (n *Node) Logger() *slog.Logger { return n.config.Logger }
+
 // warnOfConfig logs what has no effect in a Config, and was probably meant to have one.
 func (n *Node) warnOfConfig() {
 	if nowhere, _ := n.config.nowhere(); len(nowhere) > 0 {
@@ -24,6 +28,15 @@ func (n *Node) warnOfConfig() {
 	}
 	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // as strings.Split has it from a variable that is not set
 		n.log(slog.LevelWarn, "Config.Voters has no name, so no node is in the majority; is a variable not set?")
+	}
+	n.warnOfVoters(n.config.Voters)
+}
+
+// warnOfVoters logs a voter that no member can be. Such a voter still counts towards the size of the list; empty names do not.
+func (n *Node) warnOfVoters(names []string) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if err := node.CheckVoters(names); err != nil {
+		n.log(slog.LevelWarn, "a voter can never be a member, and counts as missing; correct the voter list", "error", err)
 	}
 }
 
@@ -76,6 +89,10 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 		}
 		if n.alone() && n.expectsOthers() {
 			add("the node is alone, and goes on trying", "error", n.whyAlone())
+		}
+		if rival := node.ConflictingVoters(); rival != nil {
+			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
+				"call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters", "voters", node.VoterList(), "other", rival)
 		}
 		view := core.View()
 		if core.CutOff() || view.Others() == view.Suspects() {

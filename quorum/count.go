@@ -45,7 +45,7 @@ func (n Node) Alive() bool {
 // InQuorum reports whether the node sees a majority now. Its status follows with the next event.
 func (m *Machine) InQuorum() bool {
 	t := m.tally()
-	return m.DomainActive(m.SelfDomain()) && t.Alive >= t.Needed
+	return m.DomainActive(m.SelfDomain()) && t.Alive >= t.Needed && !m.rivaled
 }
 
 // DomainActive reports whether nodes of a domain count.

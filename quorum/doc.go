@@ -20,7 +20,7 @@
 //
 // A peer that answers this node, and cannot reach it, holds it dead and goes on without it. So its vote does
 // not count here, and neither does that of a peer that has been suspect for long, or has another list of voters: see
-// [Machine.HandleApart].
+// [Machine.HandleApart]. While another voter list has a quorum, this node has none: see [Machine.HandleConflict].
 //
 // From there the own status follows (q: in quorum, SUSPECT stands for
 // SUSPECT_NOT_IN_QUORUM):

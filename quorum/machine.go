@@ -22,6 +22,7 @@ import (
 type Machine struct {
 	self    types.NodeId
 	running bool
+	rivaled bool // another voter list has a quorum: see HandleConflict
 	cfg     StartConfig
 	status  types.NodeStatus // ours, whatever the program has written over it
 	timeout time.Duration    // when TIMEOUT is raised
@@ -92,7 +93,7 @@ func (m *Machine) Start(cfg StartConfig) {
 
 // Stop ends the run. All statuses stay what they are.
 func (m *Machine) Stop() {
-	m.running, m.timeout, m.siblings = false, never, nil
+	m.running, m.rivaled, m.timeout, m.siblings = false, false, never, nil
 	clear(m.suspect)
 	for _, n := range m.nodes {
 		n.waiting = nil
@@ -231,6 +232,20 @@ func (m *Machine) HandleApart(now time.Duration, apart func(types.NodeId) bool) 
 	}
 	if lost {
 		m.HandleEvent(now, types.NODE_LEAVE)
+	}
+}
+
+// HandleConflict says whether live peers form a quorum for another voter list. While they do, this node is not in quorum, however
+// many votes it has.
+func (m *Machine) HandleConflict(now time.Duration, conflict bool) {
+	if !m.running || conflict == m.rivaled {
+		return
+	}
+	m.rivaled = conflict
+	if conflict {
+		m.HandleEvent(now, types.NODE_LEAVE)
+	} else {
+		m.HandleEvent(now, types.NODE_ALIVE)
 	}
 }
 

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 // A Change gives all living members another list of voters, one name at a time. Before a member takes a list, it promises to follow
@@ -59,9 +61,20 @@ type promise struct {
 // promiseTime is how long after a round we follow no later change, either. That only keeps changes from disturbing each other.
 const promiseTime = 5 * time.Second
 
+// lastTerm is the term that no change can outbid. Only a faulty peer gets there, since each change adds one.
+const lastTerm = math.MaxUint32
+
+// forgetLastTerm drops an expired promise for lastTerm, which would otherwise block all changes until the node restarts.
+func (p *promise) forgetLastTerm(now time.Duration) {
+	if p.term == lastTerm && now >= p.until {
+		*p = promise{}
+	}
+}
+
 // consider answers a proposal. We take a list only if we have promised in an earlier round: what follows was decided by our answer.
 func (n *Node) consider(now time.Duration, p *proposal) proposal {
 	held, answer := &n.voting.promise, proposal{kind: promises}
+	held.forgetLastTerm(now)
 	order := p.turn.compare(held.turn)
 	switch {
 	case p.kind == asks:
@@ -90,6 +103,10 @@ func (n *Node) ChangeVoters(now time.Duration, names []string) *Change {
 		c.Done, c.Err = true, errors.New("the node is no member, or speaks memberlist's wire")
 		return c
 	}
+	if c.Err = CheckVoters(names); c.Err != nil {
+		c.Done = true
+		return c
+	}
 	if other := n.voting.change; other != nil {
 		c.Done, c.Err = true, ErrTwoChanges
 		return c
@@ -99,10 +116,35 @@ func (n *Node) ChangeVoters(now time.Duration, names []string) *Change {
 	return c
 }
 
+// CheckVoters returns an error if a list is longer than a cluster can be, or has a name that no member can have.
+func CheckVoters(names []string) error {
+	if len(names) > MaxMembers {
+		return fmt.Errorf("%d voters, the limit is %d", len(names), MaxMembers)
+	}
+	for _, name := range names {
+		switch {
+		case name == "":
+			return errors.New("a voter's name is empty")
+		case len(name) > member.MaxName:
+			return fmt.Errorf("voter %.20q… has a name of %d bytes, the limit is %d", name, len(name), member.MaxName)
+		case !member.Printable(name):
+			return fmt.Errorf("voter %q is not valid UTF-8, or has characters that are not printable", name)
+		}
+	}
+	return nil
+}
+
 // takeTurn begins our change, after all others that we have heard of.
 func (n *Node) takeTurn(now time.Duration) {
 	c, self := n.voting.change, n.core.View().Self()
-	c.turn = turn{max(c.later, n.voting.promise.term) + 1, swim.Mark(self.Name, self.Stamp.Life)}
+	n.voting.promise.forgetLastTerm(now)
+	highest := max(c.later, n.voting.promise.term)
+	if highest == lastTerm {
+		c.Done, c.Err = true, fmt.Errorf("%w: %s has promised to follow the highest possible term", ErrTwoChanges, cmp.Or(c.refused, self.Name))
+		n.StopChange(c)
+		return
+	}
+	c.turn = turn{highest + 1, swim.Mark(self.Name, self.Stamp.Life)}
 	c.refused = ""
 	n.propose(now, promises, nil)
 }

@@ -169,6 +169,7 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 		k.told, n.voting.recount = true, now
 		k.compare(now, n.voting.mark, n.voting.mark, a.voters.mark)
 		k.voters, k.gone = a.voters, false
+		n.voting.noteMark(k.voters.mark)
 	} else if !k.told && a.parts&tellsVoters != 0 { // somebody else has vouched for it, and has not said this
 		k.told = true
 		n.beginRound(&round{waits: []string{name}})

@@ -29,13 +29,16 @@ type voting struct {
 	fresh   time.Duration // until then, members that come may have heard of the list before
 	change  *Change       // of ours, while it is under way
 	rounds  []*round
-	calls   map[uint32]call     // by the number of the ping
-	lists   map[uint64][]string // those of others, as far as somebody has asked for them, by mark
+	calls   map[uint32]call // by the number of the ping
+
+	stableSince time.Duration // when the list last changed, or a conflict ended
+	conflict
 }
 
 // begin is what is left of it when the node becomes a member.
 func (v *voting) begin() voting {
-	return voting{list: v.list, ballot: v.ballot, voter: v.voter, calls: map[uint32]call{}, lists: map[uint64][]string{}}
+	return voting{list: v.list, ballot: v.ballot, voter: v.voter, calls: map[uint32]call{},
+		stableSince: v.stableSince, conflict: conflict{lists: map[uint64][]string{}}}
 }
 
 // A ballot says which list a member has.
@@ -74,6 +77,8 @@ func (n *Node) Vote(now time.Duration, names []string) {
 	}
 	before := n.voting
 	v.list, v.ballot = list, ballot{v.ballot.number + 1, markOf(list)}
+	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
+	v.storeList(now, before.list)
 	for name, k := range n.known {
 		k.compare(now, before.mark, v.mark, k.voters.mark)
 		n.known[name] = k
@@ -104,6 +109,7 @@ func (n *Node) tellVoters(members []string) {
 // met it. If the member has not said yet that it tells its own, nothing is sent, and this is called again when it has.
 func (n *Node) tellReturned(now time.Duration, name string, before bool) {
 	v := &n.voting
+	v.noteMark(n.known[name].voters.mark)
 	if v.number > 1 && (before || now < v.fresh) && v.voter {
 		n.tellVoters([]string{name})
 	}
@@ -157,21 +163,16 @@ func (n *Node) countVotes(now time.Duration) {
 	n.Quorum.HandleApart(now, func(id types.NodeId) bool {
 		return n.isApart(now, id) || n.open && !n.memberlist && n.votesForOthers(now, id)
 	})
+	n.checkConflict(now)
 }
 
-// OtherVoters returns the lists of living members that have had another one than this node for a while, by name. If it is not known
-// what is on a list, it is asked for, and returned the next time.
+// OtherVoters returns, by member name, the lists of live members that have differed from ours for a while, as far as they are known.
 func (n *Node) OtherVoters(now time.Duration) map[string][]string {
 	lists := map[string][]string{}
-	asked := map[uint64]bool{}
 	for m := range n.core.View().All() {
-		if k := n.known[m.Name]; m.State.Live() && m.Name != n.cfg.Name && n.votesForOthers(now, types.NodeId(m.Name)) {
-			if list, ok := n.voting.lists[k.voters.mark]; ok {
-				lists[m.Name] = list
-			} else if !asked[k.voters.mark] {
-				asked[k.voters.mark] = true
-				n.beginRound(&round{entry: (&proposal{kind: asks}).entry(), waits: []string{m.Name}})
-			}
+		list := n.voting.lists[n.markOfMember(&m)]
+		if list != nil && m.State.Live() && n.votesForOthers(now, types.NodeId(m.Name)) {
+			lists[m.Name] = list
 		}
 	}
 	return lists
@@ -214,8 +215,12 @@ func proposalIn(state []byte) (p proposal, ok bool) {
 	r := fields.Reader{B: b}
 	p = proposal{kind: r.Byte(), turn: turn{r.Uint32(), r.Uint32()}, round: r.Uint32()}
 	for len(r.B) > 0 && !r.Bad {
+		if len(p.names) == MaxMembers {
+			return proposal{}, false
+		}
 		p.names = append(p.names, r.Text())
 	}
+	p.names = sorted(p.names)
 	return p, ok && !r.Bad
 }
 
@@ -227,6 +232,7 @@ type round struct {
 	again  time.Duration
 	open   int
 	change *Change // that it belongs to
+	fetch  bool    // it asks for lists: see fetchLists
 }
 
 // A call is a ping of a round.
@@ -247,7 +253,7 @@ func (n *Node) beginRound(r *round) { n.voting.rounds = append(n.voting.rounds, 
 // continueRounds adds the pings that are due, and returns when there are more.
 func (n *Node) continueRounds(now time.Duration, ready *swim.Ready) (next time.Duration) {
 	v := &n.voting
-	next = member.Never
+	next = n.fetchLists(now)
 	if len(v.rounds) == 0 {
 		clear(v.calls)
 		return next
@@ -313,14 +319,18 @@ func (n *Node) endCall(now time.Duration, seq uint32, answered bool) (c call, ok
 	return c, ok
 }
 
-// hearPing takes what another member says in a ping on a stream, and answers its proposal.
+// hearPing handles the account in a ping over TCP, and answers its proposal if the sender is a listed, live member.
 func (n *Node) hearPing(now time.Duration, f, answer *swim.Frame) {
-	if n.core.View().Get(f.From.Name).Stamp.Life != f.From.Stamp.Life || answer.Kind == 0 {
+	sender := n.core.View().Get(f.From.Name)
+	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
 		return
 	}
 	if b, ok := EntryIn(f.State, hasAccount); ok {
 		told := parseAccount(b, "")
 		n.learn(now, f.From.Name, &told)
+	}
+	if !sender.State.Live() {
+		return
 	}
 	if p, ok := proposalIn(f.State); ok {
 		reply := n.consider(now, &p)
@@ -339,13 +349,10 @@ func (n *Node) hearAck(now time.Duration, dial *swim.Dial, f *swim.Frame) {
 		c.failed, c.again = append(c.failed, c.to), now+callAgain
 		return
 	}
-	if told && len(n.voting.lists) < maxLists {
-		n.voting.lists[markOf(p.names)] = p.names
+	if told && c.fetch {
+		n.voting.storeList(now, p.names)
 	}
 	if c.change != nil && c.change == n.voting.change {
 		c.change.hear(c.to, &p, told)
 	}
 }
-
-// maxLists is how many lists of others we know by name.
-const maxLists = 1 << 8
