@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// A moment is what the two clocks of a machine say. The steady one runs on whatever the time of day is set to, but it may stand
-// still while the machine is suspended.
+// A moment is a reading of the monotonic (steady) clock and the wall clock. The monotonic clock is not affected when the time is set,
+// but it may stop while the machine is suspended.
 type moment struct{ steady, wall time.Duration }
 
-// since is how much time has passed. If the clocks differ, the one counts that says more.
+// since returns the elapsed time by whichever clock shows more.
 func (m moment) since(began moment) time.Duration {
 	return max(m.steady-began.steady, m.wall-began.wall)
 }
 
-// systemClock returns a clock that reads those of the system.
+// systemClock returns a function that reads the system's clocks.
 func systemClock() func() moment {
 	began := time.Now()
 	return func() moment {

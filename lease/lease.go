@@ -5,95 +5,114 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"net"
 	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton"
 )
 
-// MaxTerm is the longest term of a lease. A voter that has just started lends nothing for so long, since it may have forgotten a
-// lease.
+// MaxTerm is the longest TTL of a lease. It is also the quiet period: for this long after its start or a change of its voter list, a
+// voter renews leases but grants no new ones.
 const MaxTerm = 10 * time.Second
 
-// ErrLost means that a lease has ended before the function that needed it.
+// ErrLost means that a lease ended before the function that needed it returned.
 var ErrLost = errors.New("the lease was lost")
 
-// topic is that of all messages of this package.
-const topic = "nekton/lease"
-
-// Leases are what one node lends and borrows.
+// Leases is one node's part in leader election: it grants leases if the node is a voter, and acquires them with [Leases.Hold]. Its
+// methods may be called concurrently.
 type Leases struct {
 	node  *nekton.Node
 	clock func() moment
 
-	mu     sync.Mutex // guards lender
+	mu     sync.Mutex // guards what follows
 	lender *lender
+	warnAt time.Duration // the earliest time of the next warning
 }
 
-// New makes a node take part. Each voter needs it, also one that never holds a lease. Call it once, right after [nekton.Start]:
-// after another call, the node has forgotten what it has lent.
+// New makes a node take part. Every voter must call it, including one that never holds a lease. Call it once, right after
+// [nekton.Start]: a second call forgets the node's grants and starts another quiet period.
 func New(node *nekton.Node) *Leases { return newLeases(node, systemClock()) }
 
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
-	l := &Leases{node: node, clock: clock}
-	l.lender = newLender(clock(), l.voters())
-	node.Handle(topic, func(m nekton.Message) ([]byte, error) {
-		var r request
-		if err := json.Unmarshal(m.Body, &r); err != nil {
-			return nil, err
-		}
-		voters := l.voters()
-		l.mu.Lock()
-		answer, err := l.lender.answer(clock(), voters, m.From, r)
-		l.mu.Unlock()
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(answer)
-	})
+	l := &Leases{node: node, clock: clock, lender: newLender(clock())}
+	node.Handle(topic, l.handle)
 	return l
 }
 
-// voters are the names of all voters, in order.
-func (l *Leases) voters() []string {
-	alive, missing := l.node.Voters()
-	all := append(alive, missing...)
-	slices.Sort(all)
-	return all
+// handle answers a request.
+func (l *Leases) handle(m nekton.Message) ([]byte, error) {
+	var r request
+	if err := json.Unmarshal(m.Body, &r); err != nil {
+		return nil, err
+	}
+	voters := l.node.VoterList()
+	l.mu.Lock()
+	answer, err := l.lender.answer(l.clock(), voters, m.From, r)
+	l.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
 }
 
-// Hold waits for the lease of that name, and calls f while this node holds it. Then it gives the lease back, and returns the error
-// of f. It returns [ErrLost] if the lease ended before f did: call it again to go on.
+// Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
+// [ErrLost] if the lease ended before f returned; call Hold again to stand for election again.
 //
-// The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the term to stop, until another node
-// may begin. When ctx has ended, the lease is kept until f returns. What f writes to should remember the greatest number that it has
-// seen, and refuse smaller ones.
+// The name is any string of at most 255 bytes. The term is the lease's TTL, from one second to [MaxTerm]. If the holder crashes, another
+// candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down when it has had no quorum of renewals
+// for nine tenths of the TTL.
 //
-// If the holder crashes, the next one begins after the term, which is at most [MaxTerm]. A short one needs a good network: the holder
-// gives up when no majority of the voters answers during most of the term.
+// The number passed to f is the fencing token. Send it with every write, and have the storage system reject any token lower than the
+// highest it has seen.
 //
-// Those who wait do not get the lease in turn. One that calls Hold again at once may get it each time, so pause before that if others
-// are to have it, too.
+// The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the TTL to stop before another node can
+// acquire it. When ctx has ended, the lease is renewed until f returns.
 //
-// If ctx ends while Hold waits, the error says what the voters answered last.
+// Candidates are not served in order. A node that calls Hold again at once may win every time, so pause first to give others a turn.
+//
+// If Hold keeps failing for any reason other than another holder, the node logs the reason once a minute. If ctx ends while Hold waits,
+// the error says why the last attempt failed.
 func (l *Leases) Hold(ctx context.Context, name string, term time.Duration, f func(ctx context.Context, number int64) error) error {
-	if term < time.Second || term > MaxTerm {
-		return fmt.Errorf("lease: hold %q: a term of %v is not between 1s and %v", name, term, MaxTerm)
-	}
-	if len(name) > maxName {
+	switch {
+	case len(name) > maxName:
 		return fmt.Errorf("lease: hold %.20q…: the name has %d bytes, the limit is %d", name, len(name), maxName)
+	case term < time.Second || term > MaxTerm:
+		return fmt.Errorf("lease: hold %q: a term of %v is not between 1s and %v", name, term, MaxTerm)
+	case f == nil:
+		return fmt.Errorf("lease: hold %q: the function is nil", name)
 	}
-	b, err := l.borrow(ctx, name, term)
+	c, err := l.acquire(ctx, name, term)
 	if err != nil {
 		return fmt.Errorf("lease: hold %q: %w", name, err)
 	}
-	defer b.giveBack()
-	if err, lost := b.hold(ctx, f); lost == nil {
+	defer c.release()
+	err, lost := c.hold(ctx, f)
+	switch {
+	case lost == nil:
 		return err
-	} else if err == nil {
+	case err == nil:
 		return fmt.Errorf("lease: hold %q: %w", name, lost)
-	} else {
-		return fmt.Errorf("lease: hold %q: %w: %w", name, lost, err)
 	}
+	return fmt.Errorf("lease: hold %q: %w: %w", name, lost, err)
+}
+
+// checkQuorum returns nil if the node has quorum, and otherwise the reason why not.
+func (l *Leases) checkQuorum(voters nekton.VoterList) error {
+	if voters.Conflict != nil {
+		return conflictError(voters)
+	}
+	if l.node.InMajority() {
+		return nil
+	}
+	_, missing := l.node.Voters()
+	return fmt.Errorf("no quorum: of the voters %q, %q are down, cannot reach this node, or have another voter list", voters.Names, missing)
+}
+
+// closed returns the reason why the node is closed, or nil. No member has an empty name, so the request is never sent.
+func (l *Leases) closed() error {
+	if _, err := l.node.Ask(context.Background(), "", topic, nil); errors.Is(err, net.ErrClosed) {
+		return errors.Unwrap(err)
+	}
+	return nil
 }

@@ -1,92 +1,145 @@
 package lease
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/nekton-go/nekton"
 )
 
-// A request is what a node that wants a lease, or has it, sends to each voter.
-type request struct {
-	Lease  string
-	To     string        // one try of one process: see borrower
-	Term   time.Duration // zero: it is given back
-	Number int64         // of the holder; zero: it has none yet
-	Voters []string      // as the node has them
-}
-
-// A reply says that the voter lends the lease.
-type reply struct {
-	Number int64 // the greatest that the voter knows. The next holder needs a greater one
-}
-
-// A lender is what a voter has lent. It rests on two rules:
+// A lender is a voter's record of its grants. It does no I/O and reads no clock. The safety argument in docs/leases.md rests on
+// these rules:
 //
-//   - It lends a lease to one at a time. Any two majorities of the voters have a voter in common, so only one node can have
-//     borrowed from a majority.
-//   - While it may have forgotten something, or others may count other voters than it does, it lends to nobody new.
+//   - It grants a lease to one candidate at a time, and only to one that has the same voter list.
+//   - For MaxTerm after its start or a change of its voter list (the quiet period), it takes no part in acquisitions. It only renews
+//     grants whose fencing token it has already recorded.
+//   - Each grant reports the highest token seen, or the wall clock in milliseconds if that is higher.
 type lender struct {
-	voters []string      // as its node had them last
-	quiet  time.Duration // until then it lends to nobody new
-	loans  map[string]loan
-	number int64 // the greatest of all leases
+	grants   map[leaseKey]grant
+	token    int64         // the highest of all leases
+	released []string      // IDs of the latest releases, oldest first: a release can overtake a request of the same candidate
+	sweepAt  time.Duration // when to delete expired grants
+	readyAt  time.Duration // when all grants of an earlier process have expired
 }
 
-// A loan is a lease that is lent.
-type loan struct {
+// quietFor returns what is left of the quiet period.
+func (l *lender) quietFor(now moment, voters nekton.VoterList) time.Duration {
+	return max(l.readyAt-now.steady, MaxTerm-voters.StableFor)
+}
+
+// A leaseKey is a lease's name as a request has it.
+type leaseKey struct{ name, exact string }
+
+// A grant reserves a lease for one candidate.
+type grant struct {
 	to, node string
 	until    time.Duration
+	hasToken bool
 }
 
-// What others can make a voter keep in memory.
 const (
-	maxLoans = 10_000 // at a time
-	maxName  = 255    // of a lease, or an id. Bytes
+	maxGrants     = 10_000      // at a time
+	maxReleased   = 64          // IDs
+	sweepInterval = time.Second // so that the cost of a request does not grow with the number of grants
+
+	// maxTokenLead is how far a token may be ahead of the wall clock. No clock is that wrong, and tokens cannot overflow.
+	maxTokenLead = 200 * 365 * 24 * time.Hour
 )
 
-// newLender returns the lender of a process that has just started, and may have lent something before that.
-func newLender(now moment, voters []string) *lender {
-	return &lender{voters: voters, quiet: now.steady + MaxTerm, loans: map[string]loan{}}
+// newLender returns the lender of a process that has just started.
+func newLender(now moment) *lender {
+	return &lender{grants: map[leaseKey]grant{}, readyAt: now.steady + MaxTerm}
 }
 
-// answer answers a request of a node. The error says why nothing is lent.
-func (l *lender) answer(now moment, voters []string, node string, r request) (reply, error) {
+// answer handles a request of a node. The error is the refusal.
+func (l *lender) answer(now moment, voters nekton.VoterList, node string, r request) (reply, error) {
+	if max(len(r.Lease), len(r.Exact), len(r.To)) > maxName {
+		return reply{}, fmt.Errorf("the name of the lease has %d bytes, the limit is %d", max(len(r.Lease), len(r.Exact), len(r.To)), maxName)
+	}
+	key := leaseKey{r.Lease, string(r.Exact)}
 	if r.Term == 0 {
-		if l.loans[r.Lease].to == r.To {
-			delete(l.loans, r.Lease)
-		}
+		l.release(key, r.To)
 		return reply{}, nil
 	}
-	if err := l.refuse(now, voters, r); err != nil {
+	if now.steady >= l.sweepAt {
+		l.sweepAt = now.steady + sweepInterval
+		maps.DeleteFunc(l.grants, func(_ leaseKey, g grant) bool { return g.until <= now.steady })
+	}
+	if err := l.refuse(now, voters, key, r); err != nil {
 		return reply{}, err
 	}
-	l.loans[r.Lease] = loan{r.To, node, now.steady + r.Term}
-	l.number = max(l.number, r.Number)
-	return reply{max(l.number, now.wall.Milliseconds())}, nil
+	l.grants[key] = grant{r.To, node, now.steady + r.Term, r.Number != 0 || l.current(now, key).hasToken}
+	l.token = max(l.token, r.Number)
+	return reply{max(l.token, now.wall.Milliseconds())}, nil
 }
 
-// refuse returns nil if the lender would lend.
-func (l *lender) refuse(now moment, voters []string, r request) error {
-	if !slices.Equal(voters, l.voters) {
-		l.voters, l.quiet = voters, now.steady+MaxTerm
-	}
-	maps.DeleteFunc(l.loans, func(_ string, lent loan) bool { return lent.until <= now.steady })
-	lent, isLent := l.loans[r.Lease]
+// refuse returns the reason to refuse a grant or a renewal, or nil. The texts go over the wire.
+func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r request) error {
+	other, isTaken := l.grantedToOther(now, key, r.To)
+	_, isListed := l.grants[key]
+	quiet := l.quietFor(now, voters)
 	switch {
 	case r.Term < 0 || r.Term > MaxTerm:
 		return fmt.Errorf("a term of %v is not between 0 and %v", r.Term, MaxTerm)
-	case max(len(r.Lease), len(r.To)) > maxName:
-		return fmt.Errorf("the name of the lease has %d bytes, the limit is %d", len(r.Lease), maxName)
-	case !slices.Equal(r.Voters, voters):
-		return fmt.Errorf("its voters are %q, and not %q", voters, r.Voters)
-	case isLent && lent.to != r.To:
-		return fmt.Errorf("lent to %s", lent.node)
-	case !isLent && now.steady < l.quiet:
-		left := (l.quiet - now.steady).Round(time.Second / 10)
-		return fmt.Errorf("started or got other voters a moment ago, and lends again in %v", left)
-	case !isLent && len(l.loans) >= maxLoans:
-		return fmt.Errorf("has lent %d leases, which is the limit", maxLoans)
+	case r.Number < 0 || r.Number > now.wall.Milliseconds()+maxTokenLead.Milliseconds():
+		return fmt.Errorf("fencing token %d is out of range", r.Number)
+	case !slices.Equal(r.Voters, voters.Names):
+		return fmt.Errorf("its voters are %q, and not %q", voters.Names, r.Voters)
+	case voters.Conflict != nil:
+		return conflictError(voters)
+	case isTaken:
+		return errors.New(heldPrefix + other.node)
+	case slices.Contains(l.released, r.To):
+		return errors.New("the candidate has already released the lease")
+	case quiet > 0 && !l.current(now, key).hasToken:
+		return fmt.Errorf("started or got other voters a moment ago, and lends again in %v", quiet.Round(time.Second/10))
+	case !isListed && len(l.grants) >= maxGrants:
+		return fmt.Errorf("has lent %d leases, which is the limit", maxGrants)
 	}
 	return nil
+}
+
+func conflictError(voters nekton.VoterList) error {
+	return fmt.Errorf("voter list %q conflicts with %q, which has a quorum", voters.Names, voters.Conflict)
+}
+
+// current returns the unexpired grant of a lease, or the zero grant.
+func (l *lender) current(now moment, key leaseKey) grant {
+	if g := l.grants[key]; now.steady < g.until {
+		return g
+	}
+	return grant{}
+}
+
+// grantedToOther returns an unexpired grant of a lease to a candidate other than id. An ambiguous name without its exact bytes comes
+// from an older release, and stands for every name that it may mean.
+func (l *lender) grantedToOther(now moment, key leaseKey, id string) (grant, bool) {
+	excludes := func(g grant) bool { return now.steady < g.until && g.to != id }
+	for _, k := range []leaseKey{key, {name: key.name}} {
+		if g, ok := l.grants[k]; ok && excludes(g) {
+			return g, true
+		}
+	}
+	if key.exact == "" && isAmbiguous(key.name) {
+		for k, g := range l.grants {
+			if k.name == key.name && excludes(g) {
+				return g, true
+			}
+		}
+	}
+	return grant{}, false
+}
+
+// release ends a candidate's grant, if it has one.
+func (l *lender) release(key leaseKey, id string) {
+	if l.grants[key].to == id {
+		delete(l.grants, key)
+	}
+	if len(l.released) == maxReleased {
+		l.released = slices.Delete(l.released, 0, 1)
+	}
+	l.released = append(l.released, id)
 }

@@ -1,0 +1,113 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// hold calls f, and renews the lease until f returns. If the lease ends first, lost says why.
+func (c *candidate) hold(ctx context.Context, f func(context.Context, int64) error) (err, lost error) {
+	ctx, end := context.WithCancelCause(ctx)
+	keep, stop := context.WithCancelCause(context.Background())
+	renewals, watched := make(chan renewal), make(chan error, 1)
+	var group sync.WaitGroup
+	group.Add(2)
+	go func() { defer group.Done(); c.renew(keep, stop, renewals) }()
+	go func() {
+		defer group.Done()
+		lost := c.watch(keep, renewals)
+		end(lost)
+		stop(nil)
+		watched <- lost
+	}()
+	defer func() { // also if f panics
+		stop(nil)
+		group.Wait()
+		lost = <-watched
+	}()
+	return f(ctx, c.token), nil
+}
+
+// A renewal is one voter's extension of its grant.
+type renewal struct {
+	voters []string // the list in the request
+	voter  string
+	began  moment // when the request was sent
+}
+
+// renew asks all voters four times per TTL, without waiting for slow ones, until ctx ends. It calls stop if the holder has to step
+// down at once.
+//
+// A holder without quorum skips its renewals. If it can open connections but nobody can reach it, the voters would grant them forever.
+func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, renewals chan<- renewal) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	for ctx.Err() == nil {
+		voters := c.node.VoterList()
+		switch {
+		case c.closed() != nil:
+			stop(fmt.Errorf("%w: the node is closed", ErrLost))
+		case voters.Conflict != nil:
+			stop(fmt.Errorf("%w: %w", ErrLost, conflictError(voters)))
+		case c.node.InMajority():
+			group.Add(1)
+			go func() { defer group.Done(); c.renewOnce(ctx, voters.Names, renewals) }()
+		}
+		select {
+		case <-time.After(c.ttl / 4):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *candidate) renewOnce(ctx context.Context, voters []string, renewals chan<- renewal) {
+	began := c.clock()
+	for v := range c.ask(ctx, voters, voters, c.ttl) {
+		if v.err != nil {
+			continue
+		}
+		select {
+		case renewals <- renewal{voters, v.voter, began}:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// watch extends the lease as renewals arrive. It returns [ErrLost] when the lease has ended, and nil if ctx ends for another reason.
+func (c *candidate) watch(ctx context.Context, renewals <-chan renewal) error {
+	ticker := time.NewTicker(c.ttl / 100)
+	defer ticker.Stop()
+	var voters []string
+	renewed := map[string]moment{} // by voter, for that list
+	for {
+		var r renewal
+		select {
+		case r = <-renewals:
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+		switch cause := context.Cause(ctx); {
+		case c.expired(): // even if a renewal has just arrived: another candidate may have held the lease in between
+			return ErrLost
+		case errors.Is(cause, ErrLost):
+			return cause
+		case cause != nil:
+			return nil
+		case r.voter == "":
+			continue
+		}
+		if !slices.Equal(voters, r.voters) {
+			voters = r.voters
+			clear(renewed)
+		}
+		renewed[r.voter] = r.began.latest(renewed[r.voter])
+		if all := slices.SortedFunc(maps.Values(renewed), byTime); len(all) > len(voters)/2 {
+			c.began = c.began.latest(all[len(all)-1-len(voters)/2]) // a quorum has renewed since then
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package lease
+
+import (
+	"errors"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/nekton-go/nekton"
+)
+
+// topic is the topic of all requests of this package.
+const topic = "nekton/lease"
+
+// A request asks a voter to grant, renew or release a lease. It is sent as JSON, and other releases rely on the field names.
+type request struct {
+	Lease  string        // the lease's name, as far as JSON can carry it
+	Exact  []byte        `json:",omitempty"` // the name's bytes, if Lease may stand for several names: see encodeName
+	To     string        // the ID of the candidate
+	Term   time.Duration // the TTL; zero releases the lease
+	Number int64         // the fencing token; zero until the candidate has chosen one
+	Voters []string      // the sender's voter list
+}
+
+// A reply is a grant. A refusal is an error of the handler.
+type reply struct {
+	Number int64 // the next holder's token must be higher than this
+}
+
+// maxName is the longest lease name or candidate ID. Bytes.
+const maxName = 255
+
+// encodeName returns the fields Lease and Exact for a name. JSON replaces each byte that is not valid UTF-8 with U+FFFD, and older
+// releases know such a lease only under that ambiguous name. Lease keeps it, so that their holders and ours still exclude each other.
+func encodeName(name string) (lease string, exact []byte) {
+	if !isAmbiguous(name) {
+		return name, nil
+	}
+	if lease = string([]rune(name)); len(lease) > maxName {
+		lease = string(utf8.RuneError) // older releases cannot hold this lease
+	}
+	return lease, []byte(name)
+}
+
+// isAmbiguous reports whether a name contains U+FFFD or invalid UTF-8.
+func isAmbiguous(name string) bool { return strings.ContainsRune(name, utf8.RuneError) }
+
+// heldPrefix begins the refusal of a voter that has granted the lease to another candidate. It is the same in all releases.
+const heldPrefix = "lent to "
+
+// isHeld reports whether err is such a refusal.
+func isHeld(err error) bool {
+	var refusal *nekton.AnswerError
+	return errors.As(err, &refusal) && strings.HasPrefix(refusal.Text, heldPrefix)
+}

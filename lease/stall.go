@@ -1,0 +1,45 @@
+package lease
+
+import "time"
+
+const (
+	// stallAfter is how long attempts must fail before the log says why. It outlasts the voters' quiet period.
+	stallAfter = MaxTerm + MaxTerm/4
+	// warnInterval is the shortest time between two such warnings of a node, however many leases it waits for.
+	warnInterval = time.Minute
+)
+
+// A stall tells a Hold that cannot succeed from one that waits for the current holder. The zero value has seen no failure.
+type stall struct {
+	failing     bool
+	first, last time.Duration // of the failures other than a held lease
+}
+
+// note records a failed attempt, and reports whether the log should explain it. A single refusal of a held lease does not end a stall,
+// because it may be caused by another candidate that fails as well.
+func (s *stall) note(now time.Duration, err error) bool {
+	if isHeld(err) {
+		s.failing = s.failing && now-s.last < MaxTerm
+		return false
+	}
+	if !s.failing {
+		s.failing, s.first = true, now
+	}
+	s.last = now
+	return now-s.first >= stallAfter
+}
+
+// warnOfStall logs why a lease cannot be acquired.
+func (l *Leases) warnOfStall(name string, err error) {
+	now := l.clock().steady
+	l.mu.Lock()
+	due := now >= l.warnAt
+	if due {
+		l.warnAt = now + warnInterval
+	}
+	l.mu.Unlock()
+	if due {
+		l.node.Logger().Warn("nekton: cannot acquire a lease, and keeps trying; it needs a quorum of voters that have called lease.New",
+			"lease", name, "error", err)
+	}
+}
