@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
@@ -13,12 +14,20 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// Ask sends a message to the member of that name, which may be this node, and waits for the
-// answer, for ten seconds at most. The error is an [*AnswerError] if the member answered with an error,
-// [ErrNoMember] if no member has that name, and [ErrBusy] if a thousand messages wait for its handler. With any other
-// error, the message may have arrived, or not.
+// Ask sends a request to the member of that name, which may be this node, and waits for the response, for ten seconds at most. The
+// handler is called at most once for a request. The error is
 //
-// While the member is restarting, Ask tries again.
+//   - an [*AnswerError] if the handler returned an error, or there is none;
+//   - [ErrNoMember] if no live member has that name. The request was not handled;
+//   - [ErrBusy] if the member is overloaded: its queue is full, or ctx ended while earlier requests were still outstanding. The request
+//     was not handled;
+//   - any other error if the response is missing. The request may or may not have been handled.
+//
+// A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
+//
+// Each request uses a TCP connection of its own. Up to 128 requests for one topic at one member are outstanding at a time, and further
+// ones wait in order. A dead or slow member does not delay requests to other members. Topics that begin with "nekton/" are reserved
+// for nekton's own packages, and have separate capacity.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) ([]byte, error) {
 	text, err := pack(topic, body, MaxMessage)
 	if err == nil {
@@ -29,7 +38,7 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) ([]byte
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
 	defer cancel()
-	r, err := n.ask(ctx, name, text)
+	r, err := n.ask(ctx, lane{name, topic}, text)
 	err = withEnd(ctx, err)
 	if err == nil && r.err != nil && r.err.Error() == tooMany {
 		err = ErrBusy
@@ -51,52 +60,100 @@ func withEnd(ctx context.Context, err error) error {
 	return err
 }
 
-// ask gets the answer of a member. The error says why there is none.
-func (n *Node) ask(ctx context.Context, name string, text []byte) (reply, error) {
-	if ctx.Err() != nil { // nobody waits for the answer
+// ask gets the response of a member. The error says why there is none.
+func (n *Node) ask(ctx context.Context, to lane, text []byte) (reply, error) {
+	if ctx.Err() != nil {
 		return reply{}, context.Cause(ctx)
 	}
-	if name == n.name {
-		return n.wait(ctx, name, text)
+	if to.member == n.name {
+		return n.wait(ctx, n.name, text)
 	}
+	if _, live := n.Member(to.member); !live && !n.cluster.failedLately(to.member) {
+		return reply{}, ErrNoMember
+	}
+	ctx, stop := n.whileMember(ctx, to.member)
+	defer stop()
+	slots := n.inflight[classOf(to.topic)]
+	if !slots.acquire(ctx, to) {
+		return reply{}, whyUnsent(ctx, ErrBusy)
+	}
+	defer slots.release(to)
+	return n.send(ctx, to.member, text)
+}
+
+// send sends a request, and repeats it while it is certain that the member has not handled it.
+func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error) {
 	for {
 		answer, err := []byte(nil), ErrNoMember
-		m, ok := n.Member(name)
-		if ok {
-			answer, err = n.inTurn(ctx, func() ([]byte, error) { return n.engine.Ask(ctx, name, m.Addr, text) })
+		m, live := n.Member(name)
+		if live {
+			answer, err = n.engine.Ask(ctx, name, m.Addr, text)
 		} else if !n.cluster.failedLately(name) {
 			return reply{}, err
 		}
 		var refused *engine.RefusedError
+		var unsent *engine.UnsentError
 		switch {
+		case !live:
 		case errors.As(err, &refused):
 			return reply{err: errors.New(refused.Reason)}, nil
 		case errors.Is(err, engine.ErrAnother):
 			_ = n.engine.Join(ctx, "", m.Addr) // so that both learn who the other is
-		case !transport.IsRefused(err) && !errors.Is(err, ErrNoMember):
+		case !errors.As(err, &unsent):
 			return reply{body: answer}, err
+		case context.Cause(ctx) == errMemberGone:
+			return reply{}, ErrNoMember
+		case !transport.IsRefused(err) && !transport.IsHangUp(err):
+			return reply{}, err
 		}
-		select { // the message has not arrived
+		select {
 		case <-time.After(askAgain):
 		case <-ctx.Done():
-			return reply{}, fmt.Errorf("%w: %w", err, context.Cause(ctx))
+			return reply{}, whyUnsent(ctx, err)
 		}
 	}
 }
 
-// inTurn asks a question when it is its turn.
-func (n *Node) inTurn(ctx context.Context, ask func() ([]byte, error)) ([]byte, error) {
-	select {
-	case n.asking <- struct{}{}:
-		defer func() { <-n.asking }()
-		return ask()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+// whyUnsent is the error of a request that was still held back, for the given reason, when ctx ended.
+func whyUnsent(ctx context.Context, reason error) error {
+	if context.Cause(ctx) == errMemberGone {
+		return ErrNoMember
 	}
+	return fmt.Errorf("%w: %w", reason, context.Cause(ctx))
 }
 
-// maxAsking is how many questions a node asks at a time. Another node takes more streams than that, and we open more.
-const maxAsking = 768
+// errMemberGone ends a request that was sent. It is not ErrNoMember, which promises that the request was not handled.
+var errMemberGone = errors.New("the member failed or left before it responded")
+
+// whileMember returns a context that ends with errMemberGone when the member has been gone for restartTime.
+func (n *Node) whileMember(parent context.Context, name string) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(parent)
+	var mu sync.Mutex // guards timer
+	var timer *time.Timer
+	check := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if left := restartTime - n.cluster.goneFor(name); left <= 0 {
+			cancel(errMemberGone)
+		} else if ctx.Err() == nil {
+			timer.Reset(left)
+		}
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(restartTime-n.cluster.goneFor(name), check)
+	return ctx, func() { cancel(nil); timer.Stop() }
+}
+
+// goneFor returns how long ago a member failed or left, or zero if it is live.
+func (c *cluster) goneFor(name string) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r := c.members[name]; r != nil && !living(*r.Member) {
+		return time.Since(r.Since)
+	}
+	return 0
+}
 
 // askAgain is the pause before a member that is restarting is asked again.
 const askAgain = 100 * time.Millisecond
@@ -147,7 +204,7 @@ func (n *Node) wait(ctx context.Context, from string, text []byte) (reply, error
 		return reply{}, errors.New("malformed message")
 	}
 	select {
-	case r := <-n.hand(m):
+	case r := <-n.enqueue(m, max(len(m.Body), requestCost)):
 		if r.err == nil && len(r.body) > MaxMessage {
 			r.err = fmt.Errorf("the answer has %d bytes, the limit is %d", len(r.body), MaxMessage)
 		}

@@ -42,7 +42,10 @@ func start(c Config) (*Node, error) {
 		name: c.Name, config: c,
 		cluster: cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}},
 		topics:  map[string]*handler{},
-		asking:  make(chan struct{}, maxAsking),
+		inflight: [...]*inflight{
+			applicationTraffic: newInflight(applicationShared, applicationLimit),
+			internalTraffic:    newInflight(internalShared, internalLimit),
+		},
 		doubted: make(chan struct{}, 1),
 	}
 	n.config.Logger = n.lines.Before(c.Logger)

@@ -25,6 +25,9 @@ const (
 
 	strangersShare = 8           // one host without a member may take an eighth of maxIncoming
 	silence        = time.Second // a stream that has waited for the other side for so long may have to make room
+	// grace is how long a stream may wait for its peer before it has to make room when all places are taken. In a burst, most streams
+	// have only just been accepted. New connections then wait in the kernel's backlog, and no request is cut off.
+	grace = 50 * time.Millisecond
 	// strangerBytes is what may come on any stream before something was authentic: all that a new
 	// member has to say. On memberlist's wire that is a whole table, so there is room for more, but only
 	// for strangersBytes on all streams together, or four times that on streams from the hosts of members.
@@ -72,6 +75,7 @@ type Streams struct {
 	sent      atomic.Uint64 // bytes
 	strange   atomic.Int64  // bytes that strangers have sent beyond strangerBytes, and what they expand to
 
+	left chan struct{}   // signals that a place has become free
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
@@ -87,7 +91,7 @@ type Handler func(*Stream) error
 // NewStreams returns the streams of a transport, which is closed with them.
 func NewStreams(t Transport, cfg StreamsConfig) *Streams {
 	cfg.Limits = cfg.Limits.WithDefaults()
-	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}}
+	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}, left: make(chan struct{}, 1)}
 	s.life, s.end = context.WithCancel(context.Background())
 	return s
 }
@@ -192,20 +196,54 @@ func (s *Streams) Rejected() uint64 { return s.rejected.Load() }
 func (s *Streams) enter(stream *Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || !s.makeRoom(stream.peer.Addr()) {
-		return false
+	for until := time.Now().Add(grace); !s.closed; {
+		full, victim := s.findRoom(stream.peer.Addr())
+		if victim != nil && time.Since(victim.conn.idleSince()) < grace && time.Now().Before(until) {
+			s.awaitLeave(until)
+			continue
+		}
+		if full {
+			s.rejected.Add(1)
+			if victim == nil {
+				return false
+			}
+			_ = victim.conn.Close()
+			delete(s.served, victim)
+		}
+		s.served[stream] = struct{}{}
+		s.group.Add(1)
+		return true
 	}
-	s.served[stream] = struct{}{}
-	s.group.Add(1)
-	return true
+	return false
 }
 
-// makeRoom reports whether there is a place for a stream of a host. It is called with the lock held.
-func (s *Streams) makeRoom(host netip.Addr) bool {
-	same := 0
+// awaitLeave releases the lock until a place becomes free, or until the given time.
+func (s *Streams) awaitLeave(until time.Time) {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	select {
+	case <-s.left:
+	case <-time.After(time.Until(until)):
+	}
+}
+
+func (s *Streams) signalLeave() {
+	select {
+	case s.left <- struct{}{}:
+	default:
+	}
+}
+
+// findRoom reports whether all places for a host are taken, and then which stream can make room. It is called with the lock held.
+func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
+	taken, same := 0, 0
 	var least, silent *Stream // of all, and of this host
 	worth, since := int64(math.MaxInt64), time.Now().Add(-silence).UnixNano()
 	for o := range s.served {
+		if o.exempt.Load() {
+			continue
+		}
+		taken++
 		if place(o.peer.Addr()) == place(host) {
 			same++
 			if w := o.conn.waits.Load(); w != 0 && w < since {
@@ -218,16 +256,11 @@ func (s *Streams) makeRoom(host netip.Addr) bool {
 	}
 	switch {
 	case same >= maxIncoming/strangersShare && !s.member(host):
-		least = silent
-	case len(s.served) < maxIncoming:
-		return true
+		return true, silent
+	case taken < maxIncoming:
+		return false, nil
 	}
-	s.rejected.Add(1)
-	if least != nil {
-		_ = least.conn.Close()
-		delete(s.served, least)
-	}
-	return least != nil
+	return true, least
 }
 
 // place returns the addresses that count as one host: one address of IPv4, or 2⁶⁴ of IPv6.
@@ -245,6 +278,7 @@ func (s *Streams) leave(stream *Stream) {
 	s.mu.Lock()
 	delete(s.served, stream)
 	s.mu.Unlock()
+	s.signalLeave()
 	_ = stream.conn.Close()
 }
 
@@ -274,8 +308,17 @@ func (s *Streams) Close() error {
 
 // A Stream is one of a node's streams.
 type Stream struct {
-	conn streamConn
-	peer netip.AddrPort
+	conn   streamConn
+	peer   netip.AddrPort
+	exempt atomic.Bool
+}
+
+// Exempt frees the place of a stream that another node has opened, until end is called. It is for the time in which a request waits
+// for the application. The caller has to limit the number of such streams itself.
+func (s *Stream) Exempt() (end func()) {
+	s.exempt.Store(true)
+	s.conn.pool.signalLeave()
+	return func() { s.exempt.Store(false) }
 }
 
 // Conn is its connection. When its time is over, reading and writing fail with
@@ -323,6 +366,17 @@ func (c *streamConn) worth() int64 {
 		return math.MaxInt64
 	}
 	return waits
+}
+
+// idleSince is when a stranger's connection was accepted, or since when another one has been waiting for its peer.
+func (c *streamConn) idleSince() time.Time {
+	if c.stranger.Load() {
+		return c.deadline.Add(-c.pool.cfg.Limits.Timeout)
+	}
+	if waits := c.waits.Load(); waits != 0 {
+		return time.Unix(0, waits)
+	}
+	return time.Now()
 }
 
 func (c *streamConn) Read(b []byte) (int, error) {

@@ -33,6 +33,12 @@ func (e *RefusedError) Error() string { return "refused: " + e.Reason }
 // the first release say it in the same words.
 var ErrAnother = errors.New("another process has that name now")
 
+// An UnsentError means that a request was not written completely, so the peer cannot have handled it.
+type UnsentError struct{ Err error }
+
+func (e *UnsentError) Error() string { return e.Err.Error() }
+func (e *UnsentError) Unwrap() error { return e.Err }
+
 // ErrSelf means that an address is that of this node.
 var ErrSelf = errors.New("this node itself")
 
@@ -351,6 +357,9 @@ func (e *Engine) answer(s *transport.Stream, f *swim.Frame) (answer swim.Frame, 
 		e.reject(anotherProcess, s.Peer()) // or recorded, and sent again
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}, false
 	}
+	if !e.cfg.Wire.Memberlist() { // Answer limits the requests that wait, and rejects the rest with a reason
+		defer s.Exempt()()
+	}
 	text, err := e.cfg.Answer(f.From.Name, f.State)
 	if e.cfg.Wire.Memberlist() || err == net.ErrClosed {
 		return swim.Frame{}, false // there are no answers, or the program has ended the node
@@ -368,7 +377,7 @@ func (e *Engine) us() repair.Row {
 }
 
 // Ask sends a message to a member, and waits for the answer. The error is a *RefusedError if the program has answered with
-// an error, and ErrAnother if the message was not handled. On memberlist's wire there is no answer, and the other
+// an error, and ErrAnother or an *UnsentError if the message was not handled. On memberlist's wire there is no answer, and the other
 // side hangs up when it has taken the message.
 func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text []byte) (answer []byte, err error) {
 	f := swim.Frame{Kind: swim.FrameMessage, Name: name, State: text}
@@ -376,7 +385,9 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 		view := n.Core().View()
 		f.From.Claim, f.Life = view.Self().Claim, view.Get(name).Stamp.Life
 	})
+	sent := false
 	err = e.begin(withName(ctx, name), addr, &f, func(_ *transport.Stream, framing seal.Framing) error {
+		sent = true
 		b, err := framing.Next()
 		if e.cfg.Wire.Memberlist() && err == io.EOF {
 			return nil
@@ -396,5 +407,8 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 		answer = append([]byte(nil), f.State...)
 		return nil
 	})
+	if !sent {
+		return nil, &UnsentError{err}
+	}
 	return answer, err
 }
