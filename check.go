@@ -3,7 +3,9 @@ package nekton
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
@@ -11,8 +13,14 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// checkKey is the key under which a node publishes what its Config.Check has found. Programs do not see it.
+// checkKey is the reserved key under which a node publishes the result of its Config.Check. Member.Values omits it.
 const checkKey types.StoreKey = "\x00check"
+
+// ErrReservedKey is returned for an attempt to set or delete the key "\x00check", which holds the result of [Config.Check].
+var ErrReservedKey = errors.New("the key is reserved for the result of Config.Check")
+
+// notChecked is the problem of a node whose first Check has not returned.
+const notChecked = "its first Check has not passed yet"
 
 const (
 	checkEvery = 5 * time.Second // the pause between two calls
@@ -20,12 +28,37 @@ const (
 	maxProblem = 200             // bytes that others see of an error
 )
 
-// Problem returns what the [Config.Check] of that member has found. It is empty if the member is well, or has no Check.
+// Problem returns why the member's [Config.Check] is failing. It is empty if the latest Check passed, or the member has no Check.
+// A member with a Check has a problem from its start until its first Check has passed.
 func (m Member) Problem() (text string) {
 	if b, ok := m.values.Get(checkKey); ok {
 		_ = unmarshal(b, &text)
 	}
 	return text
+}
+
+// validateKey rejects a key that the application may not set or delete.
+func validateKey(key string) error {
+	if types.StoreKey(key) == checkKey {
+		return ErrReservedKey
+	}
+	return nil
+}
+
+// initialValues returns the metadata that the node joins with. It includes the pending Check, so that no member sees the node as
+// healthy too early.
+func (c *Config) initialValues() (map[string]any, error) {
+	values := map[string]any{}
+	maps.Copy(values, c.Values)
+	for key := range values {
+		if err := validateKey(key); err != nil {
+			return nil, fmt.Errorf("value %q: %w", key, err)
+		}
+	}
+	if c.Check != nil {
+		values[string(checkKey)] = notChecked
+	}
+	return values, nil
 }
 
 // check calls Config.Check again and again, and publishes what it returns, or that it hangs. Nobody waits for a call that hangs, not

@@ -50,7 +50,7 @@ func (e Event) news() (list []string) {
 	var keys []string
 	for key := range e.Member.values.Changed(e.Was.values) {
 		if key == checkKey {
-			list = append(list, problemOrWell(e.Member))
+			list = append(list, describeCheck(e.Was, e.Member))
 			continue
 		}
 		word := logs.Word(string(key))
@@ -79,9 +79,13 @@ func (k EventKind) String() string {
 	return name(int(k), "joined", "updated", "gone", "gained the majority", "lost the majority")
 }
 
-func problemOrWell(m Member) string {
-	if text := m.Problem(); text != "" {
+// describeCheck describes a change in the result of a member's Check.
+func describeCheck(was, is Member) string {
+	if text := is.Problem(); text != "" {
 		return "not well: " + logs.Sentence(text)
+	}
+	if was.Problem() == notChecked {
+		return "first check passed"
 	}
 	return "well again"
 }

@@ -100,8 +100,12 @@ func (n *Node) run(t transport.Transport) error {
 	}
 	us.Quorum.Start(quorum.StartConfig{})
 	us.Vote(0, n.config.Voters)
-	for _, key := range slices.Sorted(maps.Keys(n.config.Values)) {
-		b, err := encode(n.config.Values[key])
+	values, err := n.config.initialValues()
+	if err != nil {
+		return err
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		b, err := encode(values[key])
 		if err == nil {
 			err = explain(us.Values.Set(time.Now(), types.StoreKey(key), b))
 		}
