@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -99,6 +100,8 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 			return reply{err: errors.New(refused.Reason)}, nil
 		case errors.Is(err, engine.ErrAnother):
 			_ = n.engine.Join(ctx, "", m.Addr) // so that both learn who the other is
+		case errors.Is(err, os.ErrDeadlineExceeded): // the connection has the same time limit as the request, and noticed first
+			return reply{}, fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
 		case !errors.As(err, &unsent):
 			return reply{body: answer}, err
 		case context.Cause(ctx) == errMemberGone:
