@@ -110,7 +110,7 @@ func (c *Core) lookForUs(now time.Duration, dial *Dial, table *Frame) {
 	if dial.First.Join || with == "" {
 		return
 	}
-	if c.view.Live() == 1 {
+	if dial.Verify && c.view.Live() == 1 {
 		return // we are joining again, after losing all members
 	}
 	apart := repair.Apart(c.view, table.Buckets, table.Rows)
