@@ -57,6 +57,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if begins {
 		n.beginLife(now, m, c.Restarted && c.Was.Live())
 		if !self {
+			n.order.joined = min(n.order.joined, now)
 			n.tellReturned(now, m.Name, c.Was != member.Unknown)
 		}
 	}

@@ -148,12 +148,7 @@ func (n *Node) hearMessage(now time.Duration, piece []byte) {
 		n.messages.Add(&message{number, bytes.Clone(piece), member.Never}, false)
 		n.core.News()
 	}
-	m := n.core.View().Get(string(piece[messageHead:end]))
-	if m.State.Live() || n.justGone(now, m) { // its goodbye may have overtaken the message
-		n.holdMessage(now, m, number, piece)
-	} else {
-		n.deliverMessage(now, piece)
-	}
+	n.holdMessage(now, string(piece[messageHead:end]), number, piece)
 }
 
 // deliverMessage gives a message to the program.

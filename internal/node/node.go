@@ -69,9 +69,8 @@ type Node struct {
 	messages   *gossip.Queue[*message] // of the program, to all
 	own        []*message              // ours among them, from the oldest that is still to be sent
 	seen       map[uint64]time.Duration
-	sent       uint64                  // number of our latest message
-	handled    map[string]uint64       // and of the one that was handled last, by sender
-	held       []heldMessage           // in the order in which they came
+	sent       uint64 // number of our latest message
+	order      order
 	early      map[string][]earlyPiece // values of lives that have not answered yet
 	earlyBytes int
 	pull       pull
@@ -144,7 +143,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	n.news = gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes)
 	n.messages = gossip.NewQueue[*message](2*cfg.RetransmitMult, cfg.GossipNodes) // nothing repairs a message whose copies are all lost
 	n.messages.Together = cfg.GossipNodes > 0
-	n.handled, n.held, n.own = map[string]uint64{}, nil, nil
+	n.order, n.own = order{sequences: map[uint64]*sequence{}, joined: member.Never}, nil
 	n.seen, n.early, n.earlyBytes = map[uint64]time.Duration{}, map[string][]earlyPiece{}, 0
 	n.goodbyes, n.known = map[string]goodbye{}, map[string]knowledge{}
 	n.arriving, n.pull = map[string]*arrival{}, pull{room: 4 * leastPull}
@@ -210,6 +209,7 @@ func (n *Node) Tick(now, wall time.Duration) {
 		n.sweep = now + sweepInterval
 		n.forgetGone(now)
 		n.forgetMessages(now)
+		n.forgetSequences(now)
 	}
 }
 

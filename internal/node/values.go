@@ -158,11 +158,6 @@ func (n *Node) valuesWait(name string, life member.Life) bool {
 	})
 }
 
-// justGone reports whether a member has left or failed during the last minute.
-func (n *Node) justGone(now time.Duration, m member.Member) bool {
-	return m.State > member.Suspect && now-m.Since < keepValues
-}
-
 // keepValues is how long the values of a member that is gone are kept.
 const keepValues = time.Minute
 
@@ -209,10 +204,5 @@ func (n *Node) forgetGone(now time.Duration) {
 	}
 	if len(n.known) >= n.core.View().Len() { // else few of them are forgotten members, or none
 		maps.DeleteFunc(n.known, func(name string, _ knowledge) bool { return n.core.View().Get(name).State == member.Unknown })
-	}
-	for name := range n.handled {
-		if m := n.core.View().Get(name); !m.State.Live() && !n.justGone(now, m) {
-			delete(n.handled, name)
-		}
 	}
 }
