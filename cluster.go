@@ -71,6 +71,18 @@ func (c *cluster) set(m Member) {
 	c.tell(m.Name)
 }
 
+// setMissed shows a member that failed or left without this node seeing it. That causes no event and is not counted.
+func (c *cluster) setMissed(m Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch r := c.members[m.Name]; {
+	case r == nil:
+		c.members[m.Name] = &row{Member: &m}
+	case !living(*r.Member):
+		r.Member = &m
+	}
+}
+
 // isSame reports whether a member has not changed in a way that is worth an event.
 func isSame(a, b *Member) bool {
 	for range a.values.Changed(b.values) {

@@ -6,12 +6,13 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
 
 // follow handles events of the engine, which calls it with its lock held.
-func (n *Node) follow(_ time.Duration, us *node.Node, events []node.Event) {
+func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 	for _, e := range events {
 		switch e.Kind {
 		case node.Changed:
@@ -33,6 +34,10 @@ func (n *Node) follow(_ time.Duration, us *node.Node, events []node.Event) {
 			n.show(us, m.Name)
 		case node.Published:
 			n.show(us, e.Name)
+		case node.Missed:
+			if d, ok := us.Missed(e.Name); ok {
+				n.cluster.setMissed(missedMember(now, d))
+			}
 		case node.Status:
 			n.cluster.setMajority(us.Quorum.InQuorum())
 		case node.Message:
@@ -59,6 +64,10 @@ func (n *Node) show(us *node.Node, name string) {
 	if m.State == member.Unknown {
 		return
 	}
+	_, listed := n.Member(name)
+	if _, missed := us.Missed(name); missed && !listed {
+		return // the row is about an earlier process
+	}
 	if name == n.name && m.Addr.Addr().IsUnspecified() {
 		m.Addr = n.likely
 	}
@@ -67,4 +76,13 @@ func (n *Node) show(us *node.Node, name string) {
 		Why:    engine.Why(us, &m),
 		values: us.Values.Map(types.NodeId(name)),
 	})
+}
+
+// missedMember describes a member whose departure this node has learned from a peer.
+func missedMember(now time.Duration, d node.Departure) Member {
+	m := Member{Name: d.Name, Addr: d.Addr, State: stateOf(d.State), Since: time.Now().Add(d.Since - now)}
+	if m.State == Failed {
+		m.Why = &report.Why{Told: true}
+	}
+	return m
 }

@@ -26,7 +26,7 @@ type Member struct {
 	Name  string
 	Addr  netip.AddrPort // where this node reaches it, and others reach this node
 	State State
-	Since time.Time // when this node learned of that state
+	Since time.Time // when this node learned of that state; for a departure that it missed, when the member that saw it did
 
 	// Release is the release of nekton that the member runs, such as "v0.2.0", or "(devel)" if nekton was built from a folder.
 	// It is empty if that release does not tell it yet.

@@ -21,6 +21,7 @@ const (
 	Pinged                    // somebody has answered a ping, or did not: for Node.Ping, among others. Ping
 	Conflict                  // somebody else says that it is a member, and on nekton's wire that it is us. Name, Rival
 	Rejected                  // what a member publishes or sends, and we cannot take in. Name, Err
+	Missed                    // a departure that this node has learned from a peer: see Node.Missed. Name
 )
 
 // An Event is something that has happened. Events come in order.
@@ -46,6 +47,7 @@ func (n *Node) followCore(now time.Duration) {
 // followChange updates values and statuses when the core has found out something about a member.
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
+	n.supersedeMissed(now, &m)
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed
 	}

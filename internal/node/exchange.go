@@ -25,9 +25,10 @@ import (
 //	4 │ sizes            how much the values of some members take: see pull.go
 //	5 │ place            the stream stays open: see idle.go
 //	6 │ proposal         what the voters are, or are to be: see voters.go
+//	10 │ departures      who has failed or left, and when: see departures.go
 //
 // Entries of other kinds have one field with its length, and are skipped. Package engine has 7 to 9: see
-// paths.go and question.go there. The next free kind is 10.
+// paths.go and question.go there. docs/wire-v2.md lists all kinds.
 const (
 	hasDelta    = 1
 	wants       = 2
@@ -35,6 +36,8 @@ const (
 	hasSizes    = 4
 	isIdle      = 5
 	hasProposal = 6
+
+	hasDepartures = 10
 )
 
 // EntryIn returns the first entry of a kind in the state of a frame.
@@ -75,11 +78,13 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		more = true
 		n.introduce(&answer)
 		n.mergeValues(now, f, &answer, true)
+		n.answerDepartures(now, f, &answer)
 		if n.goesOnAlone() && !n.core.View().Get(f.From.Name).State.Live() {
 			answer.Rows = []repair.Row{answer.From} // we accuse nobody, but the other side has to know that we do not list it
 		}
 	case swim.FrameAnswer:
 		n.mergeValues(now, f, &answer, !f.Join) // all others know what a newcomer learns
+		n.learnDepartures(now, &dial.First, f)
 		more = n.askForValues(now, dial, f, &answer)
 		told := map[string]bool{f.From.Name: true}
 		for i := range f.Rows {
@@ -109,6 +114,9 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		n.mergeValues(now, f, &answer, true)
 		n.openedIdle(now, dial, f)
 		n.hearAck(now, dial, f)
+	}
+	if f.Print == n.core.View().Fingerprint() { // where UDP is blocked, this is the only sign
+		n.maybeAskDepartures(now, f.From.Name)
 	}
 	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // now the other side lists us
 		own := n.ownAccount()
@@ -170,7 +178,7 @@ func (n *Node) PushPull(with netip.AddrPort) swim.Dial {
 }
 
 // introduce says that we publish something, so that a node learns it together with our name. Where tables are compared,
-// it adds what we publish if that is short.
+// it adds what we publish if that is short. A joining node also asks for all departures.
 func (n *Node) introduce(f *swim.Frame) {
 	if n.memberlist {
 		return
@@ -182,6 +190,7 @@ func (n *Node) introduce(f *swim.Frame) {
 		return
 	case f.Kind == swim.FrameOpen && f.Join:
 		limit = maxFirst
+		f.State = fields.Append(append(f.State, hasDepartures), []byte{departureRequest})
 	}
 	if delta := n.Values.AppendNews(nil, types.NodeId(n.cfg.Name), math.MaxInt, limit); len(delta) > 0 {
 		f.State = fields.Append(append(f.State, hasDelta), delta)

@@ -74,6 +74,7 @@ type Node struct {
 	early      map[string][]earlyPiece // values of lives that have not answered yet
 	earlyBytes int
 	pull       pull
+	departures departures
 	idle       map[int]idleStream   // by the place of the other side: see neighbour
 	idleDue    time.Duration        // when to look whether the next members are still the same
 	arriving   map[string]*arrival  // members whose values are on their way
@@ -147,6 +148,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	n.seen, n.early, n.earlyBytes = map[uint64]time.Duration{}, map[string][]earlyPiece{}, 0
 	n.goodbyes, n.known = map[string]goodbye{}, map[string]knowledge{}
 	n.arriving, n.pull = map[string]*arrival{}, pull{room: 4 * leastPull}
+	n.departures = departures{missed: map[string]Departure{}, horizon: life.Boot}
 	n.longest = cfg.Budget - wire.PacketSize(&swim.Packet{From: n.cfg.Name}) - pieceHead
 	n.voting = n.voting.begin()
 	n.sweep, n.lastInput = now+sweepInterval, now
@@ -210,6 +212,7 @@ func (n *Node) Tick(now, wall time.Duration) {
 		n.forgetGone(now)
 		n.forgetMessages(now)
 		n.forgetSequences(now)
+		n.forgetDepartures(now)
 	}
 }
 
@@ -244,6 +247,7 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 	n.core.Ready(now, n.waiting || n.news.Len()+n.messages.Len()+len(n.arriving) > 0, r)
 	r.Next = min(r.Next, n.endArrivals(now), n.handleMessages(now), n.continueRounds(now, r))
 	n.openIdle(now, r)
+	n.sendDepartureRequest(r)
 	for i := range r.Dials {
 		n.introduce(&r.Dials[i].First)
 	}

@@ -30,6 +30,9 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	for i := range p.Claims {
 		n.hearGoodbye(now, &p.Claims[i])
 	}
+	if !n.memberlist {
+		n.watchDepartures(now, p)
+	}
 	if !n.memberlist && len(p.Probe.Payload) > 0 { // the core leaves it if we have asked
 		n.learn(now, p.From, &told)
 	}

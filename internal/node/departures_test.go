@@ -1,0 +1,132 @@
+//go:build go1.25
+
+package node_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+const departuresEntry = 10
+
+var askForAll = []byte{departuresEntry, 1, 0}
+
+// appendDeparture encodes a departure as docs/wire-v2.md has it.
+func appendDeparture(b []byte, state member.State, name string, boot, ageMillis uint64) []byte {
+	b = fields.AppendAddr(fields.Append(append(b, byte(state)), name), address(9))
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, 0), boot), ageMillis)
+}
+
+// respond gives the node a response from node-1, in the answer to a push-pull that began with request.
+func respond(n *node.Node, now time.Duration, request, departures []byte) {
+	dial := swim.Dial{To: address(1), First: swim.Frame{Kind: swim.FrameOpen, State: request}}
+	state := fields.Append([]byte{departuresEntry}, append([]byte{1, 1}, departures...))
+	n.Frame(now, &dial, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(1)}, State: state})
+}
+
+func TestWhichDeparturesAreBelieved(t *testing.T) {
+	for _, c := range []struct {
+		story, name string
+		state       member.State
+		age         uint64
+		request     []byte
+		want        bool
+	}{
+		{"a failure", "x", member.Dead, 1500, askForAll, true},
+		{"a leave", "x", member.Left, 1500, askForAll, true},
+		{"not asked for", "x", member.Dead, 1500, nil, false},
+		{"of this node", "a", member.Dead, 1500, askForAll, false},
+		{"of a live member", "node-1", member.Dead, 1500, askForAll, false},
+		{"no departure", "x", member.Alive, 1500, askForAll, false},
+		{"older than a day", "x", member.Dead, math.MaxUint64, askForAll, false},
+		{"a name that no member can have", "x\x1b[2J", member.Dead, 1500, askForAll, false},
+	} {
+		n := lateStarter(t)
+		respond(n, time.Second, c.request, appendDeparture(nil, c.state, c.name, 1<<40, c.age))
+		if d, ok := n.Missed(c.name); ok != c.want || ok && (d.State != c.state || d.Since != -500*time.Millisecond) {
+			t.Errorf("%s: believed is %v: %+v", c.story, ok, d)
+		}
+	}
+}
+
+func TestALaterGoodbyeReplacesAMissedFailure(t *testing.T) {
+	n := lateStarter(t)
+	respond(n, 0, askForAll, appendDeparture(nil, member.Dead, "node-9", 0, 0))
+	goodbye := claim(9)
+	goodbye.State = member.Left
+	n.Receive(time.Second, address(1), &swim.Packet{From: "node-1", For: swim.Mark("a", lateLife), Claims: []member.Claim{goodbye}})
+	if d, _ := n.Missed("node-9"); d.State != member.Left || d.Since != time.Second {
+		t.Errorf("got %+v, want a leave at 1s", d)
+	}
+}
+
+func TestAResponseHasTheLatestFailuresFirstAndIsBounded(t *testing.T) {
+	n := lateStarter(t)
+	for _, state := range []member.State{member.Left, member.Dead} {
+		var list []byte
+		for i := range uint64(3000) {
+			list = appendDeparture(list, state, fmt.Sprint(state, "-", i), 1, i)
+		}
+		respond(n, 0, askForAll, list)
+	}
+	answer, _ := n.Frame(0, nil, &swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: claim(2)}, State: askForAll})
+	response, _ := node.EntryIn(answer.State, departuresEntry)
+	want := []byte{1, 1}
+	for i := range uint64(3000) {
+		want = appendDeparture(want, member.Dead, fmt.Sprint(member.Dead, "-", i), 1, i)
+	}
+	for i := range uint64(4096 - 3000) {
+		want = appendDeparture(want, member.Left, fmt.Sprint(member.Left, "-", i), 1, i)
+	}
+	if string(response) != string(want) {
+		t.Errorf("the response has %d bytes, want %d: 3000 failures and 1096 leaves", len(response), len(want))
+	}
+}
+
+// Released nodes skip the request. Asking them must end.
+func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
+	n := lateStarter(t)
+	dead := claim(9)
+	dead.State = member.Dead
+	requests, claims := 0, []member.Claim{dead}
+	for now := time.Second; now < 30*time.Second; now += time.Second {
+		p := swim.Packet{From: "node-1", For: swim.Mark("a", lateLife), Print: n.Core().View().Fingerprint(), Claims: claims}
+		n.Receive(now, address(1), &p)
+		claims = nil
+		var r swim.Ready
+		n.Ready(now, &r, nil)
+		for _, dial := range r.Dials {
+			if _, asks := node.EntryIn(dial.First.State, departuresEntry); asks {
+				requests++
+				n.Frame(now, &dial, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(1)}})
+			}
+		}
+	}
+	if requests != 1+5 {
+		t.Errorf("%d requests, want one for all and five by name", requests)
+	}
+}
+
+func FuzzDepartures(f *testing.F) {
+	f.Add(appendDeparture(nil, member.Dead, "x", 1, 1))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		n := lateStarter(t)
+		respond(n, 0, askForAll, b)
+		request := fields.Append([]byte{departuresEntry}, append([]byte{0}, b...))
+		n.Frame(0, nil, &swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: claim(2)}, State: request})
+		for _, e := range n.Ready(0, new(swim.Ready), nil) {
+			if d, _ := n.Missed(e.Name); e.Kind == node.Missed && (d.State.Live() || d.Since > 0 || !member.Printable(d.Name)) {
+				t.Errorf("accepted %+v", d)
+			}
+		}
+	})
+}
