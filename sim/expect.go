@@ -215,7 +215,8 @@ func (c *Cluster) disorder() (law, lack string) {
 	for _, p := range c.up() {
 		alive, all := p.majority()
 		status := p.node.Status()
-		if all > 0 && (status == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM || (status == types.NODE_STATUS_UP) != (2*alive > all)) {
+		hasQuorum := 2*alive > all && !p.hasRival()
+		if all > 0 && (status == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM || (status == types.NODE_STATUS_UP) != hasQuorum) {
 			return "quorum returns", fmt.Sprintf("%s holds %d of %d voters alive, and is %v", p.name, alive, all, status)
 		}
 	}

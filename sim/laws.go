@@ -40,7 +40,7 @@ func Laws() [][2]string {
 		{"traffic", "In ten periods a node sends at most two packets for each that it has read, and TrafficBound."},
 		{"agreement", "In the end, each node that takes part holds exactly the nodes alive that do."},
 		{"values arrive", "In the end, all read what was published last, and nothing that was deleted."},
-		{"quorum returns", "In the end, a node that holds a majority of the voters alive is in quorum."},
+		{"quorum returns", "In the end, a node that holds a majority of the voters alive is in quorum, unless another list has a quorum too."},
 		{"rest", "After that nothing happens. Nodes send only pings and acks, and open no stream unless a member is lost. On memberlist's " +
 			"wire, they also compare tables, and a dead member may turn out to have left."},
 	}

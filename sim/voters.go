@@ -99,6 +99,17 @@ func (p *process) runsWith(name string) bool {
 	return q != nil && q.runs() && slices.Equal(q.voters(), p.voters())
 }
 
+// hasRival reports whether another voter list than that of a process has a quorum. Such a conflict costs the process its own.
+func (p *process) hasRival() bool {
+	return slices.ContainsFunc(p.cluster.up(), func(q *process) bool {
+		if slices.Equal(q.voters(), p.voters()) {
+			return false
+		}
+		alive, all := q.majority()
+		return 2*alive > all
+	})
+}
+
 // lists checks that no two lists of voters have a majority at once, whoever believes what.
 func (l *laws) lists() {
 	var first *process // has a list with a majority
