@@ -20,15 +20,17 @@ const (
 	idleStreams Part = 1 << iota // keeps idle streams with its neighbours on the ring: see idle.go
 	_                            // no member has ever said it
 	tellsVoters                  // it tells its list of voters, and follows when they change: see voters.go
+
+	farStreams Part = 1 << 5 // it accepts idle connections from more than the two preceding members: see idle.go
 )
 
 // ours has all parts that this release knows.
-const ours = idleStreams | tellsVoters
+const ours = idleStreams | tellsVoters | farStreams
 
 // parts are those that this node knows, with its settings.
 func (n *Node) parts() Part {
 	if !n.keepsIdle() {
-		return ours &^ idleStreams
+		return ours &^ (idleStreams | farStreams)
 	}
 	return ours
 }
