@@ -25,6 +25,9 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	if p.Probe.Kind == probe.Ping && p.Probe.Life != (member.Life{}) {
 		n.meetings = append(n.meetings, p.Probe.Seq)
 	}
+	if p.Probe.Kind == probe.Ping { // with the number of an idle connection, it says that its sender has outlived that connection
+		n.StreamEnded(now, p.Probe.Seq)
+	}
 	n.core.Receive(now, from, p)
 	n.followCore(now)
 	for i := range p.Claims {
