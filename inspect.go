@@ -1,6 +1,7 @@
 package nekton
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,30 +28,58 @@ func (n *Node) Report() report.Answer { return n.engine.Report(report.Question{}
 // Inspect asks another node what it knows. The address is "host:port" or "host"; if it is empty, this node answers, unless it is
 // closed. The errors of package report say why there is no answer. To find that out, Inspect may take a second longer than the deadline
 // of ctx. See [report.AskAll] to ask all members.
+//
+// Inspect dials no address outside [Config.Networks]. If q.Referred is set, it dials only members of this node's list that have not left.
 func (n *Node) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
 	if address == "" {
 		if err := n.closed(); err != nil {
 			return report.Answer{}, fmt.Errorf("nekton: inspect: %w", err)
 		}
-		a, err := n.engine.Inspect(ctx, q)
-		if err != nil {
-			err = fmt.Errorf("nekton: inspect %s: %w", logs.Word(q.Of), err)
-		}
-		return a, err
+		return inspect(cmp.Or(q.Of, n.name), q, func(q report.Question) (report.Answer, error) { return n.engine.Inspect(ctx, q) })
 	}
-	return inspect(ctx, &visitor{n.config.Network, seal.V2(&n.keys), wirev2.New(n.config.Cluster)}, address, q)
+	v := &visitor{n.config.Network, n.engine.QueryLayer(), wirev2.New(n.config.Cluster)}
+	return inspect(address, q, func(q report.Question) (report.Answer, error) {
+		to, err := n.queryTarget(ctx, address, q.Referred)
+		if err != nil {
+			return report.Answer{}, err
+		}
+		return v.ask(ctx, to, q)
+	})
+}
+
+// queryTarget returns the address to dial for a query, or why the node must not dial it.
+func (n *Node) queryTarget(ctx context.Context, address string, referred bool) (string, error) {
+	switch {
+	case referred:
+		if at, err := netip.ParseAddrPort(address); err != nil || !n.engine.MayDial(at) {
+			return "", report.ErrNotDialed
+		}
+	case len(n.config.Networks) > 0:
+		addrs, err := n.lookUpSeed(ctx, address)
+		if err != nil {
+			return "", err
+		}
+		return addrs[0].String(), nil
+	}
+	return withPort(address, defaultPort), nil
 }
 
 // Inspect asks a running node what it knows, and makes this process no member. The address is "host:port" or "host"; if it is
 // empty, those of Join are tried until one answers. Besides Join, only Keys and Network count. A key may be one for readers, see
 // [ReaderKeys]. For its errors and its time, see [Node.Inspect].
+//
+// If q.Referred is set, Networks counts too, and a loopback or link-local address is dialed only if Join has one.
 func (c Config) Inspect(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
 	var keys seal.Keyring
 	if err := setKeys(&keys, c.Keys); err != nil {
 		return a, fmt.Errorf("nekton: inspect: %w", err)
 	}
 	ask := func(ctx context.Context, address string) (report.Answer, error) {
-		return inspect(ctx, &visitor{c.Network, seal.V2(&keys), wirev2.New(c.Cluster)}, address, q)
+		v := &visitor{c.Network, seal.V2(&keys), wirev2.New(c.Cluster)}
+		return inspect(address, q, func(q report.Question) (report.Answer, error) { return v.ask(ctx, withPort(address, defaultPort), q) })
+	}
+	if address != "" && q.Referred && !c.followsReferral(address) {
+		return a, fmt.Errorf("nekton: inspect %s: %w", logs.Word(address), report.ErrNotDialed)
 	}
 	if address != "" {
 		return ask(ctx, address)
@@ -60,6 +89,20 @@ func (c Config) Inspect(ctx context.Context, address string, q report.Question) 
 		return a, errors.New("nekton: inspect: Config.Join is empty")
 	}
 	return firstAnswer(ctx, addresses, ask)
+}
+
+// followsReferral reports whether a client without a member list may dial an address that a node has named.
+func (c *Config) followsReferral(address string) bool {
+	isLocal := func(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() }
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || !member.Within(c.Networks, at.Addr()) {
+		return false
+	}
+	return at.Addr().Unmap().IsGlobalUnicast() || isLocal(at.Addr()) && slices.ContainsFunc(c.Join, func(seed string) bool {
+		host, _, _ := net.SplitHostPort(withPort(seed, defaultPort))
+		ip, _ := netip.ParseAddr(host)
+		return isLocal(ip) || host == "localhost"
+	})
 }
 
 // nextAfter is how long an address may be silent until the next one is asked, too. Its host may be down.
@@ -121,10 +164,17 @@ type visitor struct {
 	wire    *wirev2.Wire
 }
 
-func inspect(ctx context.Context, v *visitor, address string, q report.Question) (report.Answer, error) {
-	a, err := v.ask(ctx, withPort(address, defaultPort), q)
+// inspect runs a query, and names its target in the error. Older nodes do not limit their answers, so one that is too large is requested
+// again without values.
+func inspect(target string, q report.Question, ask func(report.Question) (report.Answer, error)) (report.Answer, error) {
+	a, err := ask(q)
+	if errors.Is(err, report.ErrTooLarge) && !q.NoValues {
+		q.NoValues = true
+		a, err = ask(q)
+		a.Truncated = true
+	}
 	if err != nil {
-		return report.Answer{}, fmt.Errorf("nekton: inspect %s: %w", logs.Word(address), err)
+		return report.Answer{}, fmt.Errorf("nekton: inspect %s: %w", logs.Word(target), err)
 	}
 	return a, nil
 }
@@ -156,7 +206,7 @@ func (v *visitor) ask(ctx context.Context, address string, q report.Question) (a
 	if answer.Foreign && answer.Refusal == wirev2.ErrCluster.Error() { // nodes of later releases answer whatever the cluster
 		return a, report.ErrSilent
 	}
-	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost} {
+	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost, report.ErrTooLarge} {
 		if answer.Refusal == known.Error() { // it has passed the question on
 			return a, known
 		}
@@ -186,6 +236,8 @@ func (v *visitor) exchange(ctx context.Context, address string, frame []byte) ([
 		return nil, report.ErrOther
 	case errors.As(err, &rejected):
 		return nil, fmt.Errorf("%w: %v", ErrRefused, rejected.Reason)
+	case errors.Is(err, seal.ErrTooLarge):
+		return nil, report.ErrTooLarge
 	case ctx.Err() != nil:
 		return nil, engine.WhyNoAnswer(ctx, true, err)
 	case err != nil:

@@ -110,7 +110,7 @@ func (n *Node) run(t transport.Transport) error {
 			err = explain(us.Values.Set(time.Now(), types.StoreKey(key), b))
 		}
 		if err != nil {
-			return fmt.Errorf("value %q: %w", key, err)
+			return fmt.Errorf("value %.256q: %w", key, err)
 		}
 	}
 	n.engine = engine.New(us, engine.Config{

@@ -12,7 +12,6 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
-	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
@@ -107,25 +106,6 @@ func (g *gossiper) open() error {
 	g.group.Add(1)
 	go g.watch()
 	return nil
-}
-
-// describe adds to a report what the engine does not know. Our own values are shown as others see them, since the program may be
-// writing to what it has set.
-func (g *gossiper) describe(a *report.Answer, q report.Question) {
-	a.Settings["ClusterId"], a.Settings["GossipVersion"] = g.meta.ClusterId, g.meta.GossipVersion
-	for i := 0; i < len(a.Members) && !q.NoValues; i++ {
-		id := types.NodeId(a.Members[i].Name)
-		g.mu.Lock()
-		info, _ := g.info(id) // the program may not know it
-		if id == g.self {
-			info.Value = g.published(id)
-		}
-		g.mu.Unlock()
-		a.Members[i].Values = map[string]any{}
-		for key, value := range g.decodeAll(info).Value {
-			a.Members[i].Values[string(key)] = value
-		}
-	}
 }
 
 func noMessages(string, []byte) ([]byte, error) {

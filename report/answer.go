@@ -19,9 +19,15 @@ type Question struct {
 	Stranger bool `json:"stranger,omitempty"`
 	// Of is the member that is to answer, if it is another one than the node that is asked. So it is enough to reach one node.
 	Of string `json:"of,omitempty"`
+	// Referred tells the [Source] that the address comes from another node's answer and not from the user. The Source then refuses
+	// addresses that it has no reason to dial, with [ErrNotDialed]. It is not sent.
+	Referred bool `json:"-"`
 }
 
 // An Answer is what one node knows. Durations are in nanoseconds when it is JSON.
+//
+// An answer has at most 16 MiB of JSON, of which values take about 4 MiB at most, shared equally among the members. A value is cut to
+// 1 KiB. If its encoding is longer than 4 KiB, only its size is shown, or the beginning of a string.
 type Answer struct {
 	Name    string         `json:"name"`
 	Addr    netip.AddrPort `json:"addr"`    // where others reach it
@@ -43,6 +49,10 @@ type Answer struct {
 	Late    time.Duration `json:"late,omitempty"`    // how much too late its process was woken in the last minute, at worst
 	Alone   bool          `json:"alone,omitempty"`   // nobody answers it
 	Unheard bool          `json:"unheard,omitempty"` // others answer it, and cannot reach it
+
+	// Truncated says that values, or in an extreme case healthy members, were left out to keep the answer within its limit. For more
+	// of one member's values, ask that member for a summary.
+	Truncated bool `json:"truncated,omitempty"`
 
 	Stranger bool      `json:"stranger,omitempty"` // what programs have written is left out: see Question
 	Summary  bool      `json:"summary,omitempty"`  // members that are alive and well are left out

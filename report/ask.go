@@ -28,6 +28,9 @@ var (
 	ErrOther  = errors.New("it hangs up without an answer, so it is no node on nekton's own wire")
 	ErrShort  = errors.New("it answers, and its long packets get lost: something on the way drops those above some size (MTU)")
 	ErrNoHost = errors.New("no connection, so the host is down, or a network or firewall on the way")
+
+	ErrTooLarge  = errors.New("its answer exceeds the size limit")
+	ErrNotDialed = errors.New("not dialed, because only another node vouches for that address")
 )
 
 // A Cluster is what all nodes say together.
@@ -111,7 +114,7 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 		r = ask(ctx, from, at, q)
 	}
 	if r.Err != nil && !errors.Is(r.Err, ErrSilent) {
-		q.Of = ""
+		q.Of, q.Referred = "", true
 		ctx, cancel := context.WithTimeout(ctx, alone)
 		defer cancel()
 		at = m.Addr.String()

@@ -94,6 +94,6 @@ type via struct {
 
 // Inspect is part of [report.Source].
 func (v via) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
-	q.Try = q.Try && v.try
+	q.Try, q.Referred = q.Try && v.try, q.Referred || v.first != ""
 	return v.Source.Inspect(ctx, cmp.Or(address, v.first), q)
 }

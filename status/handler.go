@@ -9,11 +9,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/nekton-go/nekton/internal/drawing"
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -28,12 +30,17 @@ type handler struct {
 }
 
 // Handler serves the page of a cluster, and the answers that the package names. Usually, from is the [nekton.Node] of the program.
-// It can be used concurrently, and does nothing while nobody asks.
+// It can be used concurrently, and does nothing while nobody asks. If from is nil, it answers 503 to every request.
 //
 // Browsers reach it by an IP address or localhost. For other names, such as that of an Ingress, list them as hosts: "status.example.com".
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 func Handler(from report.Source, hosts ...string) http.Handler {
+	if v := reflect.ValueOf(from); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			health(w, false, "status.Handler was given a nil source")
+		})
+	}
 	return &handler{hosts: hosts, all: asker{from: from, turn: make(chan struct{}, 1)}}
 }
 
@@ -156,11 +163,11 @@ func reply(w http.ResponseWriter, answer any, err error) {
 		err = marshalErr
 	}
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadGateway)
+		http.Error(w, logs.Sentence(err.Error()), http.StatusBadGateway)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(b)
+	_, _ = w.Write(logs.EscapeJSON(b))
 }
 
 // files are those of the page and of the drawing, in one folder.

@@ -159,6 +159,9 @@ func members(ctx context.Context, c *command) error {
 	if foreign {
 		fmt.Fprint(c.out, "\nThis cluster speaks memberlist's wire, on which nobody can tell since when, or why.")
 	}
+	if a.Truncated {
+		fmt.Fprint(c.out, "\nThe answer reached its size limit, so some values are not shown.")
+	}
 	if a.Stranger {
 		fmt.Fprint(c.out, "\nTo see what they publish, ask from the host of a member.")
 	}

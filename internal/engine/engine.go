@@ -106,7 +106,7 @@ type Engine struct {
 	joining  joining
 	history  history
 	paths    paths
-	answers  answers
+	answers  *answers
 	life     context.Context // ends with Close
 	end      context.CancelFunc
 }
@@ -149,8 +149,7 @@ func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 func (e *Engine) open() {
 	e.life, e.end = context.WithCancel(context.Background())
 	e.paths.turn = make(chan struct{}, 1)
-	e.answers.made = map[report.Question]madeAnswer{}
-	e.answers.strangers, e.answers.others = make(chan struct{}, maxAsking), make(chan struct{}, maxAsking)
+	e.answers = newAnswers(e.cfg.Layer)
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
 	e.rejected, e.refusals = map[string]uint64{}, map[string]report.Refusal{}
 	e.idle = map[int]net.Conn{}

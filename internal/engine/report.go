@@ -2,13 +2,11 @@ package engine
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -22,15 +20,47 @@ const maxSummary = 20
 
 // Report returns what the node knows.
 func (e *Engine) Report(q report.Question) report.Answer {
-	a := report.Answer{Time: time.Now(), Summary: q.Summary, Stranger: q.Stranger, Members: []report.Member{}}
+	a := e.snapshot()
+	a.Summary, a.Stranger = q.Summary, q.Stranger
+	if q.Summary {
+		slow := slowAnswer(a.Members)
+		a.Members = slices.DeleteFunc(a.Members, func(m report.Member) bool {
+			healthy := m.State == report.Alive && !m.Path.Bad() && m.RoundTrip < slow && !m.Names.IsValid()
+			longGone := (m.State == report.Failed || m.State == report.Left) && a.Time.Sub(m.Since) > failedLate
+			return (healthy || longGone) && m.Name != a.Name
+		})
+		a.Changes = a.Changes[max(0, len(a.Changes)-maxSummary):]
+	}
+	e.addForeign(&a)
+	for i := range a.Refused {
+		if q.Stranger {
+			a.Refused[i].From = netip.Addr{}
+		}
+	}
+	slices.SortFunc(a.Refused, func(a, b report.Refusal) int { return cmp.Compare(a.Reason, b.Reason) })
+	slices.SortFunc(a.Members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
+	if e.cfg.Describe != nil {
+		e.cfg.Describe(&a, q)
+	}
+	return a
+}
+
+// snapshot copies the node's state under the engine's lock. Filtering, decoding and encoding are left to the caller.
+func (e *Engine) snapshot() report.Answer {
 	e.mu.Lock()
+	defer e.mu.Unlock()
 	core := e.node.Core()
-	view, self, now := core.View(), core.View().Self(), time.Since(e.began)
-	slow, protocol := slowAnswer(core), e.node.Protocol()
-	a.Settings = map[string]string{
-		"ProbeInterval": protocol.ProbeInterval.String(), "ProbeTimeout": protocol.ProbeTimeout.String(),
-		"SuspicionMult": fmt.Sprint(protocol.SuspicionMult), "GossipInterval": protocol.GossipInterval.String(),
-		"PushPullInterval": protocol.PushPullInterval.String(),
+	view, self, now, protocol := core.View(), core.View().Self(), time.Since(e.began), e.node.Protocol()
+	a := report.Answer{
+		Name: self.Name, Addr: self.Addr, Release: e.node.Release(self.Name), Began: e.began, Time: time.Now(),
+		Health: core.Health(), Alone: core.CutOff(), Unheard: core.Apart(), Table: view.Fingerprint(),
+		Majority: e.node.Quorum.InQuorum(), Late: e.history.worst(now),
+		Members: make([]report.Member, 0, view.Len()), Changes: slices.Clone(e.history.changes),
+		Settings: map[string]string{
+			"ProbeInterval": protocol.ProbeInterval.String(), "ProbeTimeout": protocol.ProbeTimeout.String(),
+			"SuspicionMult": fmt.Sprint(protocol.SuspicionMult), "GossipInterval": protocol.GossipInterval.String(),
+			"PushPullInterval": protocol.PushPullInterval.String(),
+		},
 	}
 	for _, id := range e.node.Quorum.Nodes() { // sorted
 		if n, _ := e.node.Quorum.Node(id); n.QuorumMember {
@@ -40,19 +70,11 @@ func (e *Engine) Report(q report.Question) report.Answer {
 			}
 		}
 	}
-	a.Name, a.Addr, a.Release, a.Began = self.Name, self.Addr, e.node.Release(self.Name), e.began
-	a.Health, a.Alone, a.Unheard, a.Table = core.Health(), core.CutOff(), core.Apart(), view.Fingerprint()
-	a.Majority, a.Late = e.node.Quorum.InQuorum(), e.history.worst(now)
 	for m := range view.All() {
 		if m.State == member.Alive {
 			a.Alive++
 		}
-		r := e.describe(now, core, &m)
-		well := r.State == report.Alive && !r.Path.Bad() && r.RoundTrip < slow && !r.Names.IsValid() ||
-			m.State > member.Suspect && m.Since+failedLate < now
-		if !q.Summary || !well || m.Name == self.Name {
-			a.Members = append(a.Members, r)
-		}
+		a.Members = append(a.Members, e.describe(now, core, &m))
 	}
 	for _, u := range core.Unmet() {
 		held := view.Get(u.Claim.Name)
@@ -61,26 +83,8 @@ func (e *Engine) Report(q report.Question) report.Answer {
 		}
 	}
 	for why, r := range e.refusals {
-		if r.Reason, r.Count = why, e.rejected[why]; q.Stranger {
-			r.From = netip.Addr{}
-		}
+		r.Reason, r.Count = why, e.rejected[why]
 		a.Refused = append(a.Refused, r)
-	}
-	a.Changes = slices.Clone(e.history.changes)
-	e.mu.Unlock()
-	e.addForeign(&a)
-	slices.SortFunc(a.Refused, func(a, b report.Refusal) int { return cmp.Compare(a.Reason, b.Reason) })
-	if q.Summary {
-		a.Changes = a.Changes[max(0, len(a.Changes)-maxSummary):]
-	}
-	slices.SortFunc(a.Members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
-	if e.cfg.Describe != nil {
-		e.cfg.Describe(&a, q)
-	}
-	for i := range a.Members {
-		for key, value := range a.Members[i].Values {
-			a.Members[i].Values[key] = shown(value)
-		}
 	}
 	return a
 }
@@ -106,27 +110,12 @@ func (e *Engine) addForeign(a *report.Answer) {
 	}
 }
 
-// maxShown is how long a value is in a report, as JSON. Bytes.
-const maxShown = 1 << 10
-
-// shown returns a value in a form that JSON can express. Of a long one, it has the beginning.
-func shown(value any) any {
-	b, err := json.Marshal(value)
-	if err != nil { // such as NaN
-		value = fmt.Sprint(value)
-	}
-	if len(b) > maxShown {
-		return logs.Cut(string(b), maxShown)
-	}
-	return value
-}
-
 // slowAnswer is how long an answer takes that is unlike those of most other members.
-func slowAnswer(core *swim.Core) time.Duration {
+func slowAnswer(members []report.Member) time.Duration {
 	const few = 20 * time.Millisecond
 	var all []time.Duration
-	for m := range core.View().All() {
-		if took := core.RoundTrip(m.Name); took > 0 {
+	for i := range members {
+		if took := members[i].RoundTrip; took > 0 {
 			all = append(all, took)
 		}
 	}

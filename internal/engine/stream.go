@@ -273,7 +273,7 @@ func (e *Engine) serve(s *transport.Stream) error {
 // serveEither serves a stream on the wire that it speaks.
 func (e *Engine) serveEither(s *transport.Stream) error {
 	if !e.listensTo(s.Peer().Addr()) {
-		e.reject(anotherNetwork, s.Peer())
+		e.rejectNetwork(s)
 		return nil
 	}
 	if e.cfg.Other == nil {
@@ -315,7 +315,6 @@ func (e *Engine) answerAll(s *transport.Stream, conn net.Conn) (err error) {
 			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
 			return errors.Join(err, framing.Write(e.cfg.Wire.AppendFrame(nil, &refusal)))
 		}
-		s.Prove()
 		if q, asks := questionIn(&f); asks {
 			return e.answerQuestion(s, framing, q)
 		}
@@ -324,6 +323,7 @@ func (e *Engine) answerAll(s *transport.Stream, conn net.Conn) (err error) {
 			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: "a key for readers can only ask what a node knows"}
 			return framing.Write(e.cfg.Wire.AppendFrame(nil, &refusal))
 		}
+		s.Prove() // not for queries: when connections run out, theirs are closed before those of members
 		if f.Kind == swim.FrameOpen {
 			peer = f.From.Addr
 		}

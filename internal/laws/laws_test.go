@@ -51,7 +51,7 @@ var below = map[string][]string{
 	"sim": {"types", "quorum", "store", "swim", "swim/member", "swim/probe", "internal/node", "internal/wirev1",
 		"internal/wirev2", "transport/network"},
 	"internal/drawing":  {},
-	"status":            {"report", "internal/drawing"},
+	"status":            {"report", "internal/drawing", "internal/logs"},
 	"internal/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
 	"internal/lab/wasm": {"internal/lab"},
 	"nektontest":        {"", "transport/network", "transport"},

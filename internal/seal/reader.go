@@ -32,6 +32,15 @@ func RightsOf(f Framing) Rights {
 	return Clear
 }
 
+// ForQueries returns a layer with the keys of l and a nonce sequence of its own. A node sends queries through it, so that no number
+// of them can push one of its protocol connections out of a peer's replay window. A layer of memberlist's wire is returned unchanged.
+func ForQueries(l Layer) Layer {
+	if own, ok := l.(*v2); ok {
+		return V2(own.keyring)
+	}
+	return l
+}
+
 // maxQuestion is how long the first frame of a reader may be, so that strangers do not make us decrypt much twice. Bytes.
 const maxQuestion = 4 << 10
 

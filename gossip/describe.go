@@ -1,0 +1,55 @@
+package gossip
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/types"
+)
+
+// describe adds to a report what the engine does not know.
+func (g *gossiper) describe(a *report.Answer, q report.Question) {
+	a.Settings["ClusterId"], a.Settings["GossipVersion"] = g.meta.ClusterId, g.meta.GossipVersion
+	if !q.NoValues {
+		engine.AddValues(a, g.reportedValues)
+	}
+}
+
+// reportedValues returns the values of a node, to be decoded on demand. This node's own values are taken in their encoded form, since
+// the application may be writing to the originals.
+func (g *gossiper) reportedValues(name string) iter.Seq2[string, engine.Value] {
+	return func(yield func(string, engine.Value) bool) {
+		id := types.NodeId(name)
+		g.mu.Lock()
+		_, known := g.node.Quorum.Node(id)
+		published := g.node.Values.Map(id)
+		var stored types.StoreMap // from memberlist's wire or from Update
+		if r := g.rows[id]; r != nil && id != g.self {
+			stored = maps.Clone(r.values)
+		}
+		g.mu.Unlock()
+		switch {
+		case !known:
+		case stored != nil:
+			for _, key := range slices.Sorted(maps.Keys(stored)) {
+				if !yield(string(key), g.lazyValue(id, key, stored[key])) {
+					return
+				}
+			}
+		default:
+			for key, b := range published.All() {
+				if key != needsMemberlist && !yield(string(key), g.lazyValue(id, key, encoded(b))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (g *gossiper) lazyValue(id types.NodeId, key types.StoreKey, value any) engine.Value {
+	b, _ := value.(encoded)
+	return engine.Value{Size: len(b), Decode: func() any { return g.decode(id, key, value) }}
+}
