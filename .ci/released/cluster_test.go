@@ -24,6 +24,7 @@ type cluster struct {
 	network nektontest.Network
 	nodes   map[string]*member // those that run, by name
 	crashes int
+	faulty  bool // the test disturbs the network or restarts nodes abruptly, so that live members may be suspected
 
 	mu    sync.Mutex
 	texts map[string]bool // that hear has returned
@@ -37,6 +38,7 @@ type node interface {
 	Ask(ctx context.Context, name, topic string, body []byte) ([]byte, error)
 	Delete(key string) error
 	SetKeys(keys ...[]byte) error
+	InMajority() bool
 	Close() error
 	Kill()
 }
@@ -45,7 +47,8 @@ type node interface {
 type member struct {
 	node
 	release
-	knows func() (members, stats any)
+	knows  func() (members, stats any)
+	handle func(topic string, f func(from string, body []byte) ([]byte, error))
 }
 
 // play runs a test in virtual time. At its end, no node may have refused anything, or suspected a living member.
@@ -66,10 +69,18 @@ func play(t *testing.T, test func(*cluster)) {
 // start starts a node of either release, which joins those that run.
 func (c *cluster) start(r release, name string, keys ...[]byte) node {
 	c.Helper()
+	return c.startWith(r, today.Config{Name: name, Keys: keys}).node
+}
+
+// startWith is start with settings, of which it takes Name, Keys, Voters and Values.
+func (c *cluster) startWith(r release, cfg today.Config) *member {
+	c.Helper()
 	if r == old {
-		return c.released(released.Config{Name: name, Keys: keys})
+		c.released(released.Config{Name: cfg.Name, Keys: cfg.Keys, Voters: cfg.Voters, Values: cfg.Values})
+	} else {
+		c.today(cfg)
 	}
-	return c.today(today.Config{Name: name, Keys: keys})
+	return c.nodes[cfg.Name]
 }
 
 // today starts a node of today with settings of its own.
@@ -78,13 +89,17 @@ func (c *cluster) today(cfg today.Config) *today.Node {
 	if cfg.Network == nil {
 		cfg.Network = c.network.Host(cfg.Name)
 	}
-	cfg.Join, cfg.Logger = c.names(), c.logger(current)
+	if cfg.Join == nil {
+		cfg.Join = c.names()
+	}
+	cfg.Logger = c.logger(current)
 	n, err := today.Start(cfg)
 	if err != nil {
 		c.Fatal(err)
 	}
-	n.Handle("say", func(m today.Message) ([]byte, error) { return c.hear(n, m.Body), nil })
-	c.nodes[cfg.Name] = &member{n, current, func() (any, any) { return n.Members(), n.Stats() }}
+	c.add(&member{n, current, func() (any, any) { return n.Members(), n.Stats() }, func(topic string, f func(string, []byte) ([]byte, error)) {
+		n.Handle(topic, func(m today.Message) ([]byte, error) { return f(m.From, m.Body) })
+	}})
 	return n
 }
 
@@ -96,9 +111,22 @@ func (c *cluster) released(cfg released.Config) *released.Node {
 	if err != nil {
 		c.Fatal(err)
 	}
-	n.Handle("say", func(m released.Message) ([]byte, error) { return c.hear(n, m.Body), nil })
-	c.nodes[cfg.Name] = &member{n, old, func() (any, any) { return n.Members(), n.Stats() }}
+	c.add(&member{n, old, func() (any, any) { return n.Members(), n.Stats() }, func(topic string, f func(string, []byte) ([]byte, error)) {
+		n.Handle(topic, func(m released.Message) ([]byte, error) { return f(m.From, m.Body) })
+	}})
 	return n
+}
+
+func (c *cluster) add(m *member) {
+	m.handle("say", func(_ string, body []byte) ([]byte, error) { return c.hear(m, body), nil })
+	c.nodes[m.Name()] = m
+}
+
+// bothWays runs a test twice, with the releases in either role.
+func bothWays(t *testing.T, test func(c *cluster, first, second release)) {
+	for _, roles := range [][2]release{{old, current}, {current, old}} {
+		t.Run(string(roles[0])+" first", func(t *testing.T) { play(t, func(c *cluster) { test(c, roles[0], roles[1]) }) })
+	}
 }
 
 func (c *cluster) names() []string { return slices.Sorted(maps.Keys(c.nodes)) }
@@ -164,10 +192,14 @@ func (m *member) view() view {
 // check checks that a node has refused nothing, and suspected no living member.
 func (c *cluster) check(m *member) {
 	c.Helper()
-	switch s := m.view().Stats; {
+	s := m.view().Stats
+	if c.faulty {
+		delete(s.Refused, "for another process") // a request that was meant for its predecessor
+	}
+	switch {
 	case len(s.Refused) > 0:
 		c.Errorf("%s, of %s release, has refused %v", m.Name(), m.release, s.Refused)
-	case s.FalseAlarms > 0 || s.Failed > c.crashes:
+	case !c.faulty && (s.FalseAlarms > 0 || s.Failed > c.crashes):
 		c.Errorf("%s, of %s release, has suspected %d living members, and seen %d crashes of %d",
 			m.Name(), m.release, s.FalseAlarms, s.Failed, c.crashes)
 	}

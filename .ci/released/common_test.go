@@ -1,7 +1,7 @@
 //go:build go1.25
 
-// Package released has tests that run nodes and the command of the released commit beside today's. The script run
-// makes them, and names the commit.
+// Package released tests today's nodes and command together with those of a released commit. The script run lists the commits,
+// and runs these tests once for each. Files with the build tag !fc4bf6f cover features that the first release lacks.
 package released
 
 import (

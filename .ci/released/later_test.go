@@ -68,7 +68,7 @@ func (c laterPackets) WriteTo(b []byte, to net.Addr) (int, error) {
 		c.more.Store("payload of an ack", true)
 	}
 	if p.For != 0 {
-		p.Pieces = append(p.Pieces, []byte("\x02more"))
+		p.Pieces = append(p.Pieces, []byte("\xc8more"))
 		c.more.Store("piece", true)
 	}
 	_, err := c.PacketConn.WriteTo(wire.AppendPacket(nil, &p), to)
@@ -107,7 +107,7 @@ func (c laterStream) Write(b []byte) (int, error) {
 		return 0, fmt.Errorf("the node of today sends what it cannot read: %w", err)
 	}
 	if f.Kind <= swim.FrameAck {
-		f.State = append(append([]byte{9, 5}, "dmore"...), f.State...) // values begin with a d, too
+		f.State = append(append([]byte{200, 5}, "dmore"...), f.State...) // values begin with a d, too
 		c.more.Store(fmt.Sprint("state of kind ", f.Kind), true)
 	}
 	frame := wire.AppendFrame(nil, &f)

@@ -3,7 +3,6 @@
 package released
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -20,7 +19,7 @@ func TestReleasedNodesReadWhatTodaysPublish(t *testing.T) {
 		n := c.today(today.Config{Name: "new", Values: map[string]any{"colour": "red"}})
 		c.agree() // all list each other, with the same values
 		for _, m := range n.Members() {
-			if (m.Release != "") != (m.Name == "new") {
+			if (m.Release != "") != (m.Name == "new" || !firstRelease) {
 				c.Errorf("%s runs release %q", m.Name, m.Release)
 			}
 		}
@@ -130,28 +129,20 @@ func TestNodesAreReplacedOneByOne(t *testing.T) {
 	})
 }
 
-// Released nodes do not tell their voters, and cannot follow a change. So they count as they always did, and a change names them, until
-// the last one is replaced.
-func TestVotersChangeWhenTheLastReleasedNodeIsReplaced(t *testing.T) {
+// A released seed cannot tell when members failed, so the new node asks a member that can.
+func TestANodeThatJoinsThroughAReleasedOneLearnsWhoFailed(t *testing.T) {
 	play(t, func(c *cluster) {
-		voters := []string{"a", "b", "old"}
-		nodes := []*today.Node{c.today(today.Config{Name: "a", Voters: voters}), c.today(today.Config{Name: "b", Voters: voters})}
-		former := c.released(released.Config{Name: "old", Voters: voters})
+		c.start(old, "seed")
+		time.Sleep(5 * time.Second)
+		witness, victim := c.today(today.Config{Name: "witness"}), c.start(old, "victim")
 		c.agree()
-		err := nodes[0].ChangeVoters(c.Context(), "a")
-		if !errors.Is(err, today.ErrVoters) || !strings.Contains(err.Error(), "[old]") {
-			c.Errorf("the change ends with %v", err)
-		}
-		for _, n := range nodes {
-			if alive, missing := n.Voters(); len(alive) != 3 || !n.InMajority() || !former.InMajority() {
-				c.Errorf("%v counts %v, and not %v", n, alive, missing)
-			}
-		}
-		c.leave(former)
-		c.today(today.Config{Name: "old", Voters: voters})
+		c.crash(victim)
+		time.Sleep(10 * time.Second)
+		n := c.today(today.Config{Name: "new", Join: []string{"seed"}})
 		c.agree()
-		if err := nodes[0].ChangeVoters(c.Context(), "a"); err != nil {
-			c.Error(err)
+		time.Sleep(5 * time.Second)
+		if got, want := n.Gone(), witness.Gone(); len(want) != 1 || fmt.Sprint(got) != fmt.Sprint(want) {
+			c.Errorf("Gone is %v, want %v", got, want)
 		}
 	})
 }
