@@ -43,6 +43,8 @@ type Answer struct {
 
 	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Older nodes omit it.
 	MissingVoters []string `json:"missingVoters,omitempty"`
+	// ConflictingVoters is another voter list that a quorum of its own members has. While there is one, this node has no quorum.
+	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
 	Joined  bool          `json:"joined"`            // it knows the others, or there is nobody to join
 	Health  int           `json:"health"`            // the local health score: 0 is healthy, 7 the worst

@@ -22,14 +22,19 @@ func FuzzSentences(f *testing.F) {
 	f.Add(`{"name":"a","members":[{"name":"b","state":"failed","why":{"accusers":["c"]}}],"changes":[{"member":"b","what":"failed"}]}`,
 		`{"name":"b","alone":true,"settings":{"x\u001b":"1"},"voters":["a","\n"],"refused":[{"reason":"key mismatch","cause":"\r"}]}`)
 	f.Add(`{"name":"\u0007","late":9000000000,"unmet":[{"name":"\n"}],"members":[{"name":"\u0007","check":"\r"},{"path":"no long"}]}`, `{}`)
+	f.Add(`{"name":"a","voters":["a","b"],"conflictingVoters":["\r"],"members":[{"name":"b","state":"failed"}]}`,
+		`{"name":"b","voters":["b"],"majority":true,"missingVoters":["\n"],"members":[{"name":"a","state":"failed"}]}`)
 	f.Fuzz(func(t *testing.T, a, b string) {
 		c := &Cluster{Nodes: make([]Reply, 2)}
 		if json.Unmarshal([]byte(a), &c.Nodes[0].Answer) != nil || json.Unmarshal([]byte(b), &c.Nodes[1].Answer) != nil {
 			return
 		}
-		var lines []string
+		lines := []string{c.Quorum()}
 		for _, found := range c.Findings(c) {
 			lines = append(lines, found.String(), found.Do)
+			if len(found.Members) == 0 {
+				t.Errorf("no members in %+v", found)
+			}
 		}
 		for _, r := range c.Nodes {
 			lines = append(lines, c.Why(r.Name)...)

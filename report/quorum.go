@@ -12,8 +12,8 @@ import (
 
 // The values of [Finding.Kind]. They occur only in clusters with voters.
 const (
-	// QuorumLost means that nodes have no quorum. Members are the missing voters if no node that answered has quorum, and otherwise
-	// the nodes without it.
+	// QuorumLost means that nodes have no quorum. Members are the missing voters if their absence leaves every node that answered
+	// without quorum, and otherwise the nodes without it.
 	QuorumLost = "quorum lost"
 	// Partition means that groups of nodes answered the query but do not see each other. Members are the nodes without quorum or, if
 	// all have it, the nodes outside the first group.
@@ -27,7 +27,7 @@ type group struct {
 	names            []string
 	quorum           bool
 	side             int
-	voters           []string
+	voters, rival    []string // rival: see Answer.ConflictingVoters
 	present, missing []string // the voters that count for the group's first node, and the others
 }
 
@@ -116,7 +116,7 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 		}
 		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n")}
 		if byKey[k] == nil {
-			g := &group{quorum: r.Majority, side: k.side, voters: r.Voters}
+			g := &group{quorum: r.Majority, side: k.side, voters: r.Voters, rival: r.ConflictingVoters}
 			g.present, g.missing = r.countVoters()
 			byKey[k], groups = g, append(groups, g)
 		}
@@ -154,6 +154,8 @@ func (s *survey) quorumFindings() (problems, notes []Finding) {
 		case g.quorum && len(g.present) == g.needed():
 			notes = append(notes, s.quorumAtRisk(g))
 		case g.quorum:
+		case len(g.rival) > 0:
+			problems = append(problems, conflictingLists(g))
 		case len(sidesWithQuorum) == 0:
 			problems = append(problems, s.quorumLost(g, g.missing))
 		case sidesWithQuorum[g.side]: // on other sides, the partition explains it
@@ -174,6 +176,14 @@ func (s *survey) quorumAtRisk(g *group) Finding {
 		f.Do = "restore the missing voters, or replace them with Node.ChangeVoters"
 	}
 	return f
+}
+
+func conflictingLists(g *group) Finding {
+	const what = "Quorum lost on %s: conflicting Voters. The list there is {%s}, but {%s} has a quorum of live members"
+	return Finding{
+		Kind: QuorumLost, Members: g.names, What: fmt.Sprintf(what, commaList(g.names), commaList(g.voters), commaList(g.rival)),
+		Do: "give all nodes the same list: call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters",
+	}
 }
 
 func (s *survey) quorumLost(g *group, about []string) Finding {

@@ -71,6 +71,12 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 		{name: "a partition into equal halves", voters: all[:4], outside: true, quorum: "none",
 			fault: func(w *world) { leave("n5")(w); w.Split(all[:2]) },
 			want:  []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
+		{name: "conflicting voter lists", voters: all[:3], quorum: "none",
+			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
+			want: []string{
+				"Quorum lost on n1,n2,n3: conflicting Voters. The list there is {n1,n2,n3}, but {n4,n5}",
+				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2,n3}", "each of n4 and n5: Voters is",
+			}},
 		{name: "no voters", fault: leave("n3", "n4", "n5"), healthy: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -54,7 +54,7 @@ func (e *Engine) snapshot() report.Answer {
 	a := report.Answer{
 		Name: self.Name, Addr: self.Addr, Release: e.node.Release(self.Name), Began: e.began, Time: time.Now(),
 		Health: core.Health(), Alone: core.CutOff(), Unheard: core.Apart(), Table: view.Fingerprint(),
-		Majority: e.node.Quorum.InQuorum(), Late: e.history.worst(now),
+		Majority: e.node.Quorum.InQuorum(), ConflictingVoters: slices.Clone(e.node.ConflictingVoters()), Late: e.history.worst(now),
 		Members: make([]report.Member, 0, view.Len()), Changes: slices.Clone(e.history.changes),
 		Settings: map[string]string{
 			"ProbeInterval": protocol.ProbeInterval.String(), "ProbeTimeout": protocol.ProbeTimeout.String(),
