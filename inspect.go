@@ -75,7 +75,7 @@ func (c Config) Inspect(ctx context.Context, address string, q report.Question) 
 		return a, fmt.Errorf("nekton: inspect: %w", err)
 	}
 	ask := func(ctx context.Context, address string) (report.Answer, error) {
-		v := &visitor{c.Network, seal.V2(&keys), wirev2.New(c.Cluster)}
+		v := &visitor{c.Network, seal.ForOneQuery(&keys), wirev2.New(c.Cluster)}
 		return inspect(address, q, func(q report.Question) (report.Answer, error) { return v.ask(ctx, withPort(address, defaultPort), q) })
 	}
 	if address != "" && q.Referred && !c.followsReferral(address) {

@@ -2,6 +2,7 @@ package seal
 
 import (
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 )
 
@@ -38,6 +39,14 @@ func ForQueries(l Layer) Layer {
 	if own, ok := l.(*v2); ok {
 		return V2(own.keyring)
 	}
+	return l
+}
+
+// ForOneQuery returns a layer of nekton's own wire whose nonces are 96 random bits. A client makes a layer for each query, possibly
+// millions under one key. Counters that all start at 1 would then leave only 64 bits to keep their nonces apart.
+func ForOneQuery(keys *Keyring) Layer {
+	l := &v2{newCrypt(keys)}
+	l.nonce = func(b []byte) { _, _ = rand.Read(b) } // it never fails
 	return l
 }
 

@@ -61,6 +61,18 @@ func TestAReaderCannotFillTheReplayWindowOfAMember(t *testing.T) {
 	}
 }
 
+func TestQueriesDoNotShareTheNoncesOfTheProtocol(t *testing.T) {
+	keys := ringOf(t, Required, 1)
+	nonce := func(l Layer) []byte { return firstFrame(t, l, []byte("query"))[frameHeader:][:nonceLen] }
+	node := V2(keys)
+	if a, b := nonce(node), nonce(ForQueries(node)); bytes.Equal(a[:nonceLen-4], b[:nonceLen-4]) {
+		t.Errorf("%x and %x have the same prefix", a, b)
+	}
+	if a, b := nonce(ForOneQuery(keys)), nonce(ForOneQuery(keys)); bytes.Equal(a[nonceLen-4:], b[nonceLen-4:]) {
+		t.Errorf("%x and %x end in a counter", a, b)
+	}
+}
+
 // A slowReader calls between after the first byte has been read.
 type slowReader struct {
 	*bytes.Reader
