@@ -21,6 +21,8 @@ func (w *Why) String() string {
 		text = append(text, "nobody at all answered this node, so it may have been cut off itself")
 	case len(w.Accusers) > 0:
 		text = append(text, some(w.Accusers)+" got no answer")
+	case w.Told:
+		text = append(text, "reported by a peer")
 	}
 	if w.Waited > 0 {
 		text = append(text, "it did not object within "+Short(w.Waited))

@@ -24,8 +24,8 @@
 // not depend on other members. So Kubernetes restarts nothing because the network is cut.
 //
 // ready answers 200 from the moment when the node has joined the cluster: it has met another member and knows all that this one
-// knew, or there is nobody to meet. So a rolling update waits for each process before it ends the next one. Later, ready answers
-// 503 while Config.Check says that the program does not work. It does not wait for the majority, because Kubernetes starts the
+// knew, or there is nobody to meet. So a rolling update waits for each process before it ends the next one. ready also answers
+// 503 until the first Config.Check has passed, and while it fails. It does not wait for the majority, because Kubernetes starts the
 // second pod of a StatefulSet when the first one is ready. The headless service that Config.Join names needs
 // publishNotReadyAddresses, or no pod finds another one.
 //

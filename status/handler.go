@@ -144,7 +144,7 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 	case !h.joined.Load():
 		health(w, false, "the node has not joined yet")
 	default:
-		health(w, self.Check == "", "Config.Check says that the program does not work")
+		health(w, self.Check == "", "Config.Check has not passed")
 	}
 }
 

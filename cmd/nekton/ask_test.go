@@ -171,3 +171,25 @@ func TestAskingEndsWhenItIsToldTo(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDoctorFailsOnlyWhenQuorumIsLost(t *testing.T) {
+	t.Parallel() // it waits for seconds
+	for _, test := range []struct {
+		voters       []string
+		code         int
+		first, later string
+	}{
+		{[]string{"a"}, exitOK, "All well", "One more failure loses quorum: 1 of 1 voter"},
+		{[]string{"a", "b", "c"}, exitFailed, "Quorum lost on a: 1 of 3 voters available, 2 needed", "1 of 1 members have answered"},
+	} {
+		node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", Voters: test.voters, Logger: quiet()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer node.Kill()
+		code, out, errs := runs(t, "doctor", node.Report().Addr.String())
+		if code != test.code || !strings.HasPrefix(out, test.first) || !strings.Contains(out, test.later) {
+			t.Errorf("status %d, want %d, %q and %q:\n%s%s", code, test.code, test.first, test.later, out, errs)
+		}
+	}
+}

@@ -70,8 +70,7 @@ func printDiagnosis(w io.Writer, cluster *report.Cluster, found []report.Finding
 		urgent++
 	}
 	summary := summarize(cluster, !slices.ContainsFunc(found, isProblem))
-	saidAlready := urgent > 0 && found[urgent-1].Kind == report.Partition
-	if quorum := cluster.Quorum(); quorum != "" && !saidAlready {
+	if quorum := cluster.Quorum(); quorum != "" && urgent == 0 {
 		summary += quorum + ".\n"
 	}
 	fmt.Fprint(w, strings.Join(slices.Insert(paragraphs, urgent, summary), "\n"))
