@@ -105,3 +105,20 @@ func TestVotersThatNoMemberCanBe(t *testing.T) {
 		}
 	})
 }
+
+// Only voters announce a new list, so the others seem to keep their old one. A non-voter that really has a stale list is still named.
+func TestAChangeOfVotersLeavesNoWarningAboutNonVoters(t *testing.T) {
+	const warning = "some members have other voters"
+	virtual(t, 5, func(c *nekton.Config) { c.Voters = []string{"n0"} }, func(c *cluster) {
+		if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1"); err != nil {
+			c.Fatal(err)
+		}
+		if time.Sleep(30 * time.Second); c.log.count(warning) > 0 {
+			c.Fatal("a warning, although all nodes have the same list")
+		}
+		c.start(func(c *nekton.Config) { c.Voters = []string{"n0"} })
+		if time.Sleep(10 * time.Second); c.log.count(`others="[n5 has [n0]]"`) != 5 {
+			c.Error("not every node names the stale one")
+		}
+	})
+}

@@ -130,19 +130,25 @@ func (n *Node) fetchLists(now time.Duration) (next time.Duration) {
 	}
 	maps.DeleteFunc(v.lists, func(mark uint64, _ []string) bool { return having[mark] == nil })
 	maps.DeleteFunc(having, func(mark uint64, _ []string) bool { return v.lists[mark] != nil })
-	v.rounds = slices.DeleteFunc(v.rounds, func(r *round) bool { return r.fetch })
 	if v.listsMissing = len(having) > 0; !v.listsMissing {
 		return member.Never
 	}
-	r := &round{entry: (&proposal{kind: asks}).entry(), fetch: true}
+	var members []string
 	for _, mark := range slices.Sorted(maps.Keys(having)) {
 		name := having[mark][n.rng.IntN(len(having[mark]))]
 		// A list that has only just begun to differ is usually a step of ChangeVoters, which this node is about to take as well.
-		if now-callAgain >= n.known[name].differs && len(v.lists)+len(r.waits) < maxLists {
-			r.waits = append(r.waits, name)
+		if now-callAgain >= n.known[name].differs && len(v.lists)+len(members) < maxLists {
+			members = append(members, name)
 		}
 	}
-	n.beginRound(r)
+	n.askForLists(members)
 	v.fetchAt = now + callAgain
 	return v.fetchAt
+}
+
+// askForLists asks members for their lists. It ends the retries of earlier calls, so that they do not pile up.
+func (n *Node) askForLists(members []string) {
+	v := &n.voting
+	v.rounds = slices.DeleteFunc(v.rounds, func(r *round) bool { return r.fetch })
+	n.beginRound(&round{entry: (&proposal{kind: asks}).entry(), waits: members, fetch: true})
 }

@@ -58,6 +58,7 @@ type knowledge struct {
 	parts   Part
 	release string
 	told    bool          // it has told its voters, or was asked for them
+	toldAt  time.Duration // when it last told them
 	voters  ballot        // 0: it has none, or does not tell
 	gone    bool          // it was dead since it told them
 	differs time.Duration // since when that is another one than ours
@@ -166,6 +167,9 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 	news := a.release != "" && a.release != k.release
 	if k.parts = a.parts; news {
 		k.release = a.release
+	}
+	if a.told {
+		k.toldAt = now
 	}
 	if a.told && (!k.told || a.voters.number > k.voters.number) { // streams may overtake each other
 		k.told, n.voting.recount = true, now

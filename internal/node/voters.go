@@ -167,13 +167,26 @@ func (n *Node) countVotes(now time.Duration) {
 }
 
 // OtherVoters returns, by member name, the lists of live members that have differed from ours for a while, as far as they are known.
+//
+// A non-voter does not announce a new list, so it may have changed along with ours. Such members are left out until they have answered
+// since then, and each call asks one of them.
 func (n *Node) OtherVoters(now time.Duration) map[string][]string {
-	lists := map[string][]string{}
+	v, lists := &n.voting, map[string][]string{}
+	var unverified []string
 	for m := range n.core.View().All() {
-		list := n.voting.lists[n.markOfMember(&m)]
-		if list != nil && m.State.Live() && n.votesForOthers(now, types.NodeId(m.Name)) {
-			lists[m.Name] = list
+		list := v.lists[n.markOfMember(&m)]
+		if list == nil || !m.State.Live() || !n.votesForOthers(now, types.NodeId(m.Name)) {
+			continue
 		}
+		_, isVoter := slices.BinarySearch(list, m.Name)
+		if isVoter || v.number == 1 || n.known[m.Name].toldAt >= v.stableSince+settleVotes {
+			lists[m.Name] = list
+		} else {
+			unverified = append(unverified, m.Name)
+		}
+	}
+	if len(unverified) > 0 {
+		n.askForLists([]string{unverified[n.rng.IntN(len(unverified))]})
 	}
 	return lists
 }
@@ -232,7 +245,7 @@ type round struct {
 	again  time.Duration
 	open   int
 	change *Change // that it belongs to
-	fetch  bool    // it asks for lists: see fetchLists
+	fetch  bool    // it asks for lists: see askForLists
 }
 
 // A call is a ping of a round.
