@@ -22,7 +22,8 @@ type candidate struct {
 	name, id string
 	ttl      time.Duration
 	token    int64
-	began    moment // when it sent the requests that its quorum of grants answered
+	began    moment        // when it sent the requests that its quorum of grants answered
+	latency  time.Duration // of its latest grant; zero if it has had none
 }
 
 // acquire retries until a quorum of voters grants the lease.
@@ -41,7 +42,7 @@ func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*
 			l.warnOfStall(name, err)
 		}
 		select {
-		case <-time.After(ttl/20 + rand.N(ttl/10)): // the jitter separates competing candidates
+		case <-time.After(c.backoff()):
 		case <-ctx.Done():
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				err = join(err, cause)
@@ -49,6 +50,12 @@ func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*
 			return nil, join(err, ctx.Err())
 		}
 	}
+}
+
+// backoff returns the pause after a failed attempt. The jitter separates competing candidates. One that got some grants has probably
+// collided with another, and on a slow network needs more jitter to get out of its way.
+func (c *candidate) backoff() time.Duration {
+	return c.ttl/20 + rand.N(c.ttl/10+min(10*c.latency, c.ttl))
 }
 
 var errNoVoters = errors.New("the node has no voters: set Config.Voters")
@@ -132,7 +139,7 @@ func (c *candidate) collect(ctx context.Context, voters, asked []string) (highes
 	var held error
 	for v := range c.ask(ctx, voters, asked, c.ttl) {
 		if v.err == nil {
-			highest = max(highest, v.token)
+			highest, c.latency = max(highest, v.token), time.Since(began)
 			granted++
 		} else {
 			err = join(err, v.err)

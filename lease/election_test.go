@@ -33,6 +33,8 @@ type election struct {
 	holds     sync.WaitGroup
 	log       syncLog
 	firewalls map[string]*firewall
+	ahead     atomic.Int64 // how far the wall clocks of a, b and c are ahead. Nanoseconds
+	latency   atomic.Int64 // of a request, on average. Nanoseconds
 }
 
 type elector struct {
@@ -57,13 +59,17 @@ func elect(t *testing.T, voters, nodes string, test func(*election)) {
 }
 
 func (e *election) start(c nekton.Config) (*elector, error) {
-	e.firewalls[c.Name] = &firewall{Network: c.Network}
+	e.firewalls[c.Name] = &firewall{Network: c.Network, latency: &e.latency}
 	c.Voters, c.Network, c.Logger = e.voters, e.firewalls[c.Name], slog.New(slog.NewTextHandler(&e.log, nil))
 	node, err := nekton.Start(c)
 	if err != nil {
 		return nil, err
 	}
-	return &elector{node, New(node)}, nil
+	var wall clock
+	if c.Name <= "c" {
+		wall.ahead = &e.ahead
+	}
+	return &elector{node, newLeases(node, wall.read())}, nil
 }
 
 // stand makes nodes candidates until the test ends, or they crash.
@@ -120,10 +126,29 @@ func (l *syncLog) count(part string) int {
 	return strings.Count(l.text.String(), part)
 }
 
-// A firewall, once it is up, lets its host open TCP connections and blocks everything else.
+// A firewall, once it is up, lets its host open TCP connections and blocks everything else. It can also slow connections down.
 type firewall struct {
 	nekton.Network
-	up atomic.Bool
+	up      atomic.Bool
+	latency *atomic.Int64
+}
+
+func (f *firewall) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := f.Network.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return slowConn{c, f.latency}, nil
+}
+
+type slowConn struct {
+	net.Conn
+	latency *atomic.Int64
+}
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(float64(c.latency.Load()) * (0.5 + rand.Float64())))
+	return c.Conn.Write(b)
 }
 
 func (f *firewall) Listen(network, address string) (net.Listener, error) {
@@ -187,6 +212,23 @@ func TestOneHolderWhenVotersMoveAwayAndBack(t *testing.T) {
 		e.stand(MaxTerm, "a")
 		e.await(2*MaxTerm, "")
 		e.await(MaxTerm, "a", "d")
+	})
+}
+
+// The new voters have never seen a token, and their clocks are almost MaxTerm behind.
+func TestTokensIncreaseWhenAllVotersAreReplaced(t *testing.T) {
+	elect(t, "a b c", "a b c d e f", func(e *election) {
+		e.ahead.Store(int64(MaxTerm - 100*time.Millisecond))
+		for _, voters := range []string{"d e f", "a b c"} {
+			err := e.Running()["d"].Hold(e.ctx, "job", time.Second, func(ctx context.Context, token int64) error {
+				e.job.begin(ctx, "d", token)
+				return nil
+			})
+			if err != nil {
+				e.t.Fatal(err)
+			}
+			e.change(voters)
+		}
 	})
 }
 
@@ -273,7 +315,7 @@ func TestAHolderThatNobodyCanReachStepsDown(t *testing.T) {
 	})
 }
 
-// The holder's host fails at any moment between two renewals. With NEKTON_LONG the test tries 200 such moments.
+// The holder's host fails at any moment between two renewals. With NEKTON_LONG the test tries 200 such moments. Requests take 1 to 3 ms.
 func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 	runs := 1
 	if os.Getenv("NEKTON_LONG") != "" {
@@ -298,6 +340,7 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 				if len(candidates) == 0 {
 					holder, candidates = "a", strings.Fields(test.candidates)
 				}
+				e.latency.Store(int64(2 * time.Millisecond))
 				e.stand(test.ttl, holder)
 				e.await(time.Second, holder)
 				if test.restarted != "" {
@@ -312,6 +355,22 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 		slices.Sort(gaps)
 		t.Logf("%s, TTL %v: median %v, longest %v", test.name, test.ttl, gaps[len(gaps)/2], gaps[len(gaps)-1])
 	}
+}
+
+// Every answer comes after the poll has timed out, and after the cutoff for a contested round.
+func TestALeaseIsHandedOverOnASlowNetwork(t *testing.T) {
+	elect(t, "a b c", "a b c w", func(e *election) {
+		e.latency.Store(int64(250 * time.Millisecond))
+		e.stand(2*time.Second, "a")
+		e.await(5*time.Second, "a")
+		e.stand(2*time.Second, "b", "c", "w")
+		token := e.job.last()
+		if time.Sleep(4 * time.Second); e.job.last() != token || e.job.now() != "a" {
+			e.t.Error("waiting candidates have disturbed the holder")
+		}
+		e.Split([]string{"a"})
+		e.await(2*time.Minute, "b", "c", "w")
+	})
 }
 
 // A voter that is its own candidate answers in no virtual time, so nothing but the pause limits the rate.
