@@ -6,6 +6,11 @@
 #
 # For a program of your own, replace image and args. It needs Config.Join "nekton", the Voters below, and the keys by nekton.ParseKeys.
 # Package status answers /live and /ready, and package metrics /metrics.
+#
+# To grow the cluster, raise replicas and leave -voters alone: not every member has to vote. To add voters too, wait until the new pods
+# run, then add ONE name to -voters and let that rollout finish before you add the next. Each such rollout interrupts quorum and leases
+# briefly; a program of your own avoids that with Node.ChangeVoters. Never change two or more names in one rollout: the old and the new
+# list can then each form a quorum. Both sides stop while they see each other, but during a network partition both would carry on.
 
 # This name stands for the addresses of all members.
 apiVersion: v1

@@ -1,10 +1,10 @@
-// Command scheduler runs a job every second, on one of three members at a time. Start two of them in two terminals:
+// Command scheduler uses leader election to run a job every second on one of three members. Start two of them in two terminals:
 //
 //	go run ./examples/scheduler -name a -listen localhost:7001
 //	go run ./examples/scheduler -name b -listen localhost:7002 localhost:7001
 //
-// After ten seconds, one of them begins. If you end the other one, the first stops within three seconds, because it is not the majority of
-// the three. With a third one, -name c -listen localhost:7003, you can end any, also by kill -9: there is always one that works.
+// After ten seconds one of them becomes the leader. If you stop the other one, the leader steps down within three seconds, because one
+// voter of three is no quorum. With a third one, -name c -listen localhost:7003, you can stop any one of them, even with kill -9.
 package main
 
 import (
@@ -21,18 +21,18 @@ import (
 	"github.com/nekton-go/nekton/lease"
 )
 
-// term is how long the jobs rest after a crash, at most.
-const term = 3 * time.Second
+// ttl is the duration of the lease. After a crash of the leader, another member takes over within 1.5 times that.
+const ttl = 3 * time.Second
 
 // schedule runs the job while this member holds the lease, again and again until ctx ends.
-func schedule(ctx context.Context, leases *lease.Leases, job func(number int64)) error {
+func schedule(ctx context.Context, leases *lease.Leases, job func(token int64)) error {
 	err := lease.ErrLost
-	for errors.Is(err, lease.ErrLost) { // because of a cut, say
-		err = leases.Hold(ctx, "jobs", term, func(ctx context.Context, number int64) error {
+	for errors.Is(err, lease.ErrLost) { // after a network partition, for example
+		err = leases.Hold(ctx, "jobs", ttl, func(ctx context.Context, token int64) error {
 			for every := time.Tick(time.Second); ; {
 				select {
 				case <-every:
-					job(number)
+					job(token)
 				case <-ctx.Done():
 					return ctx.Err()
 				}
@@ -51,9 +51,9 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	err = schedule(ctx, lease.New(node), func(number int64) {
-		// A database would get the number, too, and refuse what comes with a smaller one than before.
-		fmt.Println(time.Now().Format(time.TimeOnly), *name, "runs the job under number", number)
+	err = schedule(ctx, lease.New(node), func(token int64) {
+		// A real job sends the fencing token with every write, and the database rejects tokens lower than the highest it has seen.
+		fmt.Println(time.Now().Format(time.TimeOnly), *name, "runs the job with fencing token", token)
 	})
 	if !errors.Is(err, context.Canceled) {
 		log.Print(err)
