@@ -70,3 +70,23 @@ func TestWhoHasLostItsNameGivesUpItsShards(t *testing.T) {
 		rival.Kill()
 	})
 }
+
+func TestAMemberThatJoinsLaterLetsTheFailedKeepTheirShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
+		c.WaitAgreed()
+		time.Sleep(5 * time.Second) // from now on, a crash is detected at once
+		c.Crash("c")
+		time.Sleep(10 * time.Second)
+		late := c.Start("d")
+		if err := late.WaitJoined(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []int{4, 3} { // c keeps its shards until 15 s after its crash
+			if got := keepers(late, 15*time.Second); len(got) != want {
+				t.Errorf("the shards belong to %v, want %d members", got, want)
+			}
+			time.Sleep(6 * time.Second)
+		}
+	})
+}
