@@ -1,45 +1,58 @@
-// Package lease lets one node at a time do something: run the scheduler, write to a device, lead the others. It needs no database and
-// no disk. More than half of the voters of the cluster, see [nekton.Config.Voters], lend a lease for some seconds, again and again.
+// Package lease provides leader election with fencing tokens: one node at a time runs the scheduler, writes to a device, or leads the
+// others. It needs no database and no disk. A quorum of the cluster's voters ([nekton.Config.Voters]) grants a lease for a fixed TTL,
+// and [Leases.Hold] renews it in the background.
 //
 //	leases := lease.New(node) // on every node, right after nekton.Start
-//	err := leases.Hold(ctx, "scheduler", 5*time.Second, func(ctx context.Context, number int64) error {
-//		return schedule(ctx, number) // stops when ctx ends
+//	err := leases.Hold(ctx, "scheduler", 5*time.Second, func(ctx context.Context, token int64) error {
+//		return schedule(ctx, token) // returns when ctx ends
 //	})
 //
-// # What is assumed
+// # Assumptions
 //
 //   - Each voter's name belongs to one running process.
-//   - All nodes have the same voters, and change them by [nekton.Node.ChangeVoters].
-//   - Clocks run about equally fast: 1 % apart is fine. They need not show the same time.
+//   - All nodes start with the cluster's current voter list, and it changes only through [nekton.Node.ChangeVoters].
+//   - Clock rates differ by at most 1 %.
+//   - For fencing tokens across a voter restart or a voter change: the voters' wall clocks differ by less than one TTL.
 //
-// # What follows
+// # Safety
 //
-// While a process runs, the context of the holder ends before anybody else begins, and a tenth of the term is left to stop. That holds
-// whatever is cut, lost, crashes or starts again, also while programs with another term are rolled out.
+// A lease never has two holders. Unless the holder's process is paused, its context is canceled about a tenth of the TTL before another
+// node can acquire the lease. That holds under any network partitions, message loss, crashes, restarts and voter changes, and also if
+// candidates use different TTLs.
 //
-// A process that was stopped, or whose machine was suspended, may run on for a moment when it wakes: until it looks at its clocks, a
-// hundredth of the term later. The holder gives up when the steady clock or the time of day says that its time is over. But what it has
-// sent before may still arrive. Only the number protects what it writes to, which has to remember the greatest number that it has seen,
-// and refuse smaller ones. Each holder has a greater number than the one before. After voters have restarted, that rests on their
-// times of day, which have to differ by less than a term.
+// A paused or suspended holder can resume after its lease has expired. It notices within a hundredth of the TTL, by the monotonic or the
+// wall clock, but it may write in that time, and its earlier writes may still arrive. So send the fencing token with every write, and
+// have the storage system reject any token lower than the highest it has seen. Each holder of a lease has a higher token than the one
+// before. Tokens are close to the Unix time in milliseconds, so one lease can be acquired at most about 900 times a second.
 //
-// The holder asks each voter four times in a term. If half of them or more cannot be reached, nobody holds the lease. After a crash of
-// the holder, the next one begins when the term is over. A voter that has just started, or has just got other voters, lends to nobody
-// new for [MaxTerm], because it may have forgotten what it has lent. So the first holder of a new cluster begins after that time. When
-// you restart or replace the voters, do it one after the other, with 15 seconds in between. Otherwise nobody holds the lease for some
-// seconds.
+// # Liveness
 //
-// # What breaks it
+// The holder renews with every voter four times per TTL. It steps down when it has had no quorum of renewals for nine tenths of the
+// TTL. It does not renew while [nekton.Node.InMajority] is false, so a holder that nobody can reach steps down too. On a LAN, another
+// candidate, voter or not, takes over within 1.5 TTL of the holder's crash or last renewal.
 //
-// Two running processes with one voter's name break it, and [nekton.Node.InMajority] with it. In Kubernetes, that happens if you delete
-// a pod by force while its host is cut off: it may still run there. So does another list of voters in the configuration of some nodes,
-// or by [nekton.Node.SetVoters], while the network is cut.
+// For [MaxTerm] after its start or a change of its voter list, a voter only renews existing grants. So the first election of a new
+// cluster takes that long. Restart or replace voters one at a time, 15 seconds apart, or the lease has no holder for some seconds.
+// Growing from a single voter always causes such a gap.
 //
-// # When to take something else
+// If Hold keeps failing for any reason other than another holder, the node logs why.
 //
-// A lease says who may act. It does not remember what was done: if all nodes have to agree on a sequence of changes, take Raft. And if
-// the thing to protect is a database, a lock in that database is simpler.
+// # Limits
 //
-// The idea is that of PaxosLease, by Marton Trencseni, Attila Gazso and Holger Reinhardt (arXiv 1209.4187). Here a voter that agrees
-// has lent the lease already, and who gets too few gives it back, so that there are no ballots.
+// Two running processes with one voter's name can elect two holders, and break InMajority too. In Kubernetes that happens if a pod is
+// force-deleted while its host is partitioned, because the pod may still be running there.
+//
+// Stale configuration or [nekton.Node.SetVoters] can create two voter lists that each have a quorum. Once their nodes are in contact, both
+// sides stop granting leases within MaxTerm, and log both lists. Until then, during a partition for example, each side can elect a holder.
+//
+// # Alternatives
+//
+// A lease says who may act, and does not record what was done. If all nodes have to agree on a sequence of changes, use Raft. If the
+// resource to protect is a database, a lock in that database is simpler.
+//
+// # Algorithm
+//
+// The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no prepare phase: a vote is a grant, and a candidate
+// that misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/leases.md has the
+// safety argument and describes the exhaustive check.
 package lease
