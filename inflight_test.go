@@ -127,11 +127,15 @@ func TestApplicationTrafficLeavesInternalTopicsAlone(t *testing.T) {
 		var group sync.WaitGroup
 		target, release := c.nodes[0], make(chan struct{})
 		target.Handle("nekton/lease", answerAtOnce)
-		for i := range 700 {
-			topic := fmt.Sprint(i)
-			target.Handle(topic, func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
-			flood(c, &group, target, "n0", topic, 7, func(error) {})
-			flood(c, &group, c.nodes[1], "n0", topic, 1, func(error) {})
+		const topics = 700
+		for i := range topics {
+			target.Handle(fmt.Sprint(i), func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+			flood(c, &group, c.nodes[1], "n0", fmt.Sprint(i), 1, func(error) {})
+			flood(c, &group, target, "n0", fmt.Sprint(i), 1, func(error) {})
+		}
+		time.Sleep(time.Second) // each handler has taken a request, and takes no more
+		for i := range topics {
+			flood(c, &group, target, "n0", fmt.Sprint(i), 6, func(error) {})
 		}
 		time.Sleep(time.Second)
 		if _, err := target.Ask(c.Context(), "n0", "0", nil); !errors.Is(err, nekton.ErrBusy) {
