@@ -91,7 +91,8 @@ type Handler func(*Stream) error
 // NewStreams returns the streams of a transport, which is closed with them.
 func NewStreams(t Transport, cfg StreamsConfig) *Streams {
 	cfg.Limits = cfg.Limits.WithDefaults()
-	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}, left: make(chan struct{}, 1)}
+	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}}
+	s.left = make(chan struct{}, 1)
 	s.life, s.end = context.WithCancel(context.Background())
 	return s
 }
