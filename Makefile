@@ -1,10 +1,11 @@
 # The tasks of a developer. `make` alone lists them.
-.PHONY: help demo test race fuzz micro bench bench-quick lint ci random mutants alone compat released lab picture release
+.PHONY: help demo test race fuzz micro bench bench-quick lint ci random chaos mutants alone compat released lab picture release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
 SEEDS ?= 100000
 FROM ?= 1
+DURATION ?= 20m
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 10
@@ -30,6 +31,9 @@ race: ## run all tests under the race detector
 
 random: ## check the laws in SEEDS random runs, from seed FROM on
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
+
+chaos: ## run the whole-library simulation for DURATION, from seed FROM on
+	go test ./internal/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
 mutants: ## plant deliberate bugs, and check that the test named with each notices it
 	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/mutants
@@ -65,7 +69,7 @@ alone: ## release to a throw-away repository, and install all modules from there
 compat: ## run the tests of serf, Alertmanager and others on nekton, or on memberlist with WITH=memberlist
 	.ci/compat
 
-released: ## compare the API and the nodes with those of the released commit
+released: ## compare the API and the nodes with those of the released commits
 	.ci/released/run
 
 ci: ## everything that has to hold before a change lands

@@ -65,7 +65,7 @@ var below = map[string][]string{
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
 		"internal/wirev2", "internal/gobwire", "internal/logs", "report",
 	},
-	"internal/bounds": {}, "internal/laws": {}, "internal/leak": {}, "internal/mutants": {},
+	"internal/bounds": {}, "internal/chaos": {}, "internal/laws": {}, "internal/leak": {}, "internal/mutants": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.

@@ -1,0 +1,74 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A history records what the operator, the applications and the nodes did in one run, and which invariants were violated.
+type history struct {
+	began time.Time
+
+	mu         sync.Mutex // guards what follows; taken last
+	lines      []string
+	checked    map[invariant]int
+	violations []violation // the first of each invariant
+}
+
+type violation struct {
+	invariant invariant
+	what      string
+	lines     int // of the history, up to the violation
+}
+
+func (h *history) now() time.Duration { return time.Since(h.began) }
+
+func (h *history) note(format string, args ...any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.noteLocked(fmt.Sprintf(format, args...))
+}
+
+func (h *history) noteLocked(line string) {
+	h.lines = append(h.lines, fmt.Sprintf("%9.3f  %s", h.now().Seconds(), line))
+}
+
+// check records that the assumptions of an invariant held, and a violation if the invariant did not.
+func (h *history) check(name invariant, holds bool, format string, args ...any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.checked[name]++
+	if holds || slices.ContainsFunc(h.violations, func(v violation) bool { return v.invariant == name }) {
+		return
+	}
+	what := fmt.Sprintf(format, args...)
+	h.noteLocked(fmt.Sprintf("VIOLATION of %s: %s", name, what))
+	h.violations = append(h.violations, violation{name, what, len(h.lines)})
+}
+
+func (h *history) text(lines int) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return strings.Join(h.lines[:lines], "\n") + "\n"
+}
+
+// A nodeLog writes the log of a node into the history.
+type nodeLog struct{ *process }
+
+func (l nodeLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+func (l nodeLog) WithAttrs([]slog.Attr) slog.Handler               { return l }
+func (l nodeLog) WithGroup(string) slog.Handler                    { return l }
+
+func (l nodeLog) Handle(_ context.Context, r slog.Record) error {
+	line := r.Message
+	r.Attrs(func(a slog.Attr) bool { line += " " + a.String(); return true })
+	l.note("logs: %s", line)
+	return nil
+}

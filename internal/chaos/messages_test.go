@@ -1,0 +1,104 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// The invariants of Broadcast and Ask. All methods but checkRequests need the world's lock.
+
+type broadcast struct {
+	index     int
+	from      *process
+	at        time.Duration
+	receivers []*process // that had joined the sender's cluster
+}
+
+func (w *world) noteBroadcast(from *process) int {
+	b := &broadcast{index: len(w.broadcasts), from: from, at: w.now()}
+	if w.since(w.lastDisagree) > 2*time.Second {
+		b.receivers = slices.DeleteFunc(w.running(), func(p *process) bool { return p == from })
+	}
+	w.broadcasts = append(w.broadcasts, b)
+	return b.index
+}
+
+// checkBroadcast: a process handles a broadcast at most once, never its own, and on a healthy network in the order of sending.
+func (w *world) checkBroadcast(p *process, m nekton.Message) {
+	b := w.broadcasts[decodeIndex(m.Body)]
+	w.check(broadcastOnce, !p.handled[b] && b.from != p && m.From == b.from.machine.name,
+		"%s handles broadcast %d of %s from %s; it had before: %v", p, b.index, b.from, m.From, p.handled[b])
+	p.handled[b] = true
+	latest := p.latest[b.from]
+	if latest != nil && w.lastFault < b.at-settling {
+		w.check(broadcastOrder, latest.index < b.index, "%s handles broadcast %d of %s after %d", p, b.index, b.from, latest.index)
+	}
+	if latest == nil || latest.index < b.index {
+		p.latest[b.from] = b
+	}
+}
+
+// checkDelivery: on a healthy network with stable membership, every member gets a broadcast within two seconds.
+func (w *world) checkDelivery() {
+	for ; w.delivered < len(w.broadcasts) && w.since(w.broadcasts[w.delivered].at) >= 2*time.Second; w.delivered++ {
+		b := w.broadcasts[w.delivered]
+		if w.lastFault > b.at-settling || w.lastChurn >= b.at {
+			continue
+		}
+		for _, p := range b.receivers {
+			w.check(broadcastArrives, p.handled[b], "%s has not got broadcast %d of %s", p, b.index, b.from)
+		}
+	}
+}
+
+type request struct {
+	from     *process
+	to       *machine
+	topic    string
+	at       time.Duration
+	listed   bool       // the sender had the target as a member
+	handlers []*process // that were called with it
+	err      error
+}
+
+func (w *world) noteRequest(from *process, to *machine, topic string) int {
+	_, listed := from.Member(to.name)
+	w.requests = append(w.requests, &request{from: from, to: to, topic: topic, at: w.now(), listed: listed})
+	return len(w.requests) - 1
+}
+
+// checkResponse: a response belongs to its request. Between two healthy members, a fast handler answers at once whatever else the
+// two are doing, and an overloaded one is busy or late, but never drops the connection.
+func (w *world) checkResponse(index int, response []byte, err error) {
+	r := w.requests[index]
+	r.err = err
+	took := w.since(r.at)
+	w.check(askOnce, took <= 10*time.Second+2*w.links.latency && (err != nil || decodeIndex(response) == index && len(r.handlers) > 0),
+		"request %d of %s ends after %v with %v, %v", index, r.from, took, response, err)
+	if !r.listed || !w.wereConnected(r.from, r.to.process, took+10*time.Second) {
+		return
+	}
+	overloaded := errors.Is(err, nekton.ErrBusy) || errors.Is(err, context.DeadlineExceeded)
+	w.check(askIsolated, r.topic == fastTopic && (err == nil && took < time.Second) || r.topic == slowTopic && (err == nil || overloaded),
+		"a %s request of %s to %s ends after %v with %v", r.topic, r.from, r.to, took, err)
+}
+
+// checkRequests runs when all processes have ended: a request is handled at most once, by the member that it names, and not at all if
+// its error says so.
+func (w *world) checkRequests() {
+	for i, r := range w.requests {
+		most := 1
+		if errors.Is(r.err, nekton.ErrBusy) || errors.Is(r.err, nekton.ErrNoMember) {
+			most = 0
+		}
+		astray := slices.ContainsFunc(r.handlers, func(p *process) bool { return p.machine != r.to })
+		w.check(askOnce, len(r.handlers) <= most && !astray, "request %d of %s to %s at %v ended with %v, and was handled by %v",
+			i, r.from, r.to, r.at, r.err, r.handlers)
+	}
+}

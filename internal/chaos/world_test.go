@@ -1,0 +1,291 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+// seeds is how many machines are named in Config.Join.
+const seeds = 2
+
+// A world is one run: the machines, the network between them, and the operator. It also keeps the ground truth against which the
+// invariants are checked. Only the goroutine of the test executes steps, so it may read without the lock what only steps write.
+type world struct {
+	history
+	seed        uint64
+	features    []feature
+	machines    []*machine
+	firstVoters []string
+	ttl         time.Duration // of all leases
+	links       links
+	cluster     *nektontest.Cluster[nektontest.Program]
+	launch      func(nekton.Config) (nektontest.Program, error) // what the next host runs
+
+	mu        sync.Mutex // guards what follows, and the changing fields of machines and processes
+	faults    faults
+	processes []*process // all that ever ran
+	foreign   []*nekton.Node
+	truth
+}
+
+// A machine is a member's place in the cluster. Its process comes and goes.
+type machine struct {
+	name, host string
+	process    *process // nil while none runs
+	offline    bool     // the host has failed, and refuses nothing
+	keyStep    int      // how many steps of key rotation it has made
+}
+
+func (m *machine) String() string { return m.name }
+
+// faults are those of the network.
+type faults struct {
+	side, paused []*machine // one side of a partition; those that stand still
+	loss         float64
+	breaking     bool
+}
+
+func (f *faults) any() bool { return len(f.side)+len(f.paused) > 0 || f.lossy() }
+
+func (f *faults) lossy() bool { return f.loss > 0 || f.breaking }
+
+// connects reports whether two machines can reach each other, if only with losses.
+func (f *faults) connects(a, b *machine) bool {
+	return a == b || slices.Contains(f.side, a) == slices.Contains(f.side, b) && !slices.Contains(f.paused, a) && !slices.Contains(f.paused, b)
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{seed: seed, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
+	w.cluster = nektontest.NewCluster(t, func(c nekton.Config) (nektontest.Program, error) {
+		c.Network = network{c.Network, &w.links}
+		return w.launch(c)
+	})
+	return w
+}
+
+func (w *world) has(f feature) bool { return slices.Contains(w.features, f) }
+
+// run executes the plan while the invariants are sampled, and then checks that the cluster recovers.
+func (w *world) run() {
+	steps := plan(w)
+	w.note("%d nodes, voters %v, TTL %v, latency %v, with %q", len(w.machines), w.firstVoters, w.ttl, w.links.latency, w.features)
+	for _, m := range w.machines {
+		w.cluster.Host(m.host) // so that its name resolves from the start
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	var sampler sync.WaitGroup
+	sampler.Go(func() {
+		for sleep(ctx, sampleEvery) {
+			w.sample()
+		}
+	})
+	for _, s := range steps {
+		time.Sleep(s.at - w.now())
+		s.do()
+	}
+	w.checkRecovery()
+	stop()
+	sampler.Wait()
+	for _, p := range w.running() {
+		w.stop(p.machine, crash)
+	}
+	for _, p := range w.processes {
+		_ = p.Close()
+	}
+	w.checkRequests()
+}
+
+// sleep reports whether ctx is still alive afterwards.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// change applies a change of the ground truth. The times of the last disturbances cover the states before and after it.
+func (w *world) change(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.noteDisturbances()
+	f()
+	w.noteDisturbances()
+}
+
+func (w *world) running() (list []*process) {
+	for _, m := range w.machines {
+		if m.process != nil {
+			list = append(list, m.process)
+		}
+	}
+	return list
+}
+
+// A startup is what the plan has drawn for one start of a process.
+type startup struct {
+	staleVoters []string      // nil: the operator has kept the configuration up to date
+	firstCheck  time.Duration // until the health check passes
+	publishes   bool          // it calls Set right after Start
+}
+
+func (w *world) start(m *machine, how startup) {
+	if m.process != nil {
+		return
+	}
+	w.change(func() { m.offline = false })
+	w.applyFaults()
+	voters := w.currentVoters()
+	if how.staleVoters != nil {
+		voters = how.staleVoters
+	}
+	p := newProcess(w, m, how)
+	w.launch = func(c nekton.Config) (nektontest.Program, error) {
+		c.Name, c.Voters, c.Keys, c.Logger = m.name, voters, w.keys(m), slog.New(nodeLog{p})
+		for _, seed := range w.machines[:seeds] {
+			if !w.has(seedless) || m != w.machines[0] {
+				c.Join = append(c.Join, seed.host)
+			}
+		}
+		return p, p.start(c)
+	}
+	p.note("starts on %s with voters %v", m.host, voters)
+	w.change(func() {
+		w.noteStart(voters)
+		w.cluster.Start(m.host)
+		m.process, w.processes = p, append(w.processes, p)
+	})
+	if how.publishes {
+		p.set(0)
+	}
+}
+
+// currentVoters is the list that most nodes have, which a careful operator writes into the configuration.
+func (w *world) currentVoters() []string {
+	best, votes := w.firstVoters, map[string]int{}
+	for _, p := range w.running() {
+		list := votersOf(p.Node)
+		votes[fmt.Sprint(list)]++
+		if votes[fmt.Sprint(list)] > votes[fmt.Sprint(best)] {
+			best = list
+		}
+	}
+	return best
+}
+
+func votersOf(n *nekton.Node) []string {
+	alive, missing := n.Voters()
+	return slices.Sorted(slices.Values(append(alive, missing...)))
+}
+
+// An ending is how a process ends.
+type ending string
+
+const (
+	crash       ending = "crashes"
+	shutdown    ending = "shuts down"
+	hostFailure ending = "loses power"
+)
+
+func (w *world) stop(m *machine, how ending) {
+	p := m.process
+	if p == nil {
+		return
+	}
+	p.note("%s", how)
+	w.change(func() {
+		m.process, m.offline, p.killed = nil, how == hostFailure, how != shutdown
+		w.noteStop(p)
+	})
+	w.applyFaults()
+	if how == shutdown {
+		_ = p.Close()
+	}
+	w.cluster.Crash(m.host)
+}
+
+func (w *world) changeFaults(change func(*faults)) {
+	w.change(func() { change(&w.faults) })
+	f := w.faults
+	w.note("network: partitioned %v, paused %v, loss %.0f %%, connections break: %v", f.side, f.paused, 100*f.loss, f.breaking)
+	w.applyFaults()
+}
+
+func (w *world) applyFaults() {
+	hosts := func(machines []*machine) (names []string) {
+		for _, m := range machines {
+			names = append(names, m.host)
+		}
+		return names
+	}
+	groups := [][]string{hosts(w.faults.side)}
+	for _, m := range w.machines {
+		if m.offline {
+			groups = append(groups, []string{m.host})
+		}
+	}
+	w.cluster.Split(groups...)
+	w.cluster.Pause(hosts(w.faults.paused)...)
+	w.cluster.Lose(w.faults.loss)
+	w.links.breaking.Store(w.faults.breaking)
+}
+
+// keys returns the keyring of a machine: (old), (old, new), (new, old), (new), and so on.
+func (w *world) keys(m *machine) [][]byte {
+	if !w.has(keyRotation) {
+		return nil
+	}
+	key := func(i int) []byte { sum := sha256.Sum256([]byte{byte(i)}); return sum[:] }
+	old, next := key(m.keyStep/3), key(m.keyStep/3+1)
+	return [][][]byte{{old}, {old, next}, {next, old}}[m.keyStep%3]
+}
+
+func (w *world) advanceKeys(m *machine) {
+	m.keyStep++
+	if p := m.process; p != nil {
+		p.note("makes step %d of key rotation", m.keyStep)
+		err := p.SetKeys(w.keys(m)...)
+		w.check(callsSucceed, err == nil, "%s: %v", p, err)
+	}
+}
+
+// evict crashes the process of a machine, and moves the machine to a new address.
+func (w *world) evict(m *machine) {
+	w.stop(m, crash)
+	w.change(func() { m.host, m.offline = m.name+"-moved", false })
+	w.applyFaults()
+}
+
+// startForeign starts another cluster with the default Config, one member of which gets the address of host. A foreign process
+// with the former member's name cannot be told from it while it is alone, so it gets that name only if nothing can delay its join.
+func (w *world) startForeign(host string, sameName bool) {
+	name := "foreign-guest"
+	if sameName && !slices.ContainsFunc([]feature{latency, partitions, packetLoss, pauses, brokenConnections}, w.has) {
+		name = host
+	}
+	w.note("another cluster starts, with %s at the former address of %s", name, host)
+	for _, at := range [][2]string{{"foreign-seed", "foreign-seed"}, {name, host}} {
+		w.launch = func(c nekton.Config) (nektontest.Program, error) {
+			n, err := nekton.Start(nekton.Config{
+				Name: at[0], Join: []string{"foreign-seed"}, Network: c.Network, Logger: c.Logger, Values: map[string]any{foreignKey: true},
+			})
+			w.change(func() { w.foreign = append(w.foreign, n) })
+			return n, err
+		}
+		w.cluster.Start(at[1])
+	}
+}
+
+// foreignKey is published by the members of the other cluster.
+const foreignKey = "foreign"
