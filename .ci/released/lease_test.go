@@ -163,6 +163,7 @@ func TestALeasePassesBetweenReleases(t *testing.T) {
 // Voters keep no state on disk, so tokens only grow across a restart of all voters if both releases derive them from the clock alike.
 func TestTokensGrowAcrossUpgradesAndRollbacks(t *testing.T) {
 	bothWays(t, func(c *cluster, first, second release) {
+		c.faulty = true // a request may be in flight while its target is replaced
 		e := elect(c, first, first, first)
 		for _, name := range e.voters {
 			e.campaign(name, ttl)
