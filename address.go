@@ -117,12 +117,12 @@ func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool
 	var unknown *transport.AddrError
 	switch {
 	case errors.As(err, &unknown) && unknown.Err != nil:
-		n.log(slog.LevelWarn, "the host of Config.Advertise has no address yet; until then, others may not reach this node", "error", err)
+		n.log(slog.LevelWarn, "cannot resolve Config.Advertise yet; peers may not reach this node until it resolves", "error", err)
 		return bound, false, nil
 	case err != nil:
 		return bound, false, err
 	case addrs[0].Addr().IsUnspecified():
-		n.log(slog.LevelWarn, "Config.Advertise stands for all addresses, and says nothing; name the one at which others reach this node",
+		n.log(slog.LevelWarn, "Config.Advertise is a wildcard address; set it to the address at which peers reach this node",
 			"addr", addrs[0])
 	}
 	return addrs[0], true, nil

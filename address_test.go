@@ -34,7 +34,7 @@ func TestPingsOnStreamsCount(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
 		c.start(func(config *nekton.Config) { config.Network = filter{config.Network} })
 		time.Sleep(5 * time.Minute)
-		if warnings := c.log.count("cannot reach it"); warnings > 0 || !c.all(3) {
+		if warnings := c.log.count("cannot reach this node"); warnings > 0 || !c.all(3) {
 			c.Errorf("all list all: %v; the log says %d times that they do not", c.all(3), warnings)
 		}
 	})

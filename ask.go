@@ -175,7 +175,7 @@ type AnswerError struct {
 
 // Error returns the member's name and the beginning of the text, which is quoted if it has characters that are not printable.
 func (e *AnswerError) Error() string {
-	return fmt.Sprintf("nekton: %s answers: %s", logs.Word(e.Member), logs.Sentence(e.Text))
+	return fmt.Sprintf("nekton: error from %s: %s", logs.Word(e.Member), logs.Sentence(e.Text))
 }
 
 // Unwrap returns [ErrNoHandler] if there was no handler, and otherwise nil.

@@ -100,7 +100,7 @@ func TestVotersThatNoMemberCanBe(t *testing.T) {
 		if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1", strings.Repeat("x", 255)); err != nil {
 			c.Error(err)
 		}
-		if got := c.log.count("a voter can never be a member"); got != 2 {
+		if got := c.log.count("invalid voter name"); got != 2 {
 			c.Errorf("%d warnings, want one per node", got)
 		}
 	})
@@ -108,7 +108,7 @@ func TestVotersThatNoMemberCanBe(t *testing.T) {
 
 // Only voters announce a new list, so the others seem to keep their old one. A non-voter that really has a stale list is still named.
 func TestAChangeOfVotersLeavesNoWarningAboutNonVoters(t *testing.T) {
-	const warning = "some members have other voters"
+	const warning = "some members have a different voter list"
 	virtual(t, 5, func(c *nekton.Config) { c.Voters = []string{"n0"} }, func(c *cluster) {
 		if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1"); err != nil {
 			c.Fatal(err)

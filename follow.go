@@ -18,7 +18,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 		case node.Changed:
 			m := e.Change.Member
 			if e.Change.Replaced {
-				n.log(slog.LevelError, "another process has the name of this node, which is closed; each needs a Config.Name of its own",
+				n.log(slog.LevelError, "duplicate node name: replaced by a newer process, shutting down; Config.Name must be unique",
 					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
 				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
 			}
@@ -45,13 +45,13 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 				n.hand(m)
 			}
 		case node.Conflict:
-			const message = "this node has taken its name from another process, which closes; each needs a Config.Name of its own"
+			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
 			if n.pace.Due(message) {
 				self, _ := n.Member(n.name)
 				n.log(slog.LevelWarn, message, "name", n.name, "addr", self.Addr, "other", e.Rival.Addr)
 			}
 		case node.Rejected:
-			if message := "cannot take in what a member publishes or sends"; n.pace.Due(message) {
+			if message := "dropped metadata or a broadcast from a member"; n.pace.Due(message) {
 				n.log(slog.LevelWarn, message, "member", e.Name, "error", e.Err)
 			}
 		}

@@ -74,5 +74,5 @@ func (n *Node) whyAlone() error {
 	if found := n.seeds.Outcome(); found.Err != nil || !found.Others {
 		return found.Err
 	}
-	return errors.New("somebody was there, and does not answer at the address that it gives to others; see its Config.Advertise")
+	return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise")
 }

@@ -173,9 +173,9 @@ func TestWaitJoinedSaysWhatIsWrong(t *testing.T) {
 			if about == "other cluster" && first.Stats().Refused["another cluster"] == 0 {
 				t.Errorf("%s: the seed has refused %v", about, first.Stats().Refused)
 			}
-			told := c.log.count("the node is alone")
+			told := c.log.count("cannot reach any other member")
 			time.Sleep(time.Minute)
-			if got := c.log.count("the node is alone") - told; got != 1 {
+			if got := c.log.count("cannot reach any other member") - told; got != 1 {
 				t.Errorf("%s: the log says %d times that the node is alone", about, got)
 			}
 			n.Kill()

@@ -82,9 +82,9 @@ func TestKeysChangeWhileTheClusterRuns(t *testing.T) {
 // Encryption that is off, or that takes clear traffic, is never silent. The log says it once for each change.
 func TestTheLogTellsWhatIsOddAboutKeys(t *testing.T) {
 	const (
-		empty, clear, takes = "nothing is encrypted, because", "the node sends in clear, and takes",
-			"the node takes clear traffic from everybody"
-		filled, text, digits = "was it ever filled?", "a key is text", "a key was written as 32 hex digits"
+		empty, clear, takes = "encryption is disabled: ", "sending and accepting unencrypted traffic",
+			"accepting unencrypted traffic from any host"
+		filled, text, digits = "all bytes are equal", "text instead of random bytes", "32 hex digits were decoded as base64"
 	)
 	random, other := []byte("\x8f3\xd1k\x00\x9a\xf4\x1c\xe2\x10\x7f\xc8\x05\xb6\x2e\x91"),
 		[]byte("\x8f3\xd1k\x00\x9a\xf4\x1c\xe2\x10\x7f\xc8\x05\xb6\x2e\x92")

@@ -32,7 +32,7 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
 			return nil, fmt.Errorf("nekton: keys: line 1 %w", errLineEnds)
 		}
-		return nil, errors.New("nekton: keys: there are none; a line has one key in base64")
+		return nil, errors.New("nekton: keys: no keys found; want one base64 key per line")
 	}
 	if !slices.ContainsFunc(keys, func(key []byte) bool { return len(key) > 0 }) {
 		return [][]byte{}, nil
@@ -57,25 +57,25 @@ func parseKey(line string) ([]byte, error) {
 	case err == nil && validLength(key):
 		return key, nil
 	case isHex:
-		return nil, errors.New("is written in hex; want base64, as openssl rand -base64 32 writes it")
+		return nil, errors.New("is written in hex; want base64, as from openssl rand -base64 32")
 	case strings.Contains(line, "\r") && isText(line):
 		return nil, errLineEnds
 	case err == nil:
 		return nil, fmt.Errorf("has a key of %d bytes; want 16, 24 or 32", len(key))
 	case strings.HasPrefix(line, "-----BEGIN"):
-		return nil, errors.New("begins a file in PEM; want a key of random bytes in base64")
+		return nil, errors.New("is a PEM header; want random bytes in base64")
 	case isUTF16(line):
-		return nil, errors.New("is text in UTF-16; save the file as UTF-8")
+		return nil, errors.New("is UTF-16 text; save the file as UTF-8")
 	case !isText(line):
-		return nil, errors.New("is no text; a key of random bytes has to be written in base64")
+		return nil, errors.New("is binary data; encode the key in base64")
 	}
 	if at := strings.IndexFunc(line, isStrange); at >= 0 {
-		return nil, fmt.Errorf("is not base64 from character %d on; want one key and nothing else", utf8.RuneCountInString(line[:at])+1)
+		return nil, fmt.Errorf("is not base64 at character %d; want one key per line and nothing else", utf8.RuneCountInString(line[:at])+1)
 	}
-	return nil, errors.New("is not base64; is a part of the key missing?")
+	return nil, errors.New("is not base64; the key may be truncated")
 }
 
-var errLineEnds = errors.New("has carriage returns in it; save the file with the line ends of Unix or Windows")
+var errLineEnds = errors.New("contains carriage returns; save the file with LF or CRLF line endings")
 
 func validLength(key []byte) bool { return len(key) == 16 || len(key) == 24 || len(key) == 32 }
 

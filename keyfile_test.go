@@ -29,7 +29,7 @@ func ExampleParseKeys() {
 	fmt.Println(err)
 	// Output:
 	// 2 32 0 <nil>
-	// nekton: keys: line 1 is written in hex; want base64, as openssl rand -base64 32 writes it
+	// nekton: keys: line 1 is written in hex; want base64, as from openssl rand -base64 32
 }
 
 func TestKeyFilesMeanWhatTheySay(t *testing.T) {
@@ -71,22 +71,22 @@ func TestTheErrorOfAKeyFileNamesTheCause(t *testing.T) {
 	key := bytes.Repeat([]byte{0xfb, 0xef, 0xff, 7}, 8)
 	text := base64.StdEncoding.EncodeToString(key)
 	for _, c := range []struct{ what, file, want string }{
-		{"nothing", "", "there are none"},
-		{"comments only", "# " + text + "\n", "there are none"},
-		{"carriage returns alone", text + "\r" + text + "\r", "line 1 has carriage returns in it"},
-		{"the same after a comment", "# keys\r" + text + "\r", "line 1 has carriage returns in it"},
+		{"nothing", "", "no keys found"},
+		{"comments only", "# " + text + "\n", "no keys found"},
+		{"carriage returns alone", text + "\r" + text + "\r", "line 1 contains carriage returns"},
+		{"the same after a comment", "# keys\r" + text + "\r", "line 1 contains carriage returns"},
 		{"64 hex digits", hex.EncodeToString(key), "line 1 is written in hex"},
 		{"hex with colons", strings.Repeat("ab:", 31) + "ab", "line 1 is written in hex"},
-		{"UTF-16 with a mark", string(inUTF16(text+"\r\n", "\xff\xfe")), "line 1 is text in UTF-16"},
-		{"UTF-16 without one", string(inUTF16("# x\r\n"+text+"\r\n", "")), "line 2 is text in UTF-16"},
-		{"PEM", "-----BEGIN PRIVATE KEY-----\n" + text + "\n-----END PRIVATE KEY-----\n", "line 1 begins a file in PEM"},
-		{"the bytes of a key", string(key), "line 1 is no text"},
+		{"UTF-16 with a mark", string(inUTF16(text+"\r\n", "\xff\xfe")), "line 1 is UTF-16 text"},
+		{"UTF-16 without one", string(inUTF16("# x\r\n"+text+"\r\n", "")), "line 2 is UTF-16 text"},
+		{"PEM", "-----BEGIN PRIVATE KEY-----\n" + text + "\n-----END PRIVATE KEY-----\n", "line 1 is a PEM header"},
+		{"the bytes of a key", string(key), "line 1 is binary data"},
 		{"a part of a key", "\n" + text[:40], "line 2 has a key of 30 bytes"},
-		{"one character too few", text[:41], "line 1 is not base64; is a part of the key missing"},
-		{"quotes", `"` + text + `"`, "line 1 is not base64 from character 1 on"},
-		{"a name before it", "key: " + text, "line 1 is not base64 from character 4 on"},
-		{"two on a line", text + " " + text, "line 1 is not base64 from character 45 on"},
-		{"a password", text + "\ncorrect horse battery staple", "line 2 is not base64 from character 8 on"},
+		{"one character too few", text[:41], "line 1 is not base64; the key may be truncated"},
+		{"quotes", `"` + text + `"`, "line 1 is not base64 at character 1;"},
+		{"a name before it", "key: " + text, "line 1 is not base64 at character 4;"},
+		{"two on a line", text + " " + text, "line 1 is not base64 at character 45;"},
+		{"a password", text + "\ncorrect horse battery staple", "line 2 is not base64 at character 8;"},
 	} {
 		keys, err := nekton.ParseKeys([]byte(c.file))
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), text[:10]) {

@@ -31,7 +31,7 @@ func setKeys(ring *seal.Keyring, keys [][]byte) error {
 	case len(secrets) == len(keys):
 		return ring.Replace(seal.Required, secrets...)
 	case len(secrets) == 0: // it may be from a variable that is not set
-		return errors.New("there is only an empty key; is a variable not set? For no encryption, give no key")
+		return errors.New("the only key is empty; check for an unset variable, or pass no keys to disable encryption")
 	case len(keys[0]) == 0:
 		return ring.Replace(seal.Accepted, secrets...)
 	}
@@ -56,21 +56,21 @@ func (n *Node) warnOfKeys(keys [][]byte) {
 // oddKeys returns what an operator should know about keys that can be used.
 func oddKeys(keys [][]byte) (list []warning) {
 	if len(keys) == 0 {
-		return []warning{{"nothing is encrypted, because the list of keys is empty, or has only the word none", nil}}
+		return []warning{{"encryption is disabled: the key list is empty or contains only none", nil}}
 	}
 	for i, key := range keys {
 		add := func(message string) { list = append(list, warning{message, []any{"key", i + 1}}) }
 		switch {
 		case len(key) == 0 && i == 0:
-			add("the node sends in clear, and takes clear traffic, because its first key is empty, or the word none")
+			add("sending and accepting unencrypted traffic: the first key is empty or none")
 		case len(key) == 0:
-			add("the node takes clear traffic from everybody, because one of its keys is empty, or the word none")
+			add("accepting unencrypted traffic from any host: a key is empty or none")
 		case seal.IsUnfilled(key):
-			add("all bytes of a key are the same; was it ever filled?")
+			add("weak key: all bytes are equal, as in an uninitialized buffer")
 		case !strings.ContainsFunc(string(key), isStrange):
-			add("a key is text, and not random bytes; to decode base64, use nekton.ParseKeys")
+			add("weak key: text instead of random bytes; decode base64 with nekton.ParseKeys")
 		case len(key) == 24 && strings.Trim(base64.StdEncoding.EncodeToString(key), hexDigits) == "":
-			add("a key was written as 32 hex digits and read as base64; others may read it in another way")
+			add("ambiguous key: 32 hex digits were decoded as base64; other tools may decode them as hex")
 		}
 	}
 	return list

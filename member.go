@@ -55,7 +55,7 @@ func Get[T any](m Member, key string) (value T, err error) {
 	}
 	if err != nil {
 		var zero T
-		return zero, fmt.Errorf("nekton: %q of %s is no %v: %w", key, logs.Word(m.Name), reflect.TypeFor[T](), err)
+		return zero, fmt.Errorf("nekton: cannot decode %q of %s as %v: %w", key, logs.Word(m.Name), reflect.TypeFor[T](), err)
 	}
 	return value, nil
 }
@@ -91,7 +91,7 @@ func atEnd(r *bytes.Reader) error {
 	return nil
 }
 
-var errMore = errors.New("more follows after the first value; it may be text that was never encoded")
+var errMore = errors.New("trailing data after the value; it may be plain text instead of msgpack")
 
 // Values returns all that the member publishes, by key, for status pages and the like. Structs
 // become maps, and the keys of maps become strings. Programs that know the types use [Get]. A value that cannot be
@@ -181,7 +181,7 @@ func appendTame(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 		return nil, err
 	}
 	if depth > deepest {
-		return nil, fmt.Errorf("more than %d lists and maps are inside each other", deepest)
+		return nil, fmt.Errorf("arrays and maps are nested more than %d levels deep", deepest)
 	}
 	var parts int
 	switch {

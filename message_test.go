@@ -193,7 +193,7 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 				}
 				// The socket may close while the last packet is on its way there.
 				counted := c.log.count(fmt.Sprintf("unsent=%d\n", lost))+c.log.count(fmt.Sprintf("unsent=%d\n", lost-1)) == 1
-				if warned := c.log.count("broadcasts are lost") > 0; warned != test.tooMany || warned && !counted {
+				if warned := c.log.count("dropped broadcasts") > 0; warned != test.tooMany || warned && !counted {
 					c.Errorf("%d are lost, and the log has: %s", lost, c.log.text.String())
 				}
 			})

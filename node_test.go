@@ -149,7 +149,8 @@ func TestStartSaysAllThatIsWrong(t *testing.T) {
 		Name: "a\u202eb", Keys: [][]byte{[]byte("short")}, Timing: nekton.Timing{ProbeInterval: time.Second, ProbeTimeout: time.Minute},
 		Join: []string{"", "::1", "10.0.0.1, 10.0.0.2", "a:b:c"},
 	})
-	for _, part := range []string{"not printable", "ProbeTimeout", "5 bytes", `"10.0.0.1, 10.0.0.2" is no address`, `"a:b:c" is no address`} {
+	for _, part := range []string{"unprintable", "ProbeTimeout", "5 bytes", `invalid address "10.0.0.1, 10.0.0.2"`,
+		`invalid address "a:b:c"`} {
 		if !strings.Contains(fmt.Sprint(err), part) {
 			t.Errorf("%v does not speak of %s", err, part)
 		}
@@ -159,7 +160,7 @@ func TestStartSaysAllThatIsWrong(t *testing.T) {
 	}
 	for _, timing := range []nekton.Timing{{ProbeInterval: 5}, {ForgivenPause: 3}} {
 		_, err = nekton.Start(nekton.Config{Keys: [][]byte{[]byte("")}, Timing: timing})
-		for _, part := range []string{"only an empty key", "is a unit missing?"} {
+		for _, part := range []string{"the only key is empty", "check for a missing unit"} {
 			if !strings.Contains(fmt.Sprint(err), part) {
 				t.Errorf("%v does not speak of %s", err, part)
 			}
@@ -247,12 +248,12 @@ func TestALaterProcessTakesTheName(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		host := c.Host("elsewhere")
 		c.start(func(config *nekton.Config) { config.Name, config.Network = "n1", host })
-		c.until(20*time.Second, "the former process has said so", func() bool { return c.log.count("another process has the name") == 1 })
+		c.until(20*time.Second, "the former process has said so", func() bool { return c.log.count("replaced by a newer process") == 1 })
 		m, _ := c.nodes[0].Member("n1")
 		later, _ := c.nodes[3].Member("n1")
 		for _, line := range []string{
-			"which is closed; each needs a Config.Name of its own\" name=n1 addr=10.0.0.2:7946 other=" + later.Addr.String(),
-			"which closes; each needs a Config.Name of its own\" name=n1 addr=" + later.Addr.String() + " other=10.0.0.2:7946",
+			"shutting down; Config.Name must be unique\" name=n1 addr=10.0.0.2:7946 other=" + later.Addr.String(),
+			"an older process; Config.Name must be unique\" name=n1 addr=" + later.Addr.String() + " other=10.0.0.2:7946",
 		} {
 			if c.log.count(line) != 1 {
 				c.Errorf("the log has %d times %s", c.log.count(line), line)
@@ -280,11 +281,11 @@ func TestALaterProcessTakesTheName(t *testing.T) {
 func TestTheLogNamesWhatIsWrongWithTheConfig(t *testing.T) {
 	elsewhere := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 	for about, change := range map[string]func(*nekton.Config){
-		"cannot reach it; see Config.Advertise\" addr=10.0.0.3:99": func(c *nekton.Config) { c.Advertise = "n2:99" },
-		"has names, and not addresses\" voters=[web]":              func(c *nekton.Config) { c.Voters = []string{"web"} },
-		"Config.Advertise stands for all addresses":                func(c *nekton.Config) { c.Advertise = "0.0.0.0" },
-		"Config.Voters has no name":                                func(c *nekton.Config) { c.Voters = strings.Split("", ",") },
-		"10.0.0.1:7946 is not in":                                  func(c *nekton.Config) { c.Networks = elsewhere },
+		"list it; check Config.Advertise\" addr=10.0.0.3:99": func(c *nekton.Config) { c.Advertise = "n2:99" },
+		"takes node names, not addresses\" voters=[web]":     func(c *nekton.Config) { c.Voters = []string{"web"} },
+		"Config.Advertise is a wildcard address":             func(c *nekton.Config) { c.Advertise = "0.0.0.0" },
+		"Config.Voters has only empty names":                 func(c *nekton.Config) { c.Voters = strings.Split("", ",") },
+		"10.0.0.1:7946 is not in":                            func(c *nekton.Config) { c.Networks = elsewhere },
 	} {
 		virtual(t, 2, nil, func(c *cluster) {
 			c.start(change)

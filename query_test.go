@@ -195,7 +195,9 @@ func (l sidecarListener) Accept() (net.Conn, error) {
 }
 
 func (c sidecarConn) LocalAddr() net.Addr { return c.local }
-func (sidecarConn) RemoteAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 6), Port: 40000} }
+func (sidecarConn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 6), Port: 40000}
+}
 
 func TestASidecarDoesNotMakeOutsidersTrusted(t *testing.T) {
 	for _, local := range []net.Addr{nil, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 7946}} {

@@ -219,7 +219,7 @@ func TestAFrameThatIsTooLongIsCounted(t *testing.T) {
 		_, _ = io.WriteString(conn, "\xc6\xff\xff\xff\xff")
 		_, _ = io.Copy(io.Discard, conn)
 		synctest.Wait()
-		told := c.log.count("publishes more than this one takes")
+		told := c.log.count("metadata exceeds this node's limit")
 		if refused := c.nodes[0].Stats().Refused; refused["too long for a stream"] != 1 || told != 1 {
 			c.Errorf("refused is %v, and the log says so %d times", refused, told)
 		}
@@ -244,7 +244,7 @@ func TestMembersComeFromTheNetworksOfTheConfig(t *testing.T) {
 		if refused := c.nodes[0].Stats().Refused; refused["another network"] == 0 {
 			c.Errorf("refused was %v", refused)
 		}
-		if c.log.count("does its Config.Networks exclude this node?") == 0 {
+		if c.log.count("its Config.Networks may exclude this node") == 0 {
 			c.Error("the log of who is kept out does not say why")
 		}
 	})

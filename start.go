@@ -78,7 +78,7 @@ func (n *Node) run(t transport.Transport) error {
 	if n.name == "" {
 		host, err := os.Hostname()
 		if err != nil {
-			return fmt.Errorf("no Name, and this host has none: %w", err)
+			return fmt.Errorf("Config.Name is empty and the hostname is unavailable: %w", err)
 		}
 		if n.name = host; fmt.Sprint(at.Port()) != defaultPort {
 			n.name = fmt.Sprint(host, ":", at.Port())

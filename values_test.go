@@ -126,7 +126,7 @@ func TestTextThatIsNotEncodedIsNoNumber(t *testing.T) {
 	} else if clear(got); string(m.Values()["colour"].([]byte)) != "blue" {
 		t.Error("who writes to a value changes that of the node")
 	}
-	if _, err := Get[any](m, "colour"); !strings.Contains(fmt.Sprint(err), `"colour" of a is no interface {}: `) {
+	if _, err := Get[any](m, "colour"); !strings.Contains(fmt.Sprint(err), `cannot decode "colour" of a as interface {}: `) {
 		t.Error(err)
 	}
 }

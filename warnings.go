@@ -24,10 +24,10 @@ func (n *Node) Logger() *slog.Logger { return n.config.Logger }
 // warnOfConfig logs what has no effect in a Config, and was probably meant to have one.
 func (n *Node) warnOfConfig() {
 	if nowhere, _ := n.config.nowhere(); len(nowhere) > 0 {
-		n.log(slog.LevelWarn, "nobody can be at some addresses of Config.Join; write host:port, with a port from 1 to 65535", "addrs", nowhere)
+		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", nowhere)
 	}
 	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // as strings.Split has it from a variable that is not set
-		n.log(slog.LevelWarn, "Config.Voters has no name, so no node is in the majority; is a variable not set?")
+		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
 	}
 	n.warnOfVoters(n.config.Voters)
 }
@@ -36,7 +36,7 @@ func (n *Node) warnOfConfig() {
 func (n *Node) warnOfVoters(names []string) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 	if err := node.CheckVoters(names); err != nil {
-		n.log(slog.LevelWarn, "a voter can never be a member, and counts as missing; correct the voter list", "error", err)
+		n.log(slog.LevelWarn, "invalid voter name; that voter always counts as missing", "error", err)
 	}
 }
 
@@ -80,7 +80,7 @@ const (
 func (n *Node) warnings(answers *stillness) (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
-		add("the first key was used very often; it is time for another one, see Node.SetKeys", "uses", uses)
+		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
 	}
 	n.engine.Do(func(now time.Duration, node *node.Node) {
 		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
@@ -88,7 +88,7 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 			return
 		}
 		if n.alone() && n.expectsOthers() {
-			add("the node is alone, and goes on trying", "error", n.whyAlone())
+			add("cannot reach any other member; retrying", "error", n.whyAlone())
 		}
 		if rival := node.ConflictingVoters(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
@@ -100,22 +100,22 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 			return
 		}
 		if view.Live() == mostMembers && core.Stats().Full > 0 {
-			add("there are more members than a node can list, and it ignores the rest", "listed", view.Live())
+			add("member limit reached; ignoring additional members", "listed", view.Live())
 		}
 		silent := answers.last(now, core.Stats().Answers)
 		if now < enough {
 			return
 		}
 		if core.Apart() {
-			add("others answer this node, but do not list it, because they cannot reach it; see Config.Advertise", "addr", view.Self().Addr)
+			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", view.Self().Addr)
 		} else if silent > 2*enough {
-			add("members answer on streams, and never by packets; is UDP blocked, to this port or from it?", "addr", view.Self().Addr)
+			add("members respond over TCP but not UDP; check that UDP is allowed to and from this port", "addr", view.Self().Addr)
 		}
 		if never := unseen(node); len(never) > 0 {
-			add("some voters were never members; Config.Voters has names, and not addresses", "voters", never, "members", n.namesOf(20))
+			add("some voters have never joined; Config.Voters takes node names, not addresses", "voters", never, "members", n.namesOf(20))
 		}
 		if others := otherVoters(now, node); len(others) > 0 {
-			add("some members have other voters, and neither side counts the votes of the other; Node.ChangeVoters gives all the same",
+			add("some members have a different voter list and do not count toward this node's quorum; call Node.ChangeVoters",
 				"voters", node.VoterList(), "others", others)
 		}
 	})

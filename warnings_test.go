@@ -69,7 +69,7 @@ func TestALogThatBlocksDisturbsNobody(t *testing.T) {
 			c.Errorf("it took %v to end", took)
 		}
 		close(open)
-		if first := <-lines; !strings.Contains(first, "refused what somebody has sent") {
+		if first := <-lines; !strings.Contains(first, "rejected traffic from a peer") {
 			c.Errorf("the first line is %q", first)
 		}
 	})
@@ -124,8 +124,8 @@ func TestAnotherProgramIsNamed(t *testing.T) {
 			"web": {func(conn net.Conn) {
 				_, _ = conn.Read(make([]byte, 1000))
 				_, _ = io.WriteString(conn, "HTTP/1.1 400 Bad Request\r\n\r\n")
-			}, "another program answers there"},
-			"swarm": {func(conn net.Conn) { _, _ = conn.Read(make([]byte, 1)) }, "does another program listen there"},
+			}, "the address belongs to another service"},
+			"swarm": {func(conn net.Conn) { _, _ = conn.Read(make([]byte, 1)) }, "the peer may be another service"},
 			"hangs": {func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }, "does the process there hang"},
 		} {
 			serve(c, host, other.talk)
@@ -192,10 +192,10 @@ func TestSeedsBehindABalancerAreNamed(t *testing.T) {
 			}
 		}()
 		n := s.run("x", "10.2.0.9")
-		c.until(10*time.Second, "the log names it", func() bool { return c.log.count("see its Config.Advertise") == 1 })
+		c.until(10*time.Second, "the log names it", func() bool { return c.log.count("check its Config.Advertise") == 1 })
 		ctx, stop := context.WithTimeout(c.Context(), time.Second)
 		defer stop()
-		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "see its Config.Advertise") {
+		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "check its Config.Advertise") {
 			c.Errorf("WaitJoined returns %v", err)
 		}
 	})
@@ -208,9 +208,9 @@ func TestBlockedPacketsAreNamed(t *testing.T) {
 			cfg.Network = filter{cfg.Network}
 		}
 	}, func(c *cluster) {
-		c.until(time.Minute, "the log asks for UDP", func() bool { return c.log.count("is UDP blocked") == 1 })
+		c.until(time.Minute, "the log asks for UDP", func() bool { return c.log.count("over TCP but not UDP") == 1 })
 		time.Sleep(5 * time.Minute)
-		if udp, advertise := c.log.count("is UDP blocked"), c.log.count("Advertise"); udp != 1 || advertise > 0 || !c.all(4) {
+		if udp, advertise := c.log.count("over TCP but not UDP"), c.log.count("Advertise"); udp != 1 || advertise > 0 || !c.all(4) {
 			c.Errorf("%d lines about UDP, %d about Advertise; n0 lists %v", udp, advertise, c.nodes[0].Members())
 		}
 	})
@@ -335,7 +335,7 @@ func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		time.Sleep(20 * time.Second)
-		if listed, told := len(c.nodes[0].Members()), c.log.count("more members than a node can list"); listed != most || told != 1 {
+		if listed, told := len(c.nodes[0].Members()), c.log.count("member limit reached"); listed != most || told != 1 {
 			c.Errorf("it lists %d, and has said %d times that there are more", listed, told)
 		}
 	})

@@ -20,7 +20,7 @@ const maxDecoded = 32 << 20
 func weigh(b []byte, t reflect.Type) error {
 	s := scale{d: msgpack.NewDecoder(bytes.NewReader(b)), left: maxDecoded}
 	if s.value(t); s.left < 0 {
-		return fmt.Errorf("%w: it would take more than %d MiB of memory", ErrTooLarge, maxDecoded>>20)
+		return fmt.Errorf("%w: decoding would take more than %d MiB of memory", ErrTooLarge, maxDecoded>>20)
 	}
 	return s.lost
 }
@@ -87,9 +87,9 @@ func (s *scale) number(t reflect.Type, unsigned bool) {
 	switch {
 	case fits || reflect.PointerTo(t).Implements(reflect.TypeFor[msgpack.CustomDecoder]()):
 	case unsigned:
-		s.lost = fmt.Errorf("%d has no room in %v", uint64(n), t)
+		s.lost = fmt.Errorf("%d overflows %v", uint64(n), t)
 	default:
-		s.lost = fmt.Errorf("%d has no room in %v", n, t)
+		s.lost = fmt.Errorf("%d overflows %v", n, t)
 	}
 }
 

@@ -120,7 +120,7 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 		return err
 	}
 	if c.expired() { // another candidate may have held the lease between the rounds, with a higher token
-		return errors.New("the voters answered too late")
+		return errors.New("the voters responded too late")
 	}
 	c.began = second
 	return nil

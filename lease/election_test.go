@@ -412,7 +412,7 @@ func TestAHoldThatCannotSucceedLogsWhy(t *testing.T) {
 			e.Running()[name].Handle(topic, func(nekton.Message) ([]byte, error) { return nil, errors.New("out of order") })
 		}
 		time.Sleep(4 * MaxTerm)
-		if e.log.count(warning) != 2 || e.log.count("c answers: out of order") != 2 {
+		if e.log.count(warning) != 2 || e.log.count("error from c: out of order") != 2 {
 			e.t.Errorf("want one warning with the reason from each candidate, got:\n%s", &e.log.text)
 		}
 	})

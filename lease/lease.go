@@ -78,7 +78,7 @@ func (l *Leases) Hold(ctx context.Context, name string, term time.Duration, f fu
 	case len(name) > maxName:
 		return fmt.Errorf("lease: hold %.20q…: the name has %d bytes, the limit is %d", name, len(name), maxName)
 	case term < time.Second || term > MaxTerm:
-		return fmt.Errorf("lease: hold %q: a term of %v is not between 1s and %v", name, term, MaxTerm)
+		return fmt.Errorf("lease: hold %q: TTL %v is not between 1s and %v", name, term, MaxTerm)
 	case f == nil:
 		return fmt.Errorf("lease: hold %q: the function is nil", name)
 	}

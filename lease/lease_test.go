@@ -326,8 +326,8 @@ func TestHoldSaysWhatIsWrong(t *testing.T) {
 				t.Errorf("%v\nis not %v, or does not say %q", err, is, text)
 			}
 		}
-		expect(hold(time.Minute), nil, `hold "job": a term of 1m0s is not between 1s and 10s`)
-		expect(hold(0), nil, "a term of 0s")
+		expect(hold(time.Minute), nil, `hold "job": TTL 1m0s is not between 1s and 10s`)
+		expect(hold(0), nil, "TTL 0s")
 		expect(holdNamed(strings.Repeat("x", 256), time.Second), nil, "the name has 256 bytes, the limit is 255")
 		expect(leases.Hold(t.Context(), "job", time.Second, nil), nil, "the function is nil")
 		expect(hold(5*time.Second), context.DeadlineExceeded, `no handler for topic "nekton/lease"`)

@@ -39,7 +39,7 @@ func (l *Leases) warnOfStall(name string, err error) {
 	}
 	l.mu.Unlock()
 	if due {
-		l.node.Logger().Warn("nekton: cannot acquire a lease, and keeps trying; it needs a quorum of voters that have called lease.New",
+		l.node.Logger().Warn("nekton: cannot acquire a lease, retrying; a quorum of voters must be reachable and have called lease.New",
 			"lease", name, "error", err)
 	}
 }

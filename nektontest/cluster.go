@@ -51,7 +51,7 @@ func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), n
 func (c *Cluster[P]) Start(name string) P {
 	c.t.Helper()
 	if _, runs := c.running[name]; runs {
-		c.t.Fatalf("nektontest: %s is running", name)
+		c.t.Fatalf("nektontest: %s is already running", name)
 	}
 	host := c.Host(name).(*host)
 	program, err := c.start(nekton.Config{
@@ -118,7 +118,7 @@ func (c *Cluster[P]) WaitAgreed() {
 			return
 		}
 		if time.Since(began) > 5*time.Minute {
-			c.t.Fatal("nektontest: after five minutes, ", differs)
+			c.t.Fatal("nektontest: membership did not converge within five minutes: ", differs)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (c *Cluster[P]) differs() string {
 			got = append(got, m.Name)
 		}
 		if !slices.Equal(got, want) {
-			return fmt.Sprintf("%s lists %v, and %v run", name, got, want)
+			return fmt.Sprintf("%s lists %v, want %v", name, got, want)
 		}
 	}
 	return ""

@@ -56,7 +56,7 @@ func (c *Cluster[P]) RandomFaults(seed uint64, duration time.Duration, law func(
 			k.repair()
 		}
 	}
-	f.note("all is repaired")
+	f.note("all faults healed")
 	c.WaitAgreed()
 	check()
 }
@@ -114,16 +114,16 @@ func (c *Cluster[P]) fail(kind int, f *faults) (repair func()) {
 		}
 	case 1:
 		c.Split(some)
-		f.note("cut off %v", some)
-		return func() { c.Split(); f.note("mend the cut") }
+		f.note("partition %v from the rest", some)
+		return func() { c.Split(); f.note("heal the partition") }
 	case 2:
 		share := 0.3 * f.rand.Float64()
 		c.lose(network.Fault{Lose: share}) // streams send again what is lost, and take longer
-		f.note("lose %.0f %% of what is sent", 100*share)
-		return func() { c.Lose(0); f.note("lose none") }
+		f.note("drop %.0f%% of packets", 100*share)
+		return func() { c.Lose(0); f.note("stop dropping packets") }
 	default:
 		c.Pause(some...)
 		f.note("pause %v", some)
-		return func() { c.Pause(); f.note("go on") }
+		return func() { c.Pause(); f.note("resume") }
 	}
 }

@@ -108,7 +108,7 @@ func (h *host) ListenPacket(_, address string) (net.PacketConn, error) {
 	if s := h.nodes[address]; s != nil {
 		return &packets{s}, nil
 	}
-	return nil, &net.AddrError{Err: "nektontest: nobody listens there", Addr: address}
+	return nil, &net.AddrError{Err: "nektontest: no listener at this address", Addr: address}
 }
 
 // Dial is part of nekton.Network.

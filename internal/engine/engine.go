@@ -277,7 +277,7 @@ func (e *Engine) Until(ctx context.Context, holds func(n *node.Node) bool) error
 }
 
 // ErrNoAnswer means that nobody of that name has answered a ping.
-var ErrNoAnswer = errors.New("no answer")
+var ErrNoAnswer = errors.New("no response")
 
 // Ping measures how long the member of that name takes to answer at an address.
 func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (time.Duration, error) {

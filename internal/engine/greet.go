@@ -56,9 +56,9 @@ func (e *Engine) doubt(table []repair.Row) {
 	}
 	e.mu.Unlock()
 	for _, r := range silent {
-		message := "nekton: a node joins, but does not answer where it says that it is; can others reach that address?"
+		message := "nekton: a joining node does not respond at its advertised address; check that peers can reach it"
 		if !member.Within(e.cfg.Networks, r.Addr.Addr()) {
-			message = "nekton: a node joins, but lives in a network that the configuration does not allow"
+			message = "nekton: a joining node advertises an address outside the allowed networks"
 		}
 		if e.pace.Due(message) {
 			e.cfg.Logger.Warn(message, "node", r.Name, "addr", r.Addr)

@@ -14,48 +14,56 @@ func (e *Engine) reject(why string, from netip.AddrPort) {
 	e.mu.Lock()
 	e.rejected[why]++
 	first := e.rejected[why] == 1
-	e.refusals[why] = report.Refusal{From: from.Addr(), Time: time.Now(), Cause: e.cause(why)}
+	e.refusals[why] = report.Refusal{From: from.Addr(), Time: time.Now(), Cause: e.cause(why).wire}
 	e.mu.Unlock()
 	if first {
-		e.cfg.Logger.Warn("nekton: refused what somebody has sent; more of this kind is only counted", "reason", why, "from", from,
-			"cause", e.cause(why))
+		e.cfg.Logger.Warn("nekton: rejected traffic from a peer; repeats are counted in nekton_refused_total", "reason", why, "from", from,
+			"cause", e.cause(why).text)
 	}
 }
 
-// cause says what a reason most likely means.
-func (e *Engine) cause(why string) string {
+// A cause is the most likely explanation of a reason.
+type cause struct {
+	text string // for logs and errors
+	wire string // for report.Refusal.Cause, which clients of other releases embed in sentences of their own
+}
+
+func (e *Engine) cause(why string) cause {
 	switch why {
 	case seal.DropVersion.String():
 		if e.cfg.Wire.Memberlist() {
-			return "a program that uses nekton's own wire, and not memberlist's"
+			return cause{"the peer uses nekton's wire protocol, not memberlist's", "a program that uses nekton's own wire, and not memberlist's"}
 		}
-		return "a program that uses memberlist, or a scanner"
+		return cause{"the peer uses memberlist's wire protocol, or is a port scanner", "a program that uses memberlist, or a scanner"}
 	case seal.DropProtocol.String():
-		return "a program of another kind, such as a browser, or a scanner"
+		return cause{"the peer uses an unrelated protocol, such as HTTP", "a program of another kind, such as a browser, or a scanner"}
 	case seal.DropLabel.String():
-		return "another label, or none"
+		return cause{"the peer has a different label, or none", "another label, or none"}
 	case seal.DropKey.String():
-		return "none of the keys of this node"
+		return cause{"the peer encrypts with a key that this node does not have", "none of the keys of this node"}
 	case seal.DropNoKeys.String():
-		return "the sender has keys, and this node has none"
+		return cause{"the peer uses encryption and this node does not", "the sender has keys, and this node has none"}
 	case seal.DropUnauthenticated.String():
-		return "the sender has no keys, and this node has some"
+		return cause{"this node requires encryption and the peer does not use it", "the sender has no keys, and this node has some"}
 	case seal.DropReplayed.String():
-		return "something recorded, or very late"
+		return cause{"the traffic was replayed or arrived very late", "something recorded, or very late"}
 	case anotherNetwork:
-		return "an address that the configuration does not allow"
+		return cause{"the peer's address is outside the allowed networks", "an address that the configuration does not allow"}
 	case anotherProcess:
-		return "a message to the process that had this name or address before"
+		return cause{"the message was for an earlier process with this name or address",
+			"a message to the process that had this name or address before"}
 	case onlyReads:
-		return "a node whose key is one for readers, which nekton keys prints; it needs the key of the cluster"
+		return cause{"the peer has a read-only key, and needs a cluster key to join",
+			"a node whose key is one for readers, which nekton keys prints; it needs the key of the cluster"}
 	case tooMuch:
-		return "hosts that are no members, and send much"
+		return cause{"non-members are sending too much data", "hosts that are no members, and send much"}
 	case tooLong:
-		return "a node that publishes more than this one takes, or another program"
+		return cause{"the peer's metadata exceeds this node's limit, or the peer is another service",
+			"a node that publishes more than this one takes, or another program"}
 	case "another cluster":
-		return "a node whose cluster has another name"
+		return cause{"the peer has a different cluster name", "a node whose cluster has another name"}
 	}
-	return "another program, or a damaged packet"
+	return cause{"the peer is another service, or the packet is corrupt", "another program, or a damaged packet"}
 }
 
 // The reasons that do not come from package seal or from a wire.

@@ -82,7 +82,7 @@ func (s *Seeds) look(ctx context.Context) {
 	for _, name := range names {
 		p := s.places[name]
 		if p == nil {
-			p = &place{err: fmt.Errorf("%s: no name server has answered yet", name)}
+			p = &place{err: fmt.Errorf("%s: DNS lookup still in progress", name)}
 		}
 		if places[name] = p; !p.asked {
 			p.asked = true
@@ -217,8 +217,8 @@ func (s *Seeds) Outcome() Outcome {
 }
 
 var (
-	errNoAnswerYet = errors.New("no answer yet")
-	errLookingUp   = errors.New("nobody has said yet where others are")
+	errNoAnswerYet = errors.New("no response yet")
+	errLookingUp   = errors.New("still resolving the seed addresses")
 )
 
 // join is errors.Join on one line.

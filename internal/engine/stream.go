@@ -40,7 +40,7 @@ func (e *UnsentError) Error() string { return e.Err.Error() }
 func (e *UnsentError) Unwrap() error { return e.Err }
 
 // ErrSelf means that an address is that of this node.
-var ErrSelf = errors.New("this node itself")
+var ErrSelf = errors.New("the address is this node's own")
 
 // maxPings is how many streams may carry pings at a time. The rest stays free for everything else, even if
 // somebody invents many members that never answer.
@@ -126,7 +126,7 @@ func (e *Engine) converse(ctx context.Context, d *swim.Dial) error {
 		case !errors.As(err, &rejected):
 			return err
 		case rejected.Reason == seal.DropProtocol || rejected.Reason == seal.DropVersion && rejected.ByUs:
-			return fmt.Errorf("another program answers there: %s", e.cause(rejected.Reason.String()))
+			return fmt.Errorf("the address belongs to another service: %s", e.cause(rejected.Reason.String()).text)
 		}
 		return &RefusedError{rejected.Reason.String()}
 	})
@@ -134,8 +134,8 @@ func (e *Engine) converse(ctx context.Context, d *swim.Dial) error {
 
 // noAnswer says what it may mean that the other side hangs up before it has answered.
 func noAnswer(err error) error {
-	const why = "does another program listen there, such as one with memberlist, or does its Config.Networks exclude this node?"
-	return fmt.Errorf("it hangs up without an answer; %s (%w)", why, err)
+	const why = "the peer may be another service, such as memberlist, or its Config.Networks may exclude this node"
+	return fmt.Errorf("connection closed without a response; %s (%w)", why, err)
 }
 
 // exchange reads what the other side answers, and gives it to the node, until that has nothing more to say.

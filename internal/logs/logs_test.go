@@ -60,7 +60,7 @@ func TestALogThatBlocksGetsTheRestLater(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(text.String()), "\n")
 	missing := 1000 - (len(lines) - 2)
 	if n := len(lines); n < maxWaiting || n > maxWaiting+4 || !strings.Contains(lines[n-1], "node=a number=last") ||
-		!strings.Contains(lines[n-2], fmt.Sprintf("lines are missing here, because the log was blocked\" node=a lines=%d", missing)) {
+		!strings.Contains(lines[n-2], fmt.Sprintf("dropped log records while the logger was blocked\" node=a lines=%d", missing)) {
 		t.Errorf("%d lines, and the last are %q", n, lines[max(0, n-3):])
 	}
 }

@@ -70,7 +70,7 @@ func (q *Queue) write() {
 	for l, ok := q.next(); ok; l, ok = q.next() {
 		ctx := context.Background()
 		if l.lost > 0 {
-			l.record = slog.NewRecord(time.Now(), slog.LevelWarn, "nekton: lines are missing here, because the log was blocked", 0)
+			l.record = slog.NewRecord(time.Now(), slog.LevelWarn, "nekton: dropped log records while the logger was blocked", 0)
 			l.record.Add("lines", l.lost)
 		}
 		if l.to.Enabled(ctx, l.record.Level) {

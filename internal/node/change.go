@@ -35,10 +35,10 @@ type Change struct {
 
 // Why a change of the voters ends early.
 var (
-	ErrOldRelease = errors.New("members run a release that cannot change its voters")
-	ErrTwoChanges = errors.New("another change of the voters was under way in the last five seconds")
+	ErrOldRelease = errors.New("some members run a version that does not support voter changes")
+	ErrTwoChanges = errors.New("another voter change was in progress within the last five seconds")
 	ErrNoMajority = errors.New("too few voters are alive")
-	ErrNoVoters   = errors.New("no member has voters")
+	ErrNoVoters   = errors.New("no member has a voter list")
 )
 
 // A turn orders all changes: each has a higher term than those that its member has heard of. Of two with the same term, that of the higher
@@ -100,7 +100,7 @@ func (n *Node) consider(now time.Duration, p *proposal) proposal {
 func (n *Node) ChangeVoters(now time.Duration, names []string) *Change {
 	c := &Change{goal: sorted(names), lists: map[string][]string{}}
 	if !n.open || n.memberlist {
-		c.Done, c.Err = true, errors.New("the node is no member, or speaks memberlist's wire")
+		c.Done, c.Err = true, errors.New("the node is not running, or uses memberlist's wire protocol")
 		return c
 	}
 	if c.Err = CheckVoters(names); c.Err != nil {
@@ -128,7 +128,7 @@ func CheckVoters(names []string) error {
 		case len(name) > member.MaxName:
 			return fmt.Errorf("voter %.20q… has a name of %d bytes, the limit is %d", name, len(name), member.MaxName)
 		case !member.Printable(name):
-			return fmt.Errorf("voter %q is not valid UTF-8, or has characters that are not printable", name)
+			return fmt.Errorf("voter %q contains invalid UTF-8 or unprintable characters", name)
 		}
 	}
 	return nil
@@ -197,7 +197,7 @@ func (n *Node) continueChange(now time.Duration) {
 		n.takeTurn(now)
 		return
 	case c.refused != "":
-		c.Err = fmt.Errorf("%w: %s follows it", ErrTwoChanges, c.refused)
+		c.Err = fmt.Errorf("%w: %s is taking part in it", ErrTwoChanges, c.refused)
 	case len(c.lists) < len(alive): // some have just come
 		n.propose(now, promises, nil)
 		return
@@ -235,13 +235,13 @@ func nextVoters(lists map[string][]string, goal []string) (next []string, err er
 	case !some:
 		return nil, ErrNoVoters
 	case 2*count(goal, alive) <= len(goal):
-		return nil, fmt.Errorf("%w, of %v", ErrNoMajority, goal)
+		return nil, fmt.Errorf("%w for a quorum of %v", ErrNoMajority, goal)
 	case len(having) == 1:
 		return step(having[0], goal, alive), nil
 	case free:
 		return goal, nil
 	}
-	return nil, fmt.Errorf("%w, or their lists differ", ErrNoMajority)
+	return nil, fmt.Errorf("%w, or their voter lists differ", ErrNoMajority)
 }
 
 // hasMajority reports whether more than half of the voters of a list have it, or have none.

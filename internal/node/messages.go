@@ -33,7 +33,7 @@ const maxSeen = 1 << 18
 // clusters, chance leaves a member out once in some thousand messages.
 const fewMembers = 10
 
-var errFlood = errors.New("too many messages")
+var errFlood = errors.New("too many recent broadcasts")
 
 // messageHead is what a message has before its text, besides the name of its sender: its kind, its number and
 // the length of that name. Bytes.

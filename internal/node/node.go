@@ -98,7 +98,7 @@ type Node struct {
 // New makes a node that is no member yet.
 func New(cfg Config) (*Node, error) {
 	if !member.Printable(cfg.Name) {
-		return nil, fmt.Errorf("the name %q is not valid UTF-8, or has characters that are not printable", cfg.Name)
+		return nil, fmt.Errorf("the name %q contains invalid UTF-8 or unprintable characters", cfg.Name)
 	}
 	machine := quorum.New(types.NodeId(cfg.Name), cfg.Domain)
 	cfg.Store.Self = types.NodeId(cfg.Name)
@@ -277,7 +277,7 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 // Ping asks whether somebody is at an address. An event has the answer.
 func (n *Node) Ping(now time.Duration, name string, addr netip.AddrPort) error {
 	if !n.open {
-		return fmt.Errorf("node %q does not run", n.cfg.Name)
+		return fmt.Errorf("node %q is not running", n.cfg.Name)
 	}
 	n.core.Ping(now, probe.Peer{Name: name, Addr: addr})
 	return nil

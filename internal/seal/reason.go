@@ -36,7 +36,7 @@ type RejectedError struct {
 
 func (e *RejectedError) Error() string {
 	if e.ByUs {
-		return fmt.Sprintf("%v: refused what %s sends", e.Reason, e.Peer)
+		return fmt.Sprintf("%v: rejected traffic from %s", e.Reason, e.Peer)
 	}
 	return fmt.Sprintf("%v: refused by %s", e.Reason, e.Peer)
 }

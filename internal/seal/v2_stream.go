@@ -200,7 +200,7 @@ func (s *v2Stream) reject(why Drop) error {
 // refused is the error that a refusal means.
 func (s *v2Stream) refused(why Drop) error {
 	if why > DropCompression {
-		return fmt.Errorf("seal: the other side refuses for an unknown reason, %d", why)
+		return fmt.Errorf("seal: refused by the peer with unknown reason code %d", why)
 	}
 	return &RejectedError{Reason: why, Peer: s.conn.RemoteAddr().String()}
 }
