@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"net/netip"
 	"slices"
@@ -47,7 +48,7 @@ type scratch struct {
 	events  []node.Event
 }
 
-// An idle stream has begun with a ping of this number. The other side has a place on the ring.
+// An idle stream has begun with a ping of this number. It has a slot at its node.
 type idle struct {
 	seq   uint32
 	place int
@@ -215,7 +216,9 @@ func (r *real) Frame(now time.Duration, stream uint64, b []byte) (reply []byte, 
 }
 
 func (r *real) Broken(now time.Duration, stream uint64, err error) {
-	if s, is := r.idle[stream]; is {
+	if s, is := r.idle[stream]; is && errors.Is(err, io.EOF) {
+		r.Node.StreamClosed(now, s.seq)
+	} else if is {
 		r.Node.StreamEnded(now, s.seq)
 	} else if d := r.streams[stream]; d != nil {
 		r.Node.Broken(now, d, errors.Is(err, syscall.ECONNREFUSED))

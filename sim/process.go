@@ -28,15 +28,16 @@ type process struct {
 	end     string        // the kind of line that has ended it
 	ahead   time.Duration // how far the wall clock is ahead
 
-	idle map[int]*talk // idle streams, by the place of the other side on the ring
+	idle map[int]*talk // idle streams, by slot
 
 	inMajority bool
 
-	pauses int
-	paused time.Duration // when the latest pause began
-	inbox  []func()      // what has come during a pause
-	due    time.Duration // when the node wants its Tick
-	wake   time.Duration // when woken is called next
+	pauses  int
+	paused  time.Duration // when the latest pause began
+	resumed time.Duration // when the latest pause ended
+	inbox   []func()      // what has come during a pause
+	due     time.Duration // when the node wants its Tick
+	wake    time.Duration // when woken is called next
 
 	// For the laws.
 	list      []string      // of voters
@@ -171,7 +172,7 @@ func (p *process) woken() {
 func (p *process) pause(d time.Duration) {
 	p.pauses, p.paused = p.pauses+1, p.cluster.Now()
 	p.cluster.After(d, func() {
-		p.hindered = p.cluster.Now()
+		p.hindered, p.resumed = p.cluster.Now(), p.cluster.Now()
 		if p.pauses--; p.pauses > 0 || !p.runs() {
 			return
 		}
@@ -192,7 +193,7 @@ func (p *process) pause(d time.Duration) {
 func (p *process) kill() {
 	if p.runs() {
 		p.ended, p.end = p.cluster.Now(), cmp.Or(p.end, "kill")
-		p.host.Stop()
+		p.host.Exit()
 	}
 }
 
@@ -276,7 +277,7 @@ func (t *talk) Received(frame []byte) {
 
 // An idler is a node that keeps idle streams.
 type idler interface {
-	// Idle returns the place of the other side on the ring if a stream stays open without a limit; otherwise 0.
+	// Idle returns the slot of a stream if it stays open without a limit; otherwise 0.
 	Idle(stream uint64) int
 }
 

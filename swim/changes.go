@@ -163,7 +163,7 @@ func (c *Core) suspectMember(now time.Duration, v probe.Verdict) {
 		c.members.Refused(now, claim.Name)
 	}
 	if v.Crashed {
-		c.members.Crashed(claim.Name)
+		c.members.CrashedAt(now, claim.Name)
 	}
 }
 

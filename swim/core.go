@@ -32,11 +32,10 @@ type Core struct {
 	counts      Stats
 	programNews bool // the program has something to gossip, too
 
-	lastInput      time.Duration
-	lastAnswer     time.Duration // of anybody to a question of ours
-	lastStreamTest time.Duration
-	cutOffSince    time.Duration // if members.CutOff
-	wantedTick     time.Duration
+	lastInput   time.Duration
+	lastAnswer  time.Duration // of anybody to a question of ours
+	cutOffSince time.Duration // if members.CutOff
+	wantedTick  time.Duration
 }
 
 // New makes a member that knows nobody else.

@@ -7,29 +7,51 @@ import (
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// When a process ends, its system ends its streams at once, and refuses new ones. So a crash is known in a moment:
+// When a process exits, its kernel closes its connections with FIN, and refuses new ones. A crash is therefore detected at once:
 //
-//	b ends    0       its idle streams end, such as those from a and to c
-//	a, c      1 ms    ping b, and open a stream: refused. So they ask others, who are refused, too
+//	b exits   0       its idle connections close, such as those from a and to c
+//	a, c      1 ms    ping b, and connect: refused. They ask another member, which is refused too
 //	a, c      5 ms    "b suspect, refused"
-//	all       10 ms   try a stream, and are refused. b would have time to refute
-//	a, c      0.1 s   "b dead", and all who were refused believe it
+//	all       10 ms   connect, and are refused. A live b would have time to refute
+//	a, c      0.1 s   "b dead", which all who were refused accept
 //
-// The owner keeps the idle streams. member.Table.believesRefusal has the rules that tell a crash from a broken network.
+// A firewall or a proxy in front of a live process can also refuse connections and end them. One rule tells the two apart:
+//
+//	A member has crashed if it has closed an idle connection with FIN, refuses new connections,
+//	and does not say that it has outlived that connection.
+//
+// A firewall resets connections, or leaves them alone. A proxy closes them, but the process behind it sees that too, and reports it with
+// a ping: see Outlived. That works even if the process can receive nothing. In every other case the suspicion timeout applies.
+//
+// The owner keeps the idle connections. The papers have none of this.
 
-// IdleStreams is how many next members on the ring each member keeps a stream to. When a host vanishes just after a process of it
-// has ended, the ends of two streams may be lost, but hardly those of four.
-const IdleStreams = 2
+const (
+	// MaxIdleStreams is to how many successors on the ring a member keeps an idle connection. A crash is detected at once if one of the
+	// ten neighbors survives. When half of 64 members crash together, that holds for all of them in 99 cases of 100.
+	MaxIdleStreams = 5
 
-// StreamStays says that an idle stream between a member and us is open. Its end says little of a member that has never answered our
-// packets. So we ask one of which this may be chance.
+	// IdleStreams is the same in clusters of up to five members, and for peers that accept no more.
+	IdleStreams = 2
+)
+
+// StreamStays says that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
+// has not answered over UDP yet is probed.
 func (c *Core) StreamStays(now time.Duration, name string) {
 	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 {
 		c.handleOutcome(now, c.probes.Ask(now, m, probe.Doubt))
 	}
 }
 
-// StreamEnded says that the idle stream between a member and us has ended. This may mean anything, so the member is asked.
+// Outlived tells a member that we are still running, although the idle connection between us has ended or is about to. The message is
+// a ping with the sequence number of the one that opened the connection. The receiver then disregards that connection's FIN.
+func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
+	c.forgiveStall(now)
+	if m := c.view.Get(name); m.State.Live() && !c.hasLeft() {
+		c.sendPacket(probe.Peer{Name: name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: seq, Name: name})
+	}
+}
+
+// StreamEnded says that a member has closed its idle connection with FIN, and has not said that it has outlived it. It is probed.
 func (c *Core) StreamEnded(now time.Duration, name string) {
 	c.forgiveStall(now)
 	if m := c.view.Get(name); m.State.Live() && !c.members.CutOff && !c.hasLeft() {

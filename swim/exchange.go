@@ -58,8 +58,9 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	if dial != nil {
 		c.Spoke(f.From.Name, dial.To)
 		at = dial.To
-		c.members.Through = now
 		c.noteAnswer(now)
+	} else {
+		c.checkReconnected(now, f.From.Name)
 	}
 	switch f.Kind {
 	case FrameOpen:
@@ -149,21 +150,8 @@ func (c *Core) Refused(now time.Duration, dial *Dial) {
 	if dial.First.Kind == FramePing {
 		if c.view.Get(dial.First.Name).Addr == dial.To { // another host may have refused elsewhere
 			c.noteRefusal(now, dial.First.Name)
-			c.tryStreams(now, dial.First.Name)
 		}
 		c.handleOutcome(now, c.probes.Refused(now, dial.First.Seq))
-	}
-}
-
-// tryStreams opens a stream to another member than the one that has refused ours, once per period. If a
-// filter refuses all, a refusal proves nothing.
-func (c *Core) tryStreams(now time.Duration, refuser string) {
-	if c.cfg.IgnoreRefusals || now < c.lastStreamTest+c.cfg.ProbeInterval {
-		return
-	}
-	for _, m := range c.view.Pick(c.cfg.Rand, 1, func(m member.Member) bool { return m.State == member.Alive && m.Name != refuser }) {
-		c.lastStreamTest = now
-		c.handleOutcome(now, &probe.Outcome{Dials: []probe.Dial{{To: probe.Peer{Name: m.Name, Addr: m.Addr}, Seq: c.cfg.Rand.Uint32()}}})
 	}
 }
 

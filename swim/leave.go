@@ -25,7 +25,7 @@ func (c *Core) Leave(now time.Duration) {
 		return
 	}
 	c.handleChanges(now, c.members.Leave(now))
-	c.tellFarewell(now, 2*enough)
+	c.tellFarewell(now, 2*MaxIdleStreams)
 }
 
 // Departed reports how many members have heard that we go, and how many may be alive and have not.
@@ -40,7 +40,7 @@ func (c *Core) Departed() (heard, missed int, done bool) {
 func (c *Core) tellFarewell(now time.Duration, count int) {
 	f := &c.farewell
 	for i := 0; i < c.view.Live() && count > 0; i++ {
-		if m := c.view.At(i - IdleStreams); !slices.Contains(f.asked, m.Name) {
+		if m := c.view.At(i - MaxIdleStreams); !slices.Contains(f.asked, m.Name) {
 			f.asked = append(f.asked, m.Name)
 			f.open++
 			count--

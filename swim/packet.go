@@ -37,6 +37,7 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 		ping := probe.Message{Kind: probe.Ping, Seq: p.Probe.Ask, Life: p.Probe.Life}
 		c.handleOutcome(now, c.probes.Receive(now, probe.Peer{Name: p.From, Addr: from}, ping, c.view))
 	}
+	c.checkReconnected(now, p.From)
 	c.noteFingerprint(now, p.From, p.Print)
 }
 
@@ -78,10 +79,14 @@ func (c *Core) notePing(now time.Duration, from netip.AddrPort, p *Packet) {
 	if c.view.Answers(p.From, p.Probe.Name, p.Probe.Life) {
 		c.reach.ping(now, p.From)
 	}
+}
+
+// checkReconnected probes a member whose packet or connection has arrived while we are cut off. Only its answer shows that it hears us too.
+func (c *Core) checkReconnected(now time.Duration, name string) {
 	if !c.members.CutOff {
 		return
 	}
-	if m := c.view.Get(p.From); m.State.Live() { // does it hear us?
+	if m := c.view.Get(name); m.State.Live() && name != c.cfg.Self.Name {
 		c.handleOutcome(now, c.probes.Ask(now, m, probe.Doubt))
 	}
 }

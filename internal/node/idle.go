@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
@@ -9,14 +10,15 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// Each member keeps streams to the next two on the ring, and sends nothing on them. When a process ends, its system ends its
-// streams at once, and its neighbours ask whether it is still there: see swim/crash.go.
+// An idleStream is a TCP connection between neighbors on the ring that carries no data. When a process exits, its kernel closes these
+// connections, and the neighbors check at once whether it has crashed: see swim/crash.go.
 //
-//	a ═══▶ b ═══▶ c ═══▶ d ═══▶ a      place 1 of the opener, -1 of the other side
-//	a ══════════▶ c                    place 2
+//	a ═══▶ b ═══▶ c ═══▶ d ═══▶ a      b is at place 1 for a
+//	a ══════════▶ c                    c is at place 2
 //
-// A stream begins with a ping and its ack, as any that a probe opens. An entry of their State says that it stays open, and has
-// the place. The owner closes the one before, of the same place, when another one is open.
+// A connection begins with a ping and its ack, like any that a probe opens. An entry in their State asks to keep it open, and has the
+// place. Each connection occupies a slot: a positive one if we have opened it, and otherwise a negative one. The owner closes the
+// previous connection of a slot when the next one is open.
 type idleStream struct {
 	name string
 	life member.Life
@@ -24,7 +26,7 @@ type idleStream struct {
 	open bool   // the other side has agreed
 }
 
-// farthest is how many places away we look for a member that keeps idle streams, too. Those of older releases do not.
+// farthest is how many places away we look for members that keep idle connections. Those of the first release do not.
 const farthest = 16
 
 // keepsIdle is false without a probe interval: nobody probes then, and there would be no pause between two dials.
@@ -32,76 +34,118 @@ func (n *Node) keepsIdle() bool {
 	return !n.cfg.NoIdleStreams && !n.memberlist && n.cfg.Protocol.ProbeInterval > 0
 }
 
-// neighbour returns a neighbour on the ring, of the members that keep idle streams: 1 is the next one, -2 the last but one.
-func (n *Node) neighbour(place int) member.Member {
-	view, step := n.core.View(), 1
-	if place < 0 {
-		place, step = -place, -1
-	}
-	for i := 1; i < min(view.Live(), farthest); i++ {
+// neighbors returns up to count members that keep idle connections, the nearest first. step is 1 for successors on the ring, and -1 for
+// predecessors.
+func (n *Node) neighbors(step, count int) (near []member.Member) {
+	view := n.core.View()
+	for i := 1; i < min(view.Live(), farthest) && len(near) < count; i++ {
 		if m := view.At(i * step); n.Knows(m.Name, idleStreams) {
-			if place--; place == 0 {
-				return m
-			}
+			near = append(near, m)
 		}
 	}
-	return member.Member{}
+	return near
 }
 
-// openIdle opens the streams to the next members that are missing, once per period at most.
+// successors is how many idle connections we open. In a small cluster, more would only duplicate those that the others open.
+func (n *Node) successors() int {
+	view := n.core.View()
+	return min(max(swim.IdleStreams, view.Live()/2), swim.MaxIdleStreams, view.Others())
+}
+
+// openIdle opens the missing connections to our successors. It opens one at first, and then two per period, so that a mass
+// start is not slowed down.
 func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 	view := n.core.View()
 	if !n.keepsIdle() || n.core.CutOff() || !view.Self().State.Live() {
 		return
 	}
+	if view.Others() == 0 {
+		n.idleDue = now // the first connection opens right after joining
+		return
+	}
 	if now < n.idleDue {
-		if len(n.idle) < 2*min(swim.IdleStreams, view.Others()) { // the next input may be two periods away
+		if len(n.idle) < 2*n.successors() { // the next input may be two periods away
 			r.Next = min(r.Next, n.idleDue)
 		}
 		return
 	}
-	n.idleDue = now + n.cfg.Protocol.ProbeInterval
 	if n.Meeting() { // the ring still changes
 		return
 	}
-	for place := 1; place <= swim.IdleStreams; place++ {
-		m, s := n.neighbour(place), n.idle[place]
-		if m.Name == "" || m.Name == s.name && m.Stamp.Life == s.life {
+	n.idleDue = now + n.cfg.Protocol.ProbeInterval
+	near, budget := n.neighbors(1, n.successors()), 2
+	if n.idle[1].name == "" {
+		budget = 1
+	}
+	for i, m := range near {
+		place, slot := i+1, n.slotFor(m.Name, 1, near)
+		if s := n.idle[slot]; s.name == m.Name && s.life == m.Stamp.Life || place > swim.IdleStreams && !n.Knows(m.Name, farStreams) {
 			continue
 		}
 		seq := n.rng.Uint32()
-		n.idle[place] = idleStream{name: m.Name, life: m.Stamp.Life, seq: seq}
+		n.release(now, slot)
+		n.idle[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: seq}
 		r.Dials = append(r.Dials, swim.Dial{To: m.Addr, Name: m.Name, First: swim.Frame{
 			Kind: swim.FramePing, From: repair.Row{Claim: view.Self().Claim}, Seq: seq, Print: view.Fingerprint(), Name: m.Name,
-			Life: m.Stamp.Life, Idle: place, State: appendPlace(nil, place),
+			Life: m.Stamp.Life, Idle: slot, State: appendPlace(nil, place),
 		}})
+		budget--
+		if budget == 0 {
+			return
+		}
 	}
 }
 
-// acceptIdle agrees to leave a stream open if its opener is in the place on the ring that it says. Each has one place, so nobody can
-// fill our places for streams.
+// slotFor returns the slot for a connection with one of some neighbors: the one that it has, or else the first that no other of them
+// has. step is as in neighbors.
+func (n *Node) slotFor(name string, step int, near []member.Member) (slot int) {
+	for i := swim.MaxIdleStreams; i > 0; i-- {
+		holder := n.idle[i*step].name
+		if holder == name {
+			return i * step
+		}
+		if !isAmong(near, holder) {
+			slot = i * step
+		}
+	}
+	return slot
+}
+
+func isAmong(members []member.Member, name string) bool {
+	return slices.ContainsFunc(members, func(m member.Member) bool { return m.Name == name })
+}
+
+// acceptIdle agrees to keep a connection open if its opener is one of our predecessors. Each has one slot, so no peer can use up our
+// limit on connections.
 func (n *Node) acceptIdle(now time.Duration, ping, ack *swim.Frame) {
 	place := placeIn(ping.State)
-	if place > 0 && ack.Kind == swim.FrameAck && n.keepsIdle() && n.neighbour(-place).Name == ping.From.Name {
-		n.idle[-place] = idleStream{ping.From.Name, ping.From.Stamp.Life, ping.Seq, true}
-		ack.Idle, ack.State = -place, appendPlace(ack.State, place)
-		n.core.StreamStays(now, ping.From.Name)
+	if place == 0 || ack.Kind != swim.FrameAck || !n.keepsIdle() {
+		return
 	}
+	near := n.neighbors(-1, swim.MaxIdleStreams)
+	if !isAmong(near, ping.From.Name) {
+		return
+	}
+	slot := n.slotFor(ping.From.Name, -1, near)
+	n.release(now, slot)
+	n.idle[slot] = idleStream{ping.From.Name, ping.From.Stamp.Life, ping.Seq, true}
+	ack.Idle, ack.State = slot, appendPlace(ack.State, place)
+	n.core.StreamStays(now, ping.From.Name)
 }
 
-// openedIdle notes whether the other side has agreed to leave a stream of ours open. If not, the two of us may not have met all
-// others yet, and we try again.
+// openedIdle notes whether the other side has agreed to keep a connection of ours open. If not, our member lists may still differ,
+// and we try again.
 func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) {
-	place := dial.First.Idle
-	s := n.idle[place]
+	slot := dial.First.Idle
+	s := n.idle[slot]
 	switch {
-	case place == 0 || s.seq != dial.First.Seq:
-	case placeIn(ack.State) == place:
-		ack.Idle, s.open = place, true
-		n.idle[place] = s
+	case slot == 0 || s.seq != dial.First.Seq:
+	case placeIn(ack.State) != 0:
+		ack.Idle, s.open = slot, true
+		n.idle[slot] = s
 		n.core.StreamStays(now, s.name)
 	default:
-		delete(n.idle, place)
+		delete(n.idle, slot)
 	}
 }
 
@@ -109,25 +153,49 @@ func appendPlace(state []byte, place int) []byte {
 	return fields.Append(append(state, isIdle), []byte{byte(place)})
 }
 
-// placeIn returns the place for which a state asks for an idle stream, or agrees to one; 0 if it does not.
+// placeIn returns the place for which a state asks for an idle connection, or agrees to one; 0 if it does not.
 func placeIn(state []byte) int {
-	if b, _ := EntryIn(state, isIdle); len(b) == 1 && b[0] <= swim.IdleStreams {
+	if b, _ := EntryIn(state, isIdle); len(b) == 1 && b[0] <= swim.MaxIdleStreams {
 		return int(b[0])
 	}
 	return 0
 }
 
-// StreamEnded says that an idle stream has ended; seq is that of its ping.
+// release frees a slot, and tells the peer that the end of its connection does not mean that we have crashed.
+func (n *Node) release(now time.Duration, slot int) {
+	if s, used := n.idle[slot]; used {
+		delete(n.idle, slot)
+		n.core.Outlived(now, s.name, s.seq)
+	}
+}
+
+// StreamEnded says that an idle connection has ended in a way that no process exit explains: it was reset, it has timed out, or the
+// peer has said that it has outlived it. seq is the number of its ping.
 func (n *Node) StreamEnded(now time.Duration, seq uint32) {
-	for place, s := range n.idle {
-		if n.open && s.open && s.seq == seq {
-			delete(n.idle, place)
-			if place > 0 || n.neighbour(place).Name == s.name { // otherwise it has other next members now, and has ended the stream itself
-				n.core.StreamEnded(now, s.name)
-			}
-			return
+	if slot := n.slotOf(seq); slot != 0 {
+		n.release(now, slot)
+	}
+}
+
+// StreamClosed says that an idle connection was closed with FIN, so the peer may have crashed.
+func (n *Node) StreamClosed(now time.Duration, seq uint32) {
+	if slot := n.slotOf(seq); slot != 0 {
+		s := n.idle[slot]
+		n.release(now, slot)
+		if s.life == n.core.View().Get(s.name).Stamp.Life {
+			n.core.StreamEnded(now, s.name)
 		}
 	}
+}
+
+// slotOf returns the slot of the open connection that began with the ping of a number; 0 if there is none.
+func (n *Node) slotOf(seq uint32) int {
+	for slot := -swim.MaxIdleStreams; slot <= swim.MaxIdleStreams && n.open; slot++ {
+		if s := n.idle[slot]; s.open && s.seq == seq {
+			return slot
+		}
+	}
+	return 0
 }
 
 // SetEncrypted says whether only members with a key are heard.

@@ -62,6 +62,8 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
 		return t.confirm(now, m, c) // [2]
 	case c.Stamp.Incarnation < m.Stamp.Incarnation:
 		return Change{} // refuted
+	case c.State == Dead && trust == Exchange && c.Refused && m.Suspicion.Refused > 0:
+		return t.hearDeath(now, m, c) // we have missed the gossip about a crash
 	case c.State == Dead && trust == Exchange:
 		c.State = Suspect // so that the living hear of it, and refute
 	}

@@ -81,10 +81,12 @@ type Member struct {
 	Came      time.Duration // when this life was listed
 	Heard     time.Duration // when something last came from it
 	Suspicion Suspicion     // while it is suspect
-	Filtered  bool          // it was alive although it refused connections
 	Values    uint64        // a hash of what it publishes
 	Place     uint64        // on the ring: the hash of its name
 	Sum       uint64        // its share of the fingerprint of the table; the dead have none
+
+	// Deprecated: it is always false. A refused connection alone no longer shortens a suspicion.
+	Filtered bool
 }
 
 // Buckets divide the members by the hash of their names. Two tables that differ in one member

@@ -19,8 +19,8 @@ type Suspicion struct {
 	Health   int8  // our local health score when we accused it
 	Refusals uint8 // a bit for each of the Accusers that it has refused, if they can be believed
 	Declared bool  // somebody says that it is dead already
-	Crowd    bool  // there were other suspects at the same time
-	Crashed  bool  // it has ended the idle stream to us, and refuses several members
+	Crowd    bool  // there were other suspects at the same time; only for reports
+	Crashed  bool  // it has closed its idle connection to us, refuses new ones, and has not pinged us since
 	CutOff   bool  // nobody answered us when it was declared dead
 }
 
@@ -68,21 +68,20 @@ func (t *Table) expectedConfirmations(m *Member) (count int) {
 // deadline is when a suspect is dead, if it has not refuted. The first accuser has begun the suspicion, and all others confirm it.
 func (t *Table) deadline(m *Member) time.Duration {
 	s, k := &m.Suspicion, t.expectedConfirmations(m)
-	if s.Declared || t.CutOff {
-		k = 0 // nobody has to confirm, or nobody can
+	if s.Declared || t.CutOff || s.Refused > 0 && t.cfg.BelieveRefusals {
+		k = 0 // nobody has to confirm, or nobody can. Confirmations guard against our own slowness, which causes no refusal
 	}
 	end := s.Start + t.cfg.SuspicionTimeout(len(t.ring), len(s.Accusers)-1, k)
 	if s.Declared && s.Silent > 0 && t.cfg.BelieveDeaths {
 		return s.Start
 	}
-	if t.believesRefusal(m) {
-		wait := t.cfg.ProbeInterval
-		if s.isOver() {
-			wait /= quickPart
-		}
-		end = min(end, max(s.Start, s.Refused)+wait)
+	if t.hasCrashed(m) {
+		return min(end, max(s.Start, s.Refused)+t.cfg.ProbeInterval/quickPart)
 	}
-	if s.Asked > 0 && !(s.isOver() && t.believesRefusal(m)) {
+	if t.isReplaced(m) {
+		end = min(end, s.Start+t.cfg.ProbeInterval)
+	}
+	if s.Asked > 0 {
 		end = max(end, s.Asked+t.cfg.ProbeInterval)
 	}
 	return end
@@ -103,10 +102,12 @@ func (t *Table) nextQuestion(m *Member) time.Duration {
 		}
 	}
 	switch {
-	case s.Declared || t.CutOff || t.believesRefusal(m) || t.cfg.ProbeInterval <= 0:
+	case s.Declared || t.CutOff || t.hasCrashed(m) || t.isReplaced(m):
 		return Never
 	case s.Silent > 0 && s.Silent+2*t.cfg.ProbeInterval <= end:
 		return s.Silent + t.cfg.ProbeInterval
+	case s.Silent > 0 && s.Refused > 0 && t.cfg.BelieveRefusals && s.Silent+t.cfg.ProbeInterval/2 <= end:
+		return max(s.Silent+t.cfg.ProbeInterval/4, end-t.cfg.ProbeInterval) // its host is up, and the firewall may open at any moment
 	case t.cfg.ForgivenPause > 0 && s.Silent == 0 && s.Asked == 0:
 		return max(s.Start, end-t.cfg.ProbeInterval) // so that the answer is here in time
 	case s.Silent == 0 && s.Asked == 0 && len(s.Accusers) <= t.expectedConfirmations(m):
@@ -115,34 +116,18 @@ func (t *Table) nextQuestion(m *Member) time.Duration {
 	return Never
 }
 
-// believesRefusal reports whether a refused connection shortens a suspicion. A process that has
-// died refuses connections as long as its host lives, but so does a filter or a router in front
-// of a process that is well. Four things tell them apart:
-//
-//   - A process dies alone. A network takes several members away at once, so refusals mean
-//     nothing if there are other suspects at the same time.
-//   - A process that lives can speak, even if it cannot be spoken to. It pings somebody once per
-//     period, hears with the ack that it is suspect, and refutes. It has a period for that.
-//   - A member that refused connections and came back is behind a filter. From then on its
-//     refusals mean nothing.
-//   - A filter in front of us refuses everything. So another stream of ours has to get through,
-//     if there is another member that can know the suspect.
-//
-// The first and the last do not matter if a process is over; see isOver.
-//
-// A process that comes back under another name at its old address accepts the connections that the dead one
-// would refuse. That another member answers there counts as a refusal.
-func (t *Table) believesRefusal(m *Member) bool {
+// hasCrashed reports whether the process of a suspect has exited. A refused connection alone does not show that, because a firewall
+// refuses too. Either the suspect has also closed its idle connection to us (see package swim, crash.go), or another member has
+// already given it the time to refute, and declared it dead.
+func (t *Table) hasCrashed(m *Member) bool {
 	s := &m.Suspicion
-	through := t.Through > 0 && t.Through+t.cfg.ProbeInterval >= s.Refused || t.expectedConfirmations(m) == 0
-	over := s.isOver()
-	return t.cfg.BelieveRefusals && (over || !s.Crowd) && !m.Filtered && (s.Refused > 0 && (over || through) || t.isReplaced(m))
+	return t.cfg.BelieveRefusals && s.Refused > 0 && (s.Crashed || s.Declared)
 }
 
-// isReplaced reports whether another member has come to the address of a suspect since we last heard the suspect. This is asked after
-// each input, so heirs keeps when the last one came there, until the living change.
+// isReplaced reports whether another member has taken the address of a suspect since we last heard the suspect, as after a restart
+// under a new name. This is asked after each input, so heirs caches when the last member came to an address.
 func (t *Table) isReplaced(m *Member) bool {
-	if t.latest <= m.Heard {
+	if !t.cfg.BelieveRefusals || t.latest <= m.Heard {
 		return false
 	}
 	came, known := t.heirs[m.Addr]
@@ -160,14 +145,9 @@ func (t *Table) isReplaced(m *Member) bool {
 	return came > m.Heard
 }
 
-// quickPart is the part of a protocol period that a suspect has to refute when its process seems to be over. If it lives, it has
-// seen the end of the stream, too, and pings us at once.
+// quickPart is the fraction of a protocol period that a suspect has to refute when it seems to have crashed. A live process has seen
+// the connection close too, and has already sent a ping.
 const quickPart = 10
-
-// isOver reports whether the process of a suspect has ended, if it also refuses us. Either its idle stream to us has
-// ended, and others were refused, too: a broken network does not do both, since it cannot end streams. Or somebody else has given it
-// the time to refute, and declared it dead.
-func (s *Suspicion) isOver() bool { return s.Crashed || s.Declared }
 
 // enoughRefusals is how many members have to say that a suspect refuses them until that counts as if it had refused us. They are
 // believed only if everything is encrypted. By then, its host may be gone: containers take their address away with the process.
@@ -220,10 +200,11 @@ func (t *Table) Refused(now time.Duration, name string) {
 	}
 }
 
-// Crashed notes that a suspect has ended its idle stream to us, and refuses several members.
-func (t *Table) Crashed(name string) {
-	if m := t.members[name]; m != nil && m.State == Suspect {
-		m.Suspicion.Crashed = true
+// CrashedAt notes that a suspect has closed its idle connection to us, and has refused a new one now. Earlier refusals do not count
+// against the time that it has to object.
+func (t *Table) CrashedAt(now time.Duration, name string) {
+	if m := t.members[name]; m != nil && m.State == Suspect && !m.Suspicion.Crashed {
+		m.Suspicion.Crashed, m.Suspicion.Refused = true, now
 	}
 }
 

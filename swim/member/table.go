@@ -25,10 +25,12 @@ const Never = time.Duration(1<<63 - 1)
 
 // A Table holds what is known about all members, ourselves included.
 type Table struct {
-	CutOff    bool          // nobody answers us: see Distrust
-	Through   time.Duration // when a stream of ours was answered last: then not everything in front of us refuses connections. Zero: never
-	Health    int           // our local health score when we last accused somebody
-	Encrypted bool          // only members with a key are heard, so what they say of each other can be believed
+	CutOff    bool // nobody answers us: see Distrust
+	Health    int  // our local health score when we last accused somebody
+	Encrypted bool // only members with a key are heard, so what they say of each other can be believed
+
+	// Deprecated: it is neither set nor read. A refused connection alone no longer shortens a suspicion.
+	Through time.Duration
 
 	cfg        Config
 	self       *Member
@@ -85,9 +87,7 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 		c.Addr, c.Named, c.Meta, c.Versions, c.Long = was.Addr, was.Named, was.Meta, was.Versions, was.Long
 	}
 	if c.Stamp.Life != was.Stamp.Life {
-		m.Filtered, m.Values = false, 0
-	} else if m.Suspicion.Refused > 0 {
-		m.Filtered = true // this matters only if it comes back in this life
+		m.Values = 0
 	}
 	if c.State.Live() && (!was.State.Live() || c.Stamp.Life != was.Stamp.Life) {
 		if m.Came, m.Heard = now, now; m != t.self {
@@ -268,11 +268,11 @@ func (t *Table) Distrust(now time.Duration) (changes []Change) {
 
 // TakeBack ends what Distrust began. Verdicts that we have reached since then were told to nobody,
 // so the members need not refute them: suspects are alive again, and the dead are asked. A
-// refused connection is another reason than silence, and stays one.
+// crash is another reason than silence, and stays one.
 func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	t.CutOff = false
 	for _, m := range slices.Concat(t.suspects, t.buried) {
-		if m.State == Left || m.From != t.self.Name || m.Since < since || t.believesRefusal(m) {
+		if m.State == Left || m.From != t.self.Name || m.Since < since || t.hasCrashed(m) || t.isReplaced(m) {
 			continue
 		}
 		c := m.Claim

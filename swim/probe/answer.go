@@ -28,7 +28,7 @@ func (p *Prober) Receive(now time.Duration, from Peer, msg Message, view member.
 	case Nack:
 		for _, q := range slices.Clone(p.probes) {
 			if q.seq == msg.Seq && q.nacks < q.relays {
-				out.Answered = true
+				out.Answered, p.heard = true, max(p.heard, q.start)
 				q.nacks++
 				if msg.Refused {
 					q.refusals++
@@ -82,7 +82,7 @@ func (p *Prober) WasRefused(m member.Member) bool {
 }
 
 // endEarly ends a probe early when there is nobody left to wait for: the member has refused
-// our connection and those of all relays, at all of its addresses. If it has ended its idle stream, one relay is enough.
+// our connection and those of all relays, at all of its addresses. If it has closed its idle connection, one relay is enough.
 func (p *Prober) endEarly(now time.Duration, q *probe) {
 	enough := q.refusals == q.relays || q.why == StreamEnded && q.refusals > 0
 	if q.indirect && q.refused && enough && len(q.otherPings) == 0 {
@@ -111,6 +111,9 @@ func (p *Prober) settleAck(now time.Duration, from Peer, ack Message, view membe
 			continue
 		}
 		p.out.Answered = true
+		if ack.Kind == Ack {
+			p.heard = max(p.heard, q.start)
+		}
 		if from.Name != "" && from.Name != q.member.Name {
 			p.helper = from.Name
 			if p.takeVouch(now, q, ack.OtherAddrs, view) {

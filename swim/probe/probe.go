@@ -31,7 +31,8 @@ type Prober struct {
 	rtt       map[string]roundTrip
 	usual     time.Duration // the smoothed round trip of our turns, with any member
 	timed     timedPing
-	helper    string // the last relay that has brought an answer
+	heard     time.Duration // when the latest probe began that got an ack or a nack over UDP
+	helper    string        // the last relay that has brought an answer
 	probes    []*probe
 	relays    []*relay
 	meets     int // how many of the probes are of strangers
@@ -154,10 +155,11 @@ func (p *Prober) ask(now time.Duration, m member.Claim, why Reason) {
 	}
 	for _, o := range p.probes {
 		same := o.why == why || o.why.isRegular() && why.isRegular() || o.why.IsStranger() && why.IsStranger()
-		if o.member.Name == m.Name && o.member.Addr == m.Addr && o.life == q.life && same {
+		if o.member.Name == m.Name && o.member.Addr == m.Addr && o.member.Stamp.Life == m.Stamp.Life && o.life == q.life && same {
 			o.member = m // we know more about it now
-			if why == StreamEnded && o.why != StreamEnded && !o.indirect {
-				o.why, o.dialed = why, false
+			if why == StreamEnded && o.why != StreamEnded {
+				o.why, o.dialed, o.refused, o.indirect = why, false, false, false // only what follows the FIN counts
+				o.start, o.timeout = now, now+o.timeout-o.start
 				p.askSoon(now, o)
 			}
 			return
@@ -252,11 +254,15 @@ func (p *Prober) fail(now time.Duration, q *probe) {
 		p.end(now, q, Verdict{Alive: true})
 		return
 	}
-	if q.why.isRegular() {
+	if q.why.isRegular() && !q.refused { // a refusal shows that we can hear, and ends the probe before all nacks are in
 		p.health.worsen(max(1, q.relays) - q.nacks)
 	}
-	p.end(now, q, Verdict{Refused: q.refused, Crashed: q.why == StreamEnded && q.refused && (q.refusals > 0 || q.relays == 0)})
+	p.end(now, q, Verdict{Refused: q.refused, Crashed: q.why == StreamEnded && q.refused && p.wouldHearPing(q)})
 }
+
+// wouldHearPing reports whether a ping from the member would have reached us during a probe. If no packet of ours was answered, our own
+// proxy may be restarting too. Without a relay there is no way to check.
+func (p *Prober) wouldHearPing(q *probe) bool { return p.heard >= q.start || q.relays == 0 }
 
 // end takes a probe off the list, and gives its verdict.
 func (p *Prober) end(now time.Duration, q *probe, v Verdict) {

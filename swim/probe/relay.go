@@ -22,7 +22,7 @@ func (p *Prober) askOthers(now time.Duration, q *probe, view member.View) {
 	p.askElsewhere(q, view.Elsewhere(q.member))
 	q.helpers = max(2*q.helpers, p.cfg.IndirectProbes)
 	stranger := view.Get(q.member.Name).Addr != q.member.Addr
-	if stranger {
+	if stranger || q.why == StreamEnded { // after a crash, all neighbors ask at once
 		q.helpers = min(q.helpers, 1)
 	}
 	if q.why.IsStranger() && p.meets > fewMeets { // when many come at once, all know the same few members, who would have to ask for all

@@ -190,14 +190,40 @@ func (h *Host) Stop() {
 	}
 }
 
+// Exit ends the process as Linux does: the host is closed, and its idle connections are closed with FIN. Connections on which data
+// is in transit are reset.
+func (h *Host) Exit() {
+	h.Close()
+	for _, s := range slices.Clone(h.streams) {
+		if s.flying || s.peer != nil && s.peer.flying {
+			s.Reset()
+		} else {
+			s.Close()
+		}
+	}
+}
+
 // Reset ends the open connections of a host, as a router on the way does that has forgotten them. Both ends are told.
 func (h *Host) Reset() {
+	h.Interrupt(syscall.ECONNRESET, func(*Host, bool) bool { return true })
+}
+
+// Interrupt ends open connections of a host from the middle, as a proxy or a firewall does. Each of their ends for which told returns
+// true gets err: io.EOF for a FIN, or syscall.ECONNRESET. told is given the host of that end, and whether h has accepted the
+// connection. An end that is not told stays open.
+func (h *Host) Interrupt(err error, told func(end *Host, inbound bool) bool) {
 	for _, s := range slices.Clone(h.streams) {
-		if s.peer != nil {
-			h.network.clock.After(h.network.Fastest, func() {
-				s.peer.end(syscall.ECONNRESET)
-				s.end(syscall.ECONNRESET)
-			})
+		if s.peer == nil {
+			continue
+		}
+		for _, end := range []*Stream{s.peer, s} {
+			if told(end.host, s.accepted) {
+				took := h.network.Fastest
+				if spread := h.network.Slowest - took; spread > 0 {
+					took += time.Duration(h.network.rand.Int64N(int64(spread))) // either end may be the first to know
+				}
+				h.network.clock.After(took, func() { end.end(err) })
+			}
 		}
 	}
 }

@@ -33,6 +33,8 @@ type Stream struct {
 	peer    *Stream        // the other end; nil until the connection is open
 	handler Handler
 
+	accepted bool // the other end has dialed
+
 	unsent [][]byte
 	last   error // told to the other end after that; nil: more may follow
 	flying bool  // something is on its way; the rest waits, so that all comes in order
@@ -94,7 +96,7 @@ func (s *Stream) answered() {
 		s.end(syscall.ECONNREFUSED)
 		return
 	}
-	s.peer = &Stream{host: to, addr: s.host.Addr, peer: s}
+	s.peer = &Stream{host: to, addr: s.host.Addr, peer: s, accepted: true}
 	to.streams = append(to.streams, s.peer)
 	s.peer.handler = to.server.Accept(s.peer)
 	s.handler.Opened()
