@@ -36,14 +36,15 @@ type Cluster struct {
 	voters    election
 	observers []func(p *process, e Event)
 
-	faults  []*fault
-	era     int                   // counts heal
-	serial  int                   // of the latest value that was published
-	changed map[int]time.Duration // when each of them was published
-	keys    []string              // that were ever published
-	owners  map[owned]error       // who has published which of them, and why the latest value was refused
-	called  map[string]bool       // names of nodes that were started, or are going to be
-	laws    *laws
+	faults       []*fault
+	disturbances []disturbance         // in the order in which they began
+	era          int                   // counts heal
+	serial       int                   // of the latest value that was published
+	changed      map[int]time.Duration // when each of them was published
+	keys         []string              // that were ever published
+	owners       map[owned]error       // who has published which of them, and why the latest value was refused
+	called       map[string]bool       // names of nodes that were started, or are going to be
+	laws         *laws
 
 	attacker attacker
 
@@ -243,6 +244,8 @@ type fault struct {
 	mend  func()
 	began time.Duration
 	until time.Duration // when it ended, or never
+
+	disturbance bool // it belongs to one
 }
 
 // Break adds a fault to the network, until mend is called or a line says heal.

@@ -50,7 +50,13 @@ func forms() []form {
 			do: (*Cluster).doDelay},
 		{text: "attack WHO with NAME for TIME [every GAP]", means: "sends forged packets: replays, strangers (who do not exist) or lies",
 			do: (*Cluster).doAttack},
-		{text: "reset WHO [every GAP]", means: "ends all open streams of nodes, as a router does that has restarted", do: (*Cluster).doReset},
+		{text: "reset WHO [at WHOM] [every GAP]",
+			means: "resets all TCP connections of nodes; with WHOM only these see it, as when a keep-alive is rejected", do: (*Cluster).doReset},
+		{text: "close WHO [every GAP]", means: "closes all TCP connections of nodes from the middle, with FIN", do: (*Cluster).doClose},
+		{text: "reject WHO for TIME [every GAP]",
+			means: "lets the firewall of nodes REJECT all inbound TCP and UDP; what they send still arrives", do: (*Cluster).doReject},
+		{text: "proxy WHO restarts for TIME [every GAP]",
+			means: "restarts a proxy for inbound TCP and UDP: it closes its connections, and refuses new ones", do: (*Cluster).doProxy},
 		{text: "heal", means: "ends all faults of the network, and what happens every GAP", do: (*Cluster).doHeal},
 
 		{text: "voters WHO", means: "says who counts for quorum, also to nodes that are started later", do: (*Cluster).doVoters},
@@ -327,10 +333,6 @@ func (c *Cluster) doRefuse(a *Action) error {
 func (c *Cluster) doLose(a *Action) error   { return c.worsen(a, network.Fault{Lose: a.Share}) }
 func (c *Cluster) doRepeat(a *Action) error { return c.worsen(a, network.Fault{Repeat: a.Share}) }
 func (c *Cluster) doDelay(a *Action) error  { return c.worsen(a, network.Fault{Delay: a.By}) }
-
-func (c *Cluster) doReset(a *Action) error {
-	return c.running(a, func(p *process) { p.host.Reset() })
-}
 
 func (c *Cluster) doHeal(*Action) error {
 	c.era++

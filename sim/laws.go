@@ -24,6 +24,8 @@ func Laws() [][2]string {
 			"arrived."},
 		{"no false death", "A node does not declare a process dead that runs, if the network between the two has been without faults for " +
 			"Patience."},
+		{"brief disturbance", "With the default timing, a node does not declare a running process dead because of up to 3 s of REJECT, " +
+			"reset or closed connections, or a proxy restart, even while other processes crash. This needs its own packets to arrive."},
 		{"majority", "A node is in quorum only while it holds a majority of the voters alive, and for five seconds more, in which it may " +
 			"ask their neighbours. So two sides of a partition are not both in quorum for long."},
 		{"one list", "Two lists of voters never have a majority each, unless a node starts with old ones while they change. A voter counts " +
@@ -231,6 +233,7 @@ func (l *laws) died(p, of *process, life member.Life) {
 	since := now - l.c.patience()
 	l.holds(!ran || p.busy(since) || of.busy(since) || l.c.faulty(p, of, since), "no false death", "%s declares %s dead, which runs",
 		p.name, of.name)
+	l.holds(!ran || !l.c.onlyBrieflyDisturbed(), "brief disturbance", "%s declares %s dead, which runs and can send", p.name, of.name)
 }
 
 // values checks what a node reads of another one.

@@ -11,14 +11,20 @@ import (
 
 // Random makes up a script from a seed: a few nodes, random settings, and random events. Then all
 // is calm, one says goodbye, and all is calm again. Lines that begin with set take the place of the
-// random settings.
+// random settings. One run in eight has the default timing, and only brief disturbances, crashes and restarts.
 //
 // On memberlist's wire no clock is set, and no node has a twin, because values are ordered there by
 // the clocks of their owners, and two processes of one name are the same.
 func Random(seed uint64, set ...string) Script {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	g.add("seed %d", seed)
-	g.settings()
+	brief := seed%8 == 5
+	if !brief {
+		g.settings()
+	}
+	if seed%3 == 0 {
+		g.add("set Keys on")
+	}
 	if size := []int{0, 0, 20, 3000}[seed%4]; size > 0 {
 		g.add("set Values %d", size)
 	}
@@ -45,6 +51,10 @@ func Random(seed uint64, set ...string) Script {
 		g.add("wait 3s")
 	}
 	for range 2 + g.IntN(20) {
+		if brief {
+			g.disturbance()
+			continue
+		}
 		action := g.action()
 		for g.memberlist && (strings.HasPrefix(action, "clock") || strings.HasPrefix(action, "twin")) ||
 			(g.memberlist || domains) && strings.HasPrefix(action, "change") {
@@ -155,6 +165,22 @@ func (g *generator) settings() {
 	}
 }
 
+// disturbance makes up a disturbance that must cause no false positive, with a few events during it, and the time to recover.
+func (g *generator) disturbance() {
+	who, lasts := g.pick(g.node(), g.node(), g.node(), g.node(), g.some(), "all"), g.pick(g.millis(3000), toleratedDisturbance).(time.Duration)
+	g.add(g.pick("reject %s for %v", "proxy %s restarts for %v").(string), who, lasts)
+	for range g.IntN(4) {
+		g.add("%s", g.pick(fmt.Sprint("reset ", who), fmt.Sprintf("reset %s at %s", who, g.node()), fmt.Sprint("close ", who),
+			"kill "+g.some(), "start "+g.some(), "restart "+g.node()))
+		g.add("wait %v", g.millis(int(lasts.Milliseconds()+2)/3))
+	}
+	g.add("wait %v", 9*time.Second+g.millis(3000))
+	if g.chance(50) {
+		g.add("start all")
+		g.add("wait %v", g.millis(5000))
+	}
+}
+
 // action makes up one line. A kind of line that is listed more often comes more often.
 func (g *generator) action() string {
 	key, share := g.pick("red", "green", "blue"), g.pick("2%", "10%", "30%", "50%", "80%")
@@ -181,6 +207,7 @@ func (g *generator) action() string {
 		last("refuse others to %s", a),
 
 		now("reset %s", b), now("reset all"), now("reset %s", a)+now(" every %v", 5*time.Second+g.millis(20_000)),
+		now("reset %s at %s", a, b), now("close %s", b), last("reject %s", a), last("reject %s", b), last("proxy %s restarts", a),
 
 		last("attack %s with %s", b, g.pick("replays", "strangers", "lies")),
 
