@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"syscall"
 	"time"
 )
 
@@ -46,8 +45,10 @@ func Listen(ctx context.Context, r Resolver, addr string) (*Socket, error) {
 	}
 	_, _ = udp.SetReadBuffer(socketBuffer), udp.SetWriteBuffer(socketBuffer)
 	sendToOne(udp)
-	s := &Socket{udp: udp, tcp: tcp}
+	s := &Socket{udp: udp}
 	s.life, s.end = context.WithCancel(context.Background())
+	at = netip.AddrPortFrom(at.Addr(), s.LocalAddr().Port())
+	s.tcp = KeepListening(tcp, func() (net.Listener, error) { return listenTCP(s.life, streamListener(), at) })
 	return s, nil
 }
 
@@ -178,7 +179,7 @@ func (s *Socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 		return nil, net.ErrClosed
 	}
 	if err != nil {
-		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		if IsExhausted(err) {
 			s.counts.streamFailed(err)
 		}
 		return nil, fmt.Errorf("transport: open a stream to %v: %w", to, err)
@@ -187,7 +188,7 @@ func (s *Socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 	return conn, nil
 }
 
-// Accept implements [Transport].
+// Accept implements [Transport]. If the listener is lost, it listens again: see [ErrListenerLost].
 func (s *Socket) Accept() (net.Conn, error) {
 	conn, err := accept(s.life, s.tcp, s.counts.streamFailed)
 	if err == nil {

@@ -28,14 +28,25 @@ func Listen(network Network, addr string) (transport.Transport, error) {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
 	at := transport.AddrOf(streams.Addr())
+	c := &carrier{network: network, addr: at}
+	c.streams = transport.KeepListening(streams, c.listenAgain)
 	packets, err := network.ListenPacket("udp", at.String())
 	if errors.Is(err, errors.ErrUnsupported) {
-		return newLinked(&carrier{network: network, streams: streams, addr: at}), nil
+		return newLinked(c), nil
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("listen: %w", err), streams.Close())
 	}
-	return &carrier{network: network, streams: streams, packets: packets, addr: at}, nil
+	c.packets = packets
+	return c, nil
+}
+
+// listenAgain replaces a lost listener. If the UDP socket was closed too, the application has shut its network down.
+func (c *carrier) listenAgain() (net.Listener, error) {
+	if c.shutDown.Load() {
+		return nil, net.ErrClosed
+	}
+	return c.network.Listen("tcp", c.addr.String())
 }
 
 // HasPackets reports whether packets go their own way. Otherwise all that ends the streams of a node stops its packets, too.
@@ -54,6 +65,7 @@ type carrier struct {
 	in, out, bytesIn, bytesOut, refused, failed atomic.Uint64
 	failure                                     atomic.Pointer[error] // of the last of those that failed
 	closed                                      atomic.Bool
+	shutDown                                    atomic.Bool // the UDP socket is closed
 }
 
 func (c *carrier) LocalAddr() netip.AddrPort { return c.addr }
@@ -62,6 +74,7 @@ func (c *carrier) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	n, from, err := c.packets.ReadFrom(b)
 	for ; err != nil; n, from, err = c.packets.ReadFrom(b) {
 		if err = c.survive(err); err != nil {
+			c.shutDown.Store(true)
 			return 0, netip.AddrPort{}, err
 		}
 	}
@@ -87,12 +100,13 @@ func (c *carrier) Accept() (net.Conn, error) {
 		if err == nil {
 			return conn, nil
 		}
-		failure := err
-		if err = c.survive(err); err != nil {
+		if err != net.ErrClosed { // which follows Close
+			c.failure.Store(&err)
+			c.failed.Add(1)
+		}
+		if err := c.survive(err); err != nil {
 			return nil, err
 		}
-		c.failure.Store(&failure)
-		c.failed.Add(1)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/transport"
 )
 
 // log tells why a packet could not be sent.
@@ -45,8 +46,17 @@ func (e *Engine) checkSystem() {
 			"addr", peer.Addr, "name", peer.Name)
 	}
 	t := e.Traffic()
-	if failed := e.failed.Swap(t.StreamsFailed); t.StreamsFailed > failed && e.pace.Due("system") {
-		e.cfg.Logger.Warn("nekton: the system opens no streams for this node; is the limit of open files reached (ulimit -n)?",
-			"error", t.Failure)
+	if failed := e.failed.Swap(t.StreamsFailed); t.StreamsFailed <= failed {
+		return
+	}
+	message := "nekton: cannot accept TCP connections"
+	switch {
+	case errors.Is(t.Failure, transport.ErrListenerLost):
+		message = "nekton: lost the TCP listener"
+	case transport.IsExhausted(t.Failure):
+		message = "nekton: cannot open or accept TCP connections; check the limit of open files (ulimit -n)"
+	}
+	if e.pace.Due(message) {
+		e.cfg.Logger.Warn(message, "error", t.Failure)
 	}
 }
