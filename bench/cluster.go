@@ -12,9 +12,10 @@ import (
 // A cluster is members of one library on a network in memory, in virtual time.
 type cluster struct {
 	nektontest.Network
-	hosts  []*host
-	all    []peer
-	joined float64 // how long it took until all knew all. Seconds
+	firewall firewall
+	hosts    []*host
+	all      []peer
+	joined   float64 // how long it took until all knew all. Seconds
 }
 
 func name(i int) string { return fmt.Sprint("node-", i) }
@@ -30,7 +31,7 @@ func newCluster(t *testing.T, start kind, members int) *cluster {
 		return addr
 	}
 	for i := range c.hosts {
-		c.hosts[i] = &host{Network: c.Host(name(i))}
+		c.hosts[i] = &host{Network: c.Host(name(i)), firewall: &c.firewall}
 	}
 	seed := begin(0, "")
 	time.Sleep(time.Second)

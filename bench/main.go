@@ -25,7 +25,7 @@ type sizes struct {
 	table   int           // members in large tables
 	busy    int           // processes that want the processors while a crowd starts
 	crowds  int           // that start at once on loopback
-	pauses  int           // of each length
+	pauses  int           // of each length, and trials with REJECT
 }
 
 func main() {
@@ -49,11 +49,13 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 	}
 	var lives [2]life
 	var troubles [2]trouble
+	var rejected [2]int
 	for i, start := range kinds {
 		for range size.runs {
 			synctest.Test(t, func(t *testing.T) { lives[i].live(t, start, size.members) })
 		}
 		synctest.Test(t, func(t *testing.T) { troubles[i].measure(t, start, size) })
+		synctest.Test(t, func(t *testing.T) { rejected[i] = measureRejects(t, start, size.pauses) })
 	}
 	var forgiven []float64
 	synctest.Test(t, func(t *testing.T) { forgiven = measureForgiven(t, size.members) })
@@ -88,6 +90,8 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 	}
 	alone := func(what, figure string) { fmt.Fprintf(out, "| %s | – | %s |\n", what, figure) }
 	figure("live members that are called dead, of 1,000 in a day", plain, func(i int) float64 { return troubles[i].calledDead })
+	row(fmt.Sprintf("false positives when a firewall REJECTs for %.0f s, among %d members", rejectTime.Seconds(), rejectMembers),
+		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], size.pauses) })
 	times("a process dies, and its host lives: all know", func(i int) []float64 { return lives[i].deaths })
 	times("a host dies: all know", func(i int) []float64 { return lives[i].losses })
 	alone(fmt.Sprintf("the same with a ForgivenPause of %.0f s", forgivenPause.Seconds()), seconds(forgiven))

@@ -24,6 +24,8 @@ const headers = 20 + 8
 // A host is a network in memory as one member sees it. It counts what the member sends.
 type host struct {
 	nekton.Network
+	firewall       *firewall
+	addr           string       // where it listens
 	packets, bytes atomic.Int64 // bytes with the headers of packets, and those of streams without
 	delay          atomic.Int64 // each packet is late by a random time up to this. Nanoseconds
 
@@ -57,6 +59,7 @@ func (h *host) Listen(network, address string) (net.Listener, error) {
 		return nil, err
 	}
 	h.keep(l)
+	h.addr = l.Addr().String()
 	return &listener{l, h}, nil
 }
 
@@ -83,6 +86,9 @@ func (h *host) ListenPacket(network, address string) (net.PacketConn, error) {
 }
 
 func (h *host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if err := h.firewall.checkDial(ctx, h, address); err != nil {
+		return nil, err
+	}
 	c, err := h.Network.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err

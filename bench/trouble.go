@@ -48,11 +48,16 @@ func (c *cluster) delay(most time.Duration) {
 }
 
 // isCalledDead lets a host stand still, and reports whether anybody stops listing it, then or in the next ten seconds.
-func (c *cluster) isCalledDead(who int, lasts time.Duration) (dead bool) {
+func (c *cluster) isCalledDead(who int, lasts time.Duration) bool {
 	c.Pause(name(who))
 	time.AfterFunc(lasts, func() { c.Pause() })
+	return c.isMissedWithin(who, lasts+10*time.Second)
+}
+
+// isMissedWithin lets some time pass, and reports whether any member has stopped listing one of them meanwhile.
+func (c *cluster) isMissedWithin(who int, span time.Duration) (dead bool) {
 	misses := func(m peer) bool { return !m.lists(name(who)) }
-	for end := time.Now().Add(lasts + 10*time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(span); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		dead = dead || slices.ContainsFunc(c.all, misses)
 	}
 	return dead
