@@ -22,3 +22,6 @@ func (n *Node) Meet(count int) {
 		}
 	})
 }
+
+// ProtocolOf returns the settings of the protocol core for a Timing, with the defaults applied.
+func ProtocolOf(t Timing) any { return t.protocol() }
