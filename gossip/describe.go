@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// describe adds to a report what the engine does not know.
+// describe adds the settings and values of this package to a diagnostic report.
 func (g *gossiper) describe(a *report.Answer, q report.Question) {
 	a.Settings["ClusterId"], a.Settings["GossipVersion"] = g.meta.ClusterId, g.meta.GossipVersion
 	if !q.NoValues {
@@ -26,7 +26,7 @@ func (g *gossiper) reportedValues(name string) iter.Seq2[string, engine.Value] {
 		g.mu.Lock()
 		_, known := g.node.Quorum.Node(id)
 		published := g.node.Values.Map(id)
-		var stored types.StoreMap // from memberlist's wire or from Update
+		var stored types.StoreMap // received over memberlist's protocol, or set by Update
 		if r := g.rows[id]; r != nil && id != g.self {
 			stored = maps.Clone(r.values)
 		}

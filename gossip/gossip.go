@@ -20,36 +20,38 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// GossipStore is what a node knows of all nodes. It works at any time, also before Start and
-// after Stop.
+// GossipStore is a node's local view of all known nodes: their statuses and the values that they publish. A node is
+// known once UpdateCluster or AddNode has named it. The store is usable at any time, including before Start and after
+// Stop.
 type GossipStore interface {
-	// NodeId returns the id of this node.
+	// NodeId returns the ID of this node.
 	NodeId() types.NodeId
-	// UpdateSelf publishes a value of this node under a key.
+	// UpdateSelf publishes a value under a key of this node.
 	UpdateSelf(types.StoreKey, interface{})
-	// GetSelfStatus returns the status of this node: UP while it is in quorum.
+	// GetSelfStatus returns the status of this node, which is UP while it has quorum.
 	GetSelfStatus() types.NodeStatus
-	// GetStoreKeyValue returns what known nodes publish under a key. Those that publish nothing at
-	// all have a nil value; those that publish other keys only are left out.
+	// GetStoreKeyValue returns the value that each known node publishes under key. A node that publishes nothing at all
+	// is included with a nil value; a node that publishes only other keys is omitted.
 	GetStoreKeyValue(key types.StoreKey) types.NodeValueMap
-	// GetStoreKeys returns the keys of all known nodes.
+	// GetStoreKeys returns the keys that any known node publishes, sorted.
 	GetStoreKeys() []types.StoreKey
-	// Update shows other values of known peers, on this node only, until they publish new ones.
+	// Update overwrites the local copy of known peers' values if LastUpdateTs is newer. The new values last until the
+	// peer next publishes.
 	Update(newData types.NodeInfoMap)
-	// UpdateSelfStatus shows another status of this node, for a second at most while it runs.
+	// UpdateSelfStatus overrides the status of this node. A running node restores its real status within a second.
 	UpdateSelfStatus(types.NodeStatus)
-	// UpdateNodeStatus shows another status of a known node. If the node is alive, it is soon UP again.
+	// UpdateNodeStatus overrides the status of a known node. A live node soon returns to UP.
 	UpdateNodeStatus(types.NodeId, types.NodeStatus) error
-	// MetaInfo identifies this node.
+	// MetaInfo returns the identity of this node.
 	MetaInfo() types.NodeMetaInfo
-	// GetLocalState returns what is known of all known nodes.
+	// GetLocalState returns the state of all known nodes.
 	GetLocalState() types.NodeInfoMap
-	// GetLocalNodeInfo returns what is known of one of them.
+	// GetLocalNodeInfo returns the state of one node, or an error if the node is unknown.
 	GetLocalNodeInfo(types.NodeId) (types.NodeInfo, error)
-	// AddNode makes a node known, or changes what is configured about it. Only UpdateCluster counts
-	// the votes again.
+	// AddNode adds a node to the store, or updates its configuration. It does not change the cluster size used for
+	// quorum; only UpdateCluster does.
 	AddNode(id types.NodeId, status types.NodeStatus, quorumMember bool, clusterDomain string)
-	// RemoveNode forgets a node.
+	// RemoveNode removes a peer from the store.
 	RemoveNode(types.NodeId) error
 }
 
@@ -57,76 +59,75 @@ type GossipStore interface {
 type Gossiper interface {
 	GossipStore
 
-	// Start makes the node a member, and returns when another one has let it in. If there are seeds,
-	// and none of them does, the error says why. The node is up all the same, and goes on trying.
+	// Start joins the cluster, and returns once a peer has accepted this node. If there are seeds and none accepts it,
+	// Start returns the cause, but the node keeps running and retries in the background.
 	Start(types.GossipStartConfiguration) error
-	// GossipInterval returns the interval that was given to New.
+	// GossipInterval returns the gossip interval passed to New.
 	GossipInterval() time.Duration
-	// Stop ends the membership. If leaveTimeout is positive, the node tells the others, and waits at
-	// most that long until a few have confirmed it. If none has, Stop returns an error, and the node
-	// is stopped all the same.
+	// Stop shuts the node down. If leaveTimeout is positive, it first leaves gracefully and waits up to that long for a
+	// few peers to acknowledge. If none does, Stop returns an error, but the node is still stopped.
 	Stop(leaveTimeout time.Duration) error
-	// GetNodes returns the IP addresses of all members that are alive, known or not.
+	// GetNodes returns the IP addresses of all live members, including those that the store does not know.
 	GetNodes() []string
-	// UpdateCluster says which nodes are known, and which of them have a vote. It has to contain this
-	// node.
+	// UpdateCluster replaces the set of known nodes, and specifies which of them are quorum members. The map must
+	// include this node.
 	UpdateCluster(map[types.NodeId]types.NodeUpdate)
-	// ExternalNodeLeave advises which node has to go if the program cannot reach nodeId by its own
-	// means: nodeId if this node is in quorum, and else this node.
+	// ExternalNodeLeave decides which node should leave when the application cannot reach nodeId over its own
+	// connections. It returns nodeId if this node has quorum, and this node's ID otherwise. It changes nothing.
 	ExternalNodeLeave(nodeId types.NodeId) types.NodeId
-	// UpdateClusterDomainsActiveMap says which failure domains are active. A node that was started in
-	// an inactive one joins when it becomes active.
+	// UpdateClusterDomainsActiveMap sets which failure domains are active. A node that was started in an inactive
+	// domain joins the cluster when the domain becomes active.
 	UpdateClusterDomainsActiveMap(types.ClusterDomainsActiveMap) error
-	// UpdateSelfClusterDomain moves this node to another failure domain.
+	// UpdateSelfClusterDomain moves this node to another failure domain, and reevaluates quorum immediately.
 	UpdateSelfClusterDomain(selfFailureDomain string)
-	// Ping measures how long a node takes to answer at an address, "host:port". It need not be a member.
+	// Ping measures the round-trip time to the node at ipPort, given as "host:port". That node need not be a member.
 	Ping(nodeId types.NodeId, ipPort string) (time.Duration, error)
 }
 
-// A gossiper is the Gossiper of New.
+// A gossiper implements [Gossiper].
 //
-// Locks are taken in the order in which they stand here.
+// Locks are acquired in the order in which they are declared.
 type gossiper struct {
-	addr      string // to listen on
+	addr      string // listen address
 	meta      types.NodeMetaInfo
 	intervals types.GossipIntervals
-	problem   error // that Start returns
+	problem   error // invalid arguments of New, returned by Start
 	logger    *slog.Logger
-	lines     logs.Queue // before the log of the program
+	lines     logs.Queue // buffers records for the application's logger
 	listen    func(addr string) (transport.Transport, error)
 
 	phase sync.Mutex // held by Start and Stop
-	late  bool       // no member has confirmed the last Stop, and the next one succeeds
+	late  bool       // no peer acknowledged the last Stop, so a repeated Stop succeeds
 	group sync.WaitGroup
 
 	setting sync.Mutex // held by UpdateSelf
 
-	wires      sync.Mutex // guards what follows, and is held while we join or leave memberlist's wire
+	wires      sync.Mutex // guards the fields below; held while joining or leaving on memberlist's protocol
 	memberlist atomic.Pointer[engine.Engine]
-	wanted     time.Time               // when memberlist's wire was last needed
-	metas      map[string]gobwire.Meta // by their bytes
+	wanted     time.Time               // when memberlist's protocol was last needed
+	metas      map[string]gobwire.Meta // cache of decoded metadata, keyed by its encoding
 
-	mu     sync.Mutex // guards what follows, and the nodes
-	node   *node.Node // on nekton's own wire. It has the statuses
-	beside *node.Node // on memberlist's wire; nil if we are not a member there
+	mu     sync.Mutex // guards the fields below, and both nodes
+	node   *node.Node // on nekton's protocol; holds the statuses
+	beside *node.Node // on memberlist's protocol; nil while that is not in use
 	self   types.NodeId
 	rows   map[types.NodeId]*row
-	ctx    context.Context // of the time from Start to Stop; nil before the first
+	ctx    context.Context // lasts from Start to Stop; nil before the first Start
 	end    context.CancelFunc
-	engine *engine.Engine // nil without sockets
+	engine *engine.Engine // nil while no sockets are open
 	seeds  *engine.Seeds
-	places []string         // addresses of the seeds, "host:port"
-	here   []netip.AddrPort // where our node on nekton's wire looks for others
-	began  time.Time        // of Start
-	found  bool             // we have been in quorum since then
-	told   map[string]bool  // what was logged, and is not logged again
+	places []string         // seed addresses, "host:port"
+	here   []netip.AddrPort // join addresses for nekton's protocol
+	began  time.Time        // time of Start
+	found  bool             // the node has had quorum since Start
+	told   map[string]bool  // warnings already logged
 }
 
-// New returns a node that knows only itself. It does nothing before Start, which also tells what is
-// wrong with the arguments.
+// New returns a node that knows only itself. The node is idle until Start, which also reports any invalid argument of
+// New.
 //
-// ip is the address to listen on and to be reached at, "host:port". A node that takes the place of
-// another one with the same id needs a higher genNumber. An interval of zero switches its task off.
+// ip is the "host:port" to listen on and to advertise. A node that replaces another one with the same ID needs a higher
+// genNumber. A zero interval disables its task; see [types.GossipIntervals].
 func New(ip string, selfNodeId types.NodeId, genNumber uint64, gossipIntervals types.GossipIntervals,
 	gossipVersion string, clusterId string, selfFailureDomain string) Gossiper {
 	g := &gossiper{
@@ -144,23 +145,23 @@ func New(ip string, selfNodeId types.NodeId, genNumber uint64, gossipIntervals t
 	}
 	_, tooLong := g.encodeMeta()
 	core, err := node.New(cfg)
-	if err != nil { // the store has to work
+	if err != nil { // the store must be usable even so
 		cfg.Name, g.self = "invalid", "invalid"
 		core, _ = node.New(cfg)
 	}
 	if i := gossipIntervals; min(i.GossipInterval, i.PushPullInterval, i.ProbeInterval, i.ProbeTimeout, i.QuorumTimeout,
 		time.Duration(i.SuspicionMult)) < 0 {
-		err = errors.Join(err, fmt.Errorf("an interval is negative: %+v", i))
+		err = errors.Join(err, fmt.Errorf("negative value in GossipIntervals: %+v", i))
 	}
 	g.node, g.problem = core, errors.Join(err, tooLong)
 	g.row(g.self).values = types.StoreMap{}
 	return g
 }
 
-// maxRecord is the size of all that a node may publish, encoded. Bytes.
+// maxRecord limits the total encoded size of a node's values, in bytes.
 const maxRecord = 16 << 20
 
-// do changes the node, and lets the engine do what follows.
+// do applies f to the node, and lets the engine send whatever results.
 func (g *gossiper) do(f func(now time.Duration, n *node.Node)) {
 	g.mu.Lock()
 	if e := g.engine; e != nil {
@@ -170,7 +171,7 @@ func (g *gossiper) do(f func(now time.Duration, n *node.Node)) {
 	}
 	defer g.mu.Unlock()
 	f(0, g.node)
-	g.node.Ready(0, new(swim.Ready), nil) // there is nobody to tell
+	g.node.Ready(0, new(swim.Ready), nil) // discard the output: no sockets are open
 }
 
 func (g *gossiper) NodeId() types.NodeId { return g.meta.Id }
@@ -185,7 +186,7 @@ func (g *gossiper) MetaInfo() types.NodeMetaInfo {
 	return meta
 }
 
-// follow handles the events of one of our wires. It is called with mu held.
+// follow handles the events of either wire protocol. It is called with mu held.
 func (g *gossiper) follow(_ time.Duration, n *node.Node, events []node.Event) {
 	g.found = g.found || g.node.Quorum.SelfStatus() == types.NODE_STATUS_UP
 	for _, e := range events {
@@ -197,14 +198,14 @@ func (g *gossiper) follow(_ time.Duration, n *node.Node, events []node.Event) {
 				r.generation = e.Change.Member.Stamp.Generation
 			}
 		case node.Published:
-			if r != nil && id != g.self { // the values of the owner replace those of Update
+			if r != nil && id != g.self { // the owner's values replace those set by Update
 				r.values, r.updated = nil, n.Values.Updated(id)
 			}
 		}
 	}
 }
 
-// warn logs something once.
+// warn logs a warning once per message and subject.
 func (g *gossiper) warn(about, message string, args ...any) {
 	g.mu.Lock()
 	again := g.told[message+about]

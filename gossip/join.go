@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// withPort adds our own port to the address of another node that has none.
+// withPort appends this node's port to a peer address that has none.
 func (g *gossiper) withPort(addr string) string {
 	if _, _, err := net.SplitHostPort(addr); err == nil {
 		return addr
@@ -23,7 +23,7 @@ func (g *gossiper) withPort(addr string) string {
 	return net.JoinHostPort(strings.Trim(addr, "[]"), port)
 }
 
-// newSeeds returns the seeds for the time from Start to Stop, which are the nodes in places.
+// newSeeds returns the seed tracker for one run, which resolves the addresses in g.places.
 func (g *gossiper) newSeeds() *engine.Seeds {
 	return engine.NewSeeds(func(context.Context) ([]string, error) {
 		g.mu.Lock()
@@ -34,12 +34,12 @@ func (g *gossiper) newSeeds() *engine.Seeds {
 	})
 }
 
-// enoughForSeeds is how long a node looks for its quorum through its seeds alone.
+// enoughForSeeds is how long a node tries to reach quorum through its seeds alone.
 const enoughForSeeds = 5 * time.Second
 
-// lookUp returns the addresses where others may be: those of the seeds, and if we do not find our quorum
-// there, also those of UpdateCluster, since all seeds may have moved at once. A node without seeds waits until
-// others find it.
+// lookUp returns the addresses to join through. These are the seeds and, if they do not lead to quorum, also the
+// addresses from UpdateCluster, since all seeds may have moved at once. A node without seeds waits for peers to contact
+// it.
 func (g *gossiper) lookUp() []netip.AddrPort {
 	g.mu.Lock()
 	seeds, ctx, living := g.seeds, g.ctx, g.living()
@@ -55,7 +55,7 @@ func (g *gossiper) lookUp() []netip.AddrPort {
 	return append(seeds.Find(ctx, living[g.self], len(living) <= 1), named...)
 }
 
-// join waits until another node has let us in, or all seeds were tried.
+// join waits until a peer has accepted this node, or all seeds have been tried.
 func (g *gossiper) join() (err error) {
 	g.lookUp()
 	g.mu.Lock()
@@ -67,8 +67,8 @@ func (g *gossiper) join() (err error) {
 	return err
 }
 
-// joined reports whether joining has ended, and how. If no other seed answers, it is enough that
-// one is our own address. It is called with mu held.
+// joined reports whether the join has finished, and its result. If no other seed responds, the join still succeeds when
+// one seed is this node's own address. It is called with mu held.
 func (g *gossiper) joined() (done bool, err error) {
 	found := g.seeds.Outcome()
 	switch {
@@ -79,18 +79,18 @@ func (g *gossiper) joined() (done bool, err error) {
 	case found.Self || found.Err == nil:
 		return true, nil
 	}
-	return true, fmt.Errorf("nobody has let this node in; it goes on trying: %w", found.Err)
+	return true, fmt.Errorf("could not join through any seed, retrying in the background: %w", found.Err)
 }
 
-// tried records whether another node was found at an address on nekton's wire. A node that hangs up may
-// speak memberlist's only, so we try that.
+// tried records the result of a join attempt over nekton's protocol. A peer that closes the connection may support only
+// memberlist's protocol, so the node falls back to that.
 func (g *gossiper) tried(at netip.AddrPort, err error) {
 	if !transport.IsHangUp(err) || g.onMemberlist(true) == nil {
 		g.seeds.Tried(at, err)
 		return
 	}
 	g.do(func(now time.Duration, n *node.Node) {
-		g.here = without(g.here, at) // until we know more
+		g.here = without(g.here, at) // until its protocol is known
 		n.Join(now, g.here)
 	})
 }

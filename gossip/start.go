@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	errRunning    = errors.New("the node runs already")
-	errNotRunning = fmt.Errorf("the node does not run: %w", net.ErrClosed)
+	errRunning    = errors.New("node is already running")
+	errNotRunning = fmt.Errorf("node is not running: %w", net.ErrClosed)
 )
 
 func (g *gossiper) Start(c types.GossipStartConfiguration) error {
@@ -27,14 +27,14 @@ func (g *gossiper) Start(c types.GossipStartConfiguration) error {
 		err = g.join()
 	}
 	if err != nil {
-		g.logger.Warn("gossip: start", "node", g.meta.Id, "error", err) // many programs ignore the error
+		g.logger.Warn("gossip: Start returned an error", "node", g.meta.Id, "error", err) // many applications ignore the error
 		g.lines.Flush(time.Second)
 		return fmt.Errorf("gossip: start: %w", err)
 	}
 	return nil
 }
 
-// begin makes the node a member, alone at first. In an inactive domain it only waits.
+// begin starts the node as a cluster of one. In an inactive domain it opens no sockets yet.
 func (g *gossiper) begin(c types.GossipStartConfiguration) error {
 	g.phase.Lock()
 	defer g.phase.Unlock()
@@ -45,7 +45,7 @@ func (g *gossiper) begin(c types.GossipStartConfiguration) error {
 		return errRunning
 	}
 	if p := c.QuorumProviderType; !quorum.IsRule(p) {
-		g.logger.Warn("gossip: there is no such quorum provider, and FAILURE_DOMAINS is used", "node", g.meta.Id, "provider", p)
+		g.logger.Warn("gossip: unknown quorum provider; using FAILURE_DOMAINS", "node", g.meta.Id, "provider", p)
 	}
 	cfg := quorum.StartConfig{
 		Provider: c.QuorumProviderType, ActiveMap: c.ActiveMap, QuorumTimeout: g.intervals.QuorumTimeout, Domains: map[types.NodeId]string{},
@@ -71,14 +71,14 @@ func (g *gossiper) begin(c types.GossipStartConfiguration) error {
 	return err
 }
 
-// running reports whether the node was started, and not stopped since.
+// running reports whether the node is between Start and Stop.
 func (g *gossiper) running() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ctx != nil && g.ctx.Err() == nil
 }
 
-// open opens the sockets, unless they are open, or our domain is inactive. It is called with phase held.
+// open opens the sockets, unless they are already open or the node's domain is inactive. It is called with phase held.
 func (g *gossiper) open() error {
 	g.mu.Lock()
 	wait := g.engine != nil || !g.node.Quorum.DomainActive(g.node.Quorum.SelfDomain())
@@ -112,22 +112,23 @@ func noMessages(string, []byte) ([]byte, error) {
 	return nil, errors.New("this program takes no messages")
 }
 
-// watch calls settle, and corrects and logs statuses, once per second until Stop.
+// watch runs once per second until Stop: it calls settle, restores overridden statuses, and logs changes of the node's
+// own status.
 func (g *gossiper) watch() {
 	defer g.group.Done()
 	status := types.NODE_STATUS_NOT_IN_QUORUM
 	for {
 		g.settle()
 		g.do(func(now time.Duration, n *node.Node) {
-			n.Quorum.HandleEvent(now, types.SELF_ALIVE) // which writes our own
+			n.Quorum.HandleEvent(now, types.SELF_ALIVE) // restores this node's status
 			for _, id := range n.Quorum.Nodes() {
 				if q, _ := n.Quorum.Node(id); q.Status != types.NODE_STATUS_UP && id != g.self && n.Lives(id) {
-					n.Quorum.HandlePeerAlive(now, id) // the program has written another status
+					n.Quorum.HandlePeerAlive(now, id) // the application has overridden the status
 				}
 			}
 		})
 		if now := g.GetSelfStatus(); now != status {
-			g.logger.Info("gossip: status", "node", g.meta.Id, "from", status, "to", now)
+			g.logger.Info("gossip: node status changed", "node", g.meta.Id, "from", status, "to", now)
 			status = now
 		}
 		select {
@@ -172,7 +173,7 @@ func (g *gossiper) Stop(leaveTimeout time.Duration) error {
 	g.node.Quorum.Stop()
 	g.mu.Unlock()
 	if g.late = missed > 0 && heard == 0; g.late {
-		return errors.New("gossip: stop: no member has confirmed that the node leaves; it is stopped all the same")
+		return errors.New("gossip: stop: node stopped, but no peer acknowledged the leave")
 	}
 	return nil
 }
@@ -187,7 +188,7 @@ func (g *gossiper) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActi
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("gossip: update the active map: %w", err)
+		return fmt.Errorf("gossip: update active domains: %w", err)
 	}
 	return nil
 }
@@ -195,12 +196,12 @@ func (g *gossiper) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActi
 func (g *gossiper) UpdateSelfClusterDomain(selfFailureDomain string) {
 	g.do(func(now time.Duration, n *node.Node) { n.Quorum.SetSelfDomain(now, selfFailureDomain) })
 	if _, err := g.activate(); err != nil {
-		g.logger.Warn("gossip: cannot join in another domain", "node", g.meta.Id, "error", err)
+		g.logger.Warn("gossip: cannot join after changing the failure domain", "node", g.meta.Id, "error", err)
 	}
 }
 
-// activate opens the sockets of a node that has waited for its domain, and looks for others at the
-// addresses of all nodes that are known.
+// activate opens the sockets of a node that was waiting for its domain, and adds the addresses of all known nodes to
+// its seeds.
 func (g *gossiper) activate() (opened bool, err error) {
 	g.phase.Lock()
 	defer g.phase.Unlock()

@@ -13,20 +13,21 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A row is what is known of a node, beside its status, vote and domain, which the quorum machine has.
+// A row is the stored state of a node, except for the status, quorum membership and domain, which the quorum machine
+// holds.
 type row struct {
 	addr       string // as configured
 	made       time.Time
-	updated    time.Time // when the owner changed its values, or the program changed the row
-	said       time.Time // when the owner changed its values, by its own clock
+	updated    time.Time // when the owner last changed its values, or the application changed the row
+	said       time.Time // when the owner last changed its values, by the owner's clock
 	generation uint64
-	values     types.StoreMap // our own, or those from memberlist's wire or Update; nil: take those from nekton's wire
+	values     types.StoreMap // local, from memberlist's protocol, or from Update; if nil, use those from nekton's protocol
 }
 
-// encoded is a value in a StoreMap that was not decoded yet.
+// encoded is a value in a StoreMap that has not been decoded yet.
 type encoded []byte
 
-// row returns the row of a known node, and makes it if it is new. It is called with mu held.
+// row returns the row of a known node, creating it if needed. It is called with mu held.
 func (g *gossiper) row(id types.NodeId) *row {
 	r := g.rows[id]
 	if r == nil {
@@ -44,7 +45,7 @@ func (g *gossiper) row(id types.NodeId) *row {
 	return r
 }
 
-// info returns what is known of a node. Values may be encoded. It is called with mu held.
+// info returns the state of a node. Its values may still be encoded. It is called with mu held.
 func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
 	q, known := g.node.Quorum.Node(id)
 	if !known {
@@ -64,7 +65,7 @@ func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
 	}, true
 }
 
-// published returns what a node publishes on nekton's wire.
+// published returns the values that a node publishes over nekton's protocol.
 func (g *gossiper) published(id types.NodeId) types.StoreMap {
 	values := types.StoreMap{}
 	for key, b := range g.node.Values.Entries(id) {
@@ -87,7 +88,7 @@ func (g *gossiper) all() []types.NodeInfo {
 	return infos
 }
 
-// decode returns a value, decoded if it was not yet. It is called without locks.
+// decode decodes a value if it is still encoded. It is called without locks.
 func (g *gossiper) decode(id types.NodeId, key types.StoreKey, value any) any {
 	b, ok := value.(encoded)
 	if !ok {
@@ -95,7 +96,7 @@ func (g *gossiper) decode(id types.NodeId, key types.StoreKey, value any) any {
 	}
 	value, err := gobwire.DecodeValue(b)
 	if err != nil {
-		g.warn(string(id)+"/"+string(key), "cannot read a value; was its type registered with gob in all programs?",
+		g.warn(string(id)+"/"+string(key), "cannot decode a peer's value; register its type with gob on all nodes",
 			"peer", id, "key", key, "error", err)
 	}
 	return value
@@ -114,7 +115,7 @@ func (g *gossiper) UpdateSelf(key types.StoreKey, value interface{}) {
 	defer g.setting.Unlock()
 	b, err := gobwire.EncodeValue(value)
 	if err != nil {
-		g.warn(string(key), "others see nil in place of a value", "key", key, "error", err)
+		g.warn(string(key), "cannot encode value; peers will see nil", "key", key, "error", err)
 		b, err = gobwire.EncodeValue(nil)
 	}
 	g.mu.Lock()
@@ -132,11 +133,11 @@ func (g *gossiper) UpdateSelf(key types.StoreKey, value interface{}) {
 		}
 	})
 	if err != nil {
-		g.warn(string(key), "a value is not published", "key", key, "error", err)
+		g.warn(string(key), "cannot publish value", "key", key, "error", err)
 	}
 }
 
-// equal reports whether two encoded values decode to the same. Equal maps may be encoded as different bytes.
+// equal reports whether two encodings decode to equal values. Equal maps can have different encodings.
 func equal(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -185,17 +186,17 @@ func (g *gossiper) GetLocalNodeInfo(id types.NodeId) (types.NodeInfo, error) {
 	info, known := g.info(id)
 	g.mu.Unlock()
 	if !known {
-		return info, fmt.Errorf("gossip: node %q is not known", id)
+		return info, fmt.Errorf("gossip: unknown node %q", id)
 	}
 	return g.decodeAll(info), nil
 }
 
 func (g *gossiper) Update(newData types.NodeInfoMap) { g.take(newData, false) }
 
-// take stores what the program or another node says of peers, if it is newer than what we have. As
-// in the original, the wall clocks of the publishers decide what is newer.
+// take stores peer values from the application or from another node, if they are newer than the local copy. As in the
+// original, the publishers' wall clocks decide which is newer.
 //
-// News from memberlist's wire is ignored if it is about a member that also lives on nekton's own wire.
+// Updates received over memberlist's protocol are ignored for members that are also alive on nekton's protocol.
 func (g *gossiper) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 	values := map[types.NodeId]types.StoreMap{}
 	for id, info := range nodes {

@@ -16,14 +16,14 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// needsMemberlist is a key that nodes publish while they see a member that speaks memberlist's wire
-// only. Nodes that read it live there, too. Programs do not see it.
+// needsMemberlist is a key that a node publishes while it sees a member that supports only memberlist's protocol. Nodes
+// that see the key enable that protocol too. It is hidden from the application.
 const needsMemberlist types.StoreKey = "\x00memberlist"
 
-// stayOnMemberlist is how long a node stays on memberlist's wire after it was last needed.
+// stayOnMemberlist is how long a node keeps memberlist's protocol enabled after it was last needed.
 const stayOnMemberlist = time.Minute
 
-// onMemberlist returns our engine on memberlist's wire. If there is none and needed is true, it starts one.
+// onMemberlist returns the engine for memberlist's protocol. If there is none and needed is true, it starts one.
 func (g *gossiper) onMemberlist(needed bool) *engine.Engine {
 	if !needed {
 		return g.memberlist.Load()
@@ -40,8 +40,8 @@ func (g *gossiper) onMemberlist(needed bool) *engine.Engine {
 	return e
 }
 
-// openMemberlist makes us a member on memberlist's wire, as the original would be: its name has the
-// version after the id.
+// openMemberlist joins over memberlist's protocol under the name that the original would use: the ID followed by the
+// gossip version.
 func (g *gossiper) openMemberlist() *engine.Engine {
 	meta, _ := g.encodeMeta() // Start has checked it
 	seeds := g.lookUp()
@@ -58,7 +58,7 @@ func (g *gossiper) openMemberlist() *engine.Engine {
 	})
 	n := g.beside
 	g.mu.Unlock()
-	layer, _ := seal.V1(seal.Config{NoCompression: true}) // which is valid
+	layer, _ := seal.V1(seal.Config{NoCompression: true}) // this config is always valid
 	e := own.Beside(n, engine.Config{
 		Advertise: at, Layer: layer, Wire: wirev1.Wire{}, Logger: g.logger,
 		Follow: g.follow, Answer: noMessages, Tried: g.seeds.Tried,
@@ -68,20 +68,19 @@ func (g *gossiper) openMemberlist() *engine.Engine {
 	return e
 }
 
-// closeMemberlist stops our engine on memberlist's wire.
+// closeMemberlist stops the engine for memberlist's protocol.
 func (g *gossiper) closeMemberlist() {
 	g.wires.Lock()
 	defer g.wires.Unlock()
 	if e := g.memberlist.Swap(nil); e != nil {
-		_ = e.Close(false) // we may have left that wire, but not the cluster
+		_ = e.Close(false) // not a leave: the node may still be in the cluster
 		g.mu.Lock()
 		g.beside = nil
 		g.mu.Unlock()
 	}
 }
 
-// settle tells both of our nodes where others may be. We live on memberlist's wire, too, while another node
-// needs that.
+// settle updates the join addresses of both protocols, and keeps memberlist's protocol enabled while any node needs it.
 func (g *gossiper) settle() {
 	seeds := g.lookUp()
 	g.mu.Lock()
@@ -118,19 +117,19 @@ func (g *gossiper) settle() {
 	g.endMemberlist(old, needed)
 }
 
-// needs reports whether a node says that it sees a member that speaks memberlist's wire only.
+// needs reports whether a node publishes needsMemberlist.
 func needs(n *node.Node, id types.NodeId) bool {
 	_, says := n.Values.Get(id, needsMemberlist)
 	return says
 }
 
-// sayNeed tells all others whether we see such a member, and returns that.
+// sayNeed publishes or deletes needsMemberlist according to foreign, and returns foreign.
 func sayNeed(n *node.Node, self types.NodeId, foreign bool) bool {
 	switch {
 	case foreign == needs(n, self):
 		return foreign
 	case foreign:
-		_ = n.Values.Set(time.Now(), needsMemberlist, nil) // it cannot fail, since the value is short
+		_ = n.Values.Set(time.Now(), needsMemberlist, nil) // cannot fail: the value is empty
 	default:
 		n.Values.Delete(time.Now(), needsMemberlist)
 	}
@@ -138,7 +137,7 @@ func sayNeed(n *node.Node, self types.NodeId, foreign bool) bool {
 	return foreign
 }
 
-// endMemberlist leaves memberlist's wire when no node has needed it for a while.
+// endMemberlist disables memberlist's protocol once no node has needed it for stayOnMemberlist.
 func (g *gossiper) endMemberlist(old *engine.Engine, needed bool) {
 	g.wires.Lock()
 	if needed {
@@ -149,12 +148,12 @@ func (g *gossiper) endMemberlist(old *engine.Engine, needed bool) {
 	if over {
 		ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
 		defer cancel()
-		_, _ = old.Leave(ctx) // so that others need not find out
+		_, _ = old.Leave(ctx) // so that peers do not detect a failure
 		g.closeMemberlist()
 	}
 }
 
-// others are the living members that one of our nodes knows, without itself.
+// others returns the live members that n lists, excluding n itself.
 func others(n *node.Node) (list []member.Member) {
 	if n == nil || !n.IsOpen() {
 		return nil
@@ -171,7 +170,7 @@ func livesOn(n *node.Node, name string) bool {
 	return n.IsOpen() && n.Core().View().Get(name).State.Live()
 }
 
-// living has the addresses of all members, ourselves included. It is called with mu held.
+// living returns the addresses of all live members, including this node. It is called with mu held.
 func (g *gossiper) living() map[types.NodeId]netip.AddrPort {
 	living := map[types.NodeId]netip.AddrPort{}
 	for _, n := range []*node.Node{g.beside, g.node} {
@@ -195,12 +194,12 @@ func (g *gossiper) GetNodes() []string {
 	return ips
 }
 
-// encodeMeta is what we say of ourselves on memberlist's wire. Bridge says that we speak nekton's.
+// encodeMeta returns this node's metadata for memberlist's protocol. Bridge announces support for nekton's protocol.
 func (g *gossiper) encodeMeta() ([]byte, error) {
 	return gobwire.EncodeMeta(gobwire.Meta{NodeMetaInfo: g.meta, Bridge: types.GOSSIP_VERSION_2})
 }
 
-// maxMetas is how many metas are remembered. They seldom change, and are asked for all the time.
+// maxMetas limits the cache of decoded metadata, which rarely changes and is read constantly.
 const maxMetas = 1 << 12
 
 func (g *gossiper) decodeMeta(b []byte) (gobwire.Meta, error) {
@@ -219,7 +218,7 @@ func (g *gossiper) decodeMeta(b []byte) (gobwire.Meta, error) {
 	return meta, err
 }
 
-// admit lets in members of our cluster only.
+// admit rejects members of other clusters. Its error texts are sent to the rejected peer.
 func (g *gossiper) admit(c *member.Claim) error {
 	meta, err := g.decodeMeta(c.Meta)
 	switch {
@@ -243,9 +242,9 @@ func (g *gossiper) unite(table []member.Claim) (err error) {
 	return err
 }
 
-// state returns what we send with our table on memberlist's wire: the values of all nodes, as far as
-// we know them. Others store values only if these are newer than their copy. So values that we know to
-// be current get the present time.
+// state returns the user state for a push-pull on memberlist's protocol: the values of all nodes, as far as they are
+// known. Peers store values only if they are newer than their own copy, so values known to be current get the current
+// time.
 func (g *gossiper) state(bool) []byte {
 	nodes, now := types.NodeInfoMap{}, time.Now()
 	g.mu.Lock()
@@ -267,17 +266,17 @@ func (g *gossiper) state(bool) []byte {
 		nodes[id] = g.decodeAll(info)
 	}
 	b, err := gobwire.EncodeState(nodes)
-	if err != nil { // the program has given Update a value that gob cannot encode
+	if err != nil { // the application passed Update a value that gob cannot encode
 		b, _ = gobwire.EncodeState(types.NodeInfoMap{g.self: nodes[g.self]})
 	}
 	return b
 }
 
-// merge stores the values that others send.
+// merge stores the user state that a peer has sent.
 func (g *gossiper) merge(state []byte, _ bool) {
 	nodes, err := gobwire.DecodeState(state, 4*maxRecord)
 	if err != nil {
-		g.warn("", "cannot read what another node tells; were all types registered with gob in all programs?", "error", err)
+		g.warn("", "cannot decode a peer's state; register all value types with gob on all nodes", "error", err)
 		return
 	}
 	g.take(nodes, true)

@@ -7,14 +7,14 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A tally is the count behind a decision.
+// A tally holds the counts behind a quorum decision.
 type tally struct {
-	Members int // quorum members that count, as UpdateCluster has named them
-	Alive   int // those of all known nodes that are alive
-	Needed  int // how many must be alive
+	Members int // quorum members from UpdateCluster that are in active domains
+	Alive   int // known nodes whose vote counts
+	Needed  int // votes required for quorum
 }
 
-// tally counts. Without members one would be needed, so nobody is in quorum then.
+// tally counts the votes. A majority of zero members is one, so a cluster without quorum members never has quorum.
 func (m *Machine) tally() (t tally) {
 	for _, domain := range m.counted {
 		if m.DomainActive(domain) {
@@ -30,36 +30,36 @@ func (m *Machine) tally() (t tally) {
 	return t
 }
 
-// Votes reports whether a node has a vote, and it counts.
+// Votes reports whether a node is a live quorum member that [Machine.HandleApart] has not excluded.
 func (m *Machine) Votes(id types.NodeId) bool { return m.nodes[id] != nil && m.nodes[id].votes() }
 
 func (n *node) votes() bool { return n.QuorumMember && n.Alive() && !n.apart }
 
-// Alive reports whether a node is held alive. A node that is out of quorum is alive. Otherwise no node
-// could ever regain a quorum.
+// Alive reports whether the node counts as alive. A node without quorum does; otherwise a cluster could never regain
+// quorum.
 func (n Node) Alive() bool {
 	s := n.Status
 	return s == types.NODE_STATUS_UP || s == types.NODE_STATUS_NOT_IN_QUORUM || s == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM
 }
 
-// InQuorum reports whether the node sees a majority now. Its status follows with the next event.
+// InQuorum reports whether this node has quorum right now. The self status catches up at the next event.
 func (m *Machine) InQuorum() bool {
 	t := m.tally()
 	return m.DomainActive(m.SelfDomain()) && t.Alive >= t.Needed && !m.rivaled
 }
 
-// DomainActive reports whether nodes of a domain count.
+// DomainActive reports whether the nodes of a failure domain count toward quorum.
 func (m *Machine) DomainActive(domain string) bool {
 	return !m.rule().domains || m.cfg.ActiveMap[domain] == types.CLUSTER_DOMAIN_STATE_ACTIVE
 }
 
-// SelfStatus is the status of this node.
+// SelfStatus returns the status of this node.
 func (m *Machine) SelfStatus() types.NodeStatus { return m.nodes[m.self].Status }
 
-// SelfDomain is its failure domain.
+// SelfDomain returns the failure domain of this node.
 func (m *Machine) SelfDomain() string { return m.nodes[m.self].Domain }
 
-// Node returns what is known about a node.
+// Node returns the state of a node, and whether the node is known.
 func (m *Machine) Node(id types.NodeId) (n Node, known bool) {
 	if held := m.nodes[id]; held != nil {
 		return held.Node, true
@@ -67,12 +67,12 @@ func (m *Machine) Node(id types.NodeId) (n Node, known bool) {
 	return n, false
 }
 
-// Nodes are all known nodes, this one included, sorted.
+// Nodes returns the sorted IDs of all known nodes, including this one.
 func (m *Machine) Nodes() []types.NodeId { return slices.Sorted(maps.Keys(m.nodes)) }
 
-// ExternalNodeLeave says which node has to go when this one cannot reach another one on some path of the
-// program's own: the other, if this node is UP and its domain is active, else this one. It is advice,
-// and changes nothing.
+// ExternalNodeLeave decides which node should leave when the application cannot reach id over its own connections. It
+// returns id if this node is UP and in an active domain, and this node's ID otherwise. The result is advisory; no state
+// changes.
 func (m *Machine) ExternalNodeLeave(id types.NodeId) types.NodeId {
 	if m.SelfStatus() == types.NODE_STATUS_UP && m.DomainActive(m.SelfDomain()) {
 		return id

@@ -1,29 +1,26 @@
-// Package quorum decides whether this node may act for the cluster. It keeps the
-// status of every known node, the own one included, and moves the own status
-// from event to event. It does no I/O, reads no clock and starts nothing: events
-// and time go in, statuses, deadlines and requests to ask somebody come out.
+// Package quorum decides whether this node has quorum. It tracks the status of every known node, including this one, as
+// a state machine. It performs no I/O, reads no clock and starts no goroutine: the inputs are events and the time, and
+// the outputs are status changes, deadlines and requests to ping peers.
 //
-// # The own status
+// # Self status
 //
-// A node is in quorum while it sees a majority of the quorum members alive. What
-// exactly is counted is the provider's rule:
+// A node has quorum while it sees a majority of the quorum members (voters) alive. The provider selects the exact rule:
 //
 //	DEFAULT          alive >= members/2 + 1, over all domains
-//	FAILURE_DOMAINS  the same over active domains only; a node whose own
-//	                 domain is inactive is never in quorum
-//	NOOP             always in quorum
+//	FAILURE_DOMAINS  the same over active domains only; a node in an
+//	                 inactive domain never has quorum
+//	NOOP             always has quorum
 //
-// members are the quorum members of the last UpdateCluster. alive are the quorum
-// members whose status is UP, NOT_IN_QUORUM or SUSPECT_NOT_IN_QUORUM; a peer that
-// is itself out of quorum is still alive. Without members one alive member would
-// be needed, so a cluster without members is never in quorum.
+// Here members is the number of quorum members in the last UpdateCluster, and alive is the number of quorum members
+// whose status is UP, NOT_IN_QUORUM or SUSPECT_NOT_IN_QUORUM. A peer that has itself lost quorum still counts as alive.
+// With no quorum members the formula still requires one, so such a cluster never has quorum.
 //
-// A peer that answers this node, and cannot reach it, holds it dead and goes on without it. So its vote does
-// not count here, and neither does that of a peer that has been suspect for long, or has another list of voters: see
-// [Machine.HandleApart]. While another voter list has a quorum, this node has none: see [Machine.HandleConflict].
+// In an asymmetric partition, a peer may acknowledge this node's probes and yet declare it failed, because its own
+// probes do not arrive. That peer's vote does not count here. Neither does the vote of a peer that has been suspect for
+// a long time, or that has a different voter list; see [Machine.HandleApart]. While another voter list has quorum, this
+// node does not; see [Machine.HandleConflict].
 //
-// From there the own status follows (q: in quorum, SUSPECT stands for
-// SUSPECT_NOT_IN_QUORUM):
+// The self status changes as follows, where q means "has quorum" and SUSPECT is short for SUSPECT_NOT_IN_QUORUM:
 //
 //	              q: SELF_ALIVE, NODE_ALIVE, UPDATE_CLUSTER_SIZE,
 //	                 UPDATE_CLUSTER_DOMAINS_ACTIVE_MAP
@@ -42,44 +39,40 @@
 //	    │ DOWN │ until the next Start
 //	    └──────┘
 //
-// [Next] is this picture as a table. UP → SUSPECT arms the quorum timer, which
-// raises TIMEOUT when QuorumTimeout is over. Recovery leaves the timer running:
-// its TIMEOUT finds the node UP, and changes nothing.
+// [Next] implements this diagram as a table. The transition from UP to SUSPECT starts the quorum timer, which raises
+// TIMEOUT after QuorumTimeout. Regaining quorum does not stop the timer, but TIMEOUT has no effect on a node that is
+// UP.
 //
-// # The status of a peer
+// # Peer status
 //
-// A peer has the status that the local failure detector gives it: UP while it is
-// held alive, DOWN once it failed or left. With FAILURE_DOMAINS a lost peer is
-// not DOWN at once, for its whole domain may merely be cut off from here, and go
-// on working behind the cut. So the other nodes of its domain are asked, by the
-// owner of the machine:
+// A peer's status comes from the local failure detector: UP while it is alive, and DOWN once it has failed or left.
+// With FAILURE_DOMAINS, a failed peer does not become DOWN immediately, because its whole domain may be partitioned
+// from this node and still running. The caller first pings the peer's siblings, which are the other nodes in its
+// domain:
 //
-//	peer lost ──▶ domain inactive, or ours ───────────────▶ DOWN
-//	          ├─▶ no sibling to ask ──────────────────────▶ SUSPECT_DOWN
-//	          └─▶ ask siblings ──▶ one answers ───────────▶ DOWN
-//	                           └─▶ none answers ──────────▶ SUSPECT_DOWN
+//	peer fails ──▶ its domain is inactive, or is ours ─────▶ DOWN
+//	           ├─▶ it has no siblings ─────────────────────▶ SUSPECT_DOWN
+//	           └─▶ ping siblings ──▶ one responds ─────────▶ DOWN
+//	                             └─▶ none responds ────────▶ SUSPECT_DOWN
 //
-//	SUSPECT_DOWN ──▶ probation over, we are UP ───────────▶ DOWN
-//	             └─▶ probation over, we are not UP ───────▶ probation again
+//	SUSPECT_DOWN ──▶ probation ends, this node is UP ──────▶ DOWN
+//	             └─▶ probation ends, this node is not UP ──▶ probation restarts
 //
-// Each of the verdicts in the first block raises NODE_LEAVE. An alive peer is UP whatever went before.
-// Neither SUSPECT_DOWN nor DOWN counts as alive, so the end of a probation needs no event.
+// Each outcome in the first block raises NODE_LEAVE. A live peer becomes UP regardless of its previous status. Neither
+// SUSPECT_DOWN nor DOWN counts as alive, so the end of probation raises no event.
 //
-// # Departures from libopenstorage/gossip
+// # Differences from libopenstorage/gossip
 //
-//   - Member counts given before Start are remembered; there they are lost, and a
-//     lone node of five is UP.
-//   - The own entry is never removed.
-//   - A change of the own domain re-evaluates the quorum at once, and takes the
-//     own vote along. There it waits for some later event.
-//   - A domain dropped from the active map is a change of that map.
-//   - Siblings are asked in parallel, and a peer that is alive again cancels the
-//     question.
-//   - A peer's status comes from what the detector holds true, never from a
-//     message that the detector has not accepted.
+//   - A cluster size set before Start is kept. The original discards it, so a lone node out of five is UP.
+//   - This node's own entry is never removed.
+//   - Changing this node's domain moves its vote and reevaluates quorum immediately. The original waits for a later
+//     event.
+//   - Removing a domain from the active map counts as a change of the map.
+//   - Siblings are pinged in parallel, and the check is canceled if the peer comes back.
+//   - A peer's status follows the failure detector, never a message that the detector has rejected.
 //
-// # What it does not do
+// # Non-goals
 //
-// It does not elect anybody, and it does not agree with other nodes: every node
-// judges by what it sees. It does not ping; it says who should be pinged.
+// The package provides neither leader election nor consensus: each node decides from its own view. It sends no pings;
+// it only reports which nodes the caller should ping.
 package quorum

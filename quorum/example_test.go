@@ -8,7 +8,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// One node of three, from its start to the loss of its quorum.
+// One node in a cluster of three gains quorum, and then loses it.
 func Example() {
 	m := quorum.New("a", "")
 	m.Start(quorum.StartConfig{QuorumTimeout: time.Minute})
@@ -38,8 +38,8 @@ func Example() {
 	//  69s  a: NODE_STATUS_SUSPECT_NOT_IN_QUORUM -> NODE_STATUS_NOT_IN_QUORUM
 }
 
-// A peer of another failure domain is lost, and its sibling does not answer, so the whole domain
-// may be cut off.
+// A peer in another failure domain fails and its sibling does not respond, so the whole domain
+// may be partitioned from this node.
 func ExampleMachine_HandleSiblingAnswer() {
 	m := quorum.New("a", "east")
 	m.Start(quorum.StartConfig{
@@ -57,22 +57,22 @@ func ExampleMachine_HandleSiblingAnswer() {
 
 	m.HandlePeerLeft(5*time.Second, "c")
 	for _, sibling := range m.TakeSiblings() {
-		fmt.Println("c is lost: ask", sibling)
+		fmt.Println("c failed: ping", sibling)
 		m.HandleSiblingAnswer(6*time.Second, sibling, false)
 	}
 	c, _ := m.Node("c")
-	fmt.Println(c.Status, "and the own status is", m.SelfStatus())
+	fmt.Println(c.Status, "and the self status is", m.SelfStatus())
 
 	m.HandleTimeout(6*time.Second + time.Minute)
 	c, _ = m.Node("c")
 	fmt.Println("after probation", c.Status)
 	// Output:
-	// c is lost: ask d
-	// NODE_STATUS_SUSPECT_DOWN and the own status is NODE_STATUS_UP
+	// c failed: ping d
+	// NODE_STATUS_SUSPECT_DOWN and the self status is NODE_STATUS_UP
 	// after probation NODE_STATUS_DOWN
 }
 
-// The table can be read without a machine.
+// The transition function can be used without a Machine.
 func ExampleNext() {
 	const suspect = types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM
 	fmt.Println(quorum.Next(suspect, types.NODE_ALIVE, true))

@@ -11,60 +11,60 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Machine has the statuses of all known nodes, and moves them:
+// A Machine is the quorum state machine of one node. It holds the statuses of all known nodes, and has three groups of
+// methods:
 //
-//   - HandleX(now, …): something has happened. Ignored unless the machine runs.
-//   - UpdateX, SetX, AddNode, RemoveNode: the program wants something.
-//   - TakeChanges, TakeSiblings, NextDeadline: the results, to be taken after each of these calls.
+//   - The Handle methods report events. They have no effect unless the machine is running.
+//   - The Update and Set methods, AddNode and RemoveNode apply the application's configuration.
+//   - TakeChanges, TakeSiblings and NextDeadline return the output. Call them after each input.
 //
-// now is the time since any moment, and never goes back. A Machine is not safe for concurrent
-// use: its owner holds one lock.
+// The now argument is monotonic time since an arbitrary origin. A Machine is not safe for concurrent use.
 type Machine struct {
 	self    types.NodeId
 	running bool
 	rivaled bool // another voter list has a quorum: see HandleConflict
 	cfg     StartConfig
-	status  types.NodeStatus // ours, whatever the program has written over it
+	status  types.NodeStatus // the real self status, even if the application has overridden it
 	timeout time.Duration    // when TIMEOUT is raised
 	nodes   map[types.NodeId]*node
-	counted map[types.NodeId]string        // the quorum members that UpdateCluster has named, and their domains
-	suspect map[types.NodeId]time.Duration // when to judge peers that are SUSPECT_DOWN
+	counted map[types.NodeId]string        // the quorum members from UpdateCluster, with their domains
+	suspect map[types.NodeId]time.Duration // end of probation for each SUSPECT_DOWN peer
 
 	changes  []Change
 	siblings []types.NodeId
 }
 
-// A Node is what is known about one node.
+// A Node is the state of one known node.
 type Node struct {
-	// Status is ours for this node itself. Of a peer, it is the verdict of the failure detector, or what
-	// the program has written.
+	// Status is the self status for this node. For a peer it is the result of the failure detector, or a status that
+	// the application has set.
 	Status       types.NodeStatus
-	QuorumMember bool   // it has a vote
-	Domain       string // its failure domain
+	QuorumMember bool   // the node is a voter
+	Domain       string // the node's failure domain
 }
 
 type node struct {
 	Node
-	judged  bool           // the failure detector of this run has given the status
-	apart   bool           // the peer is alive, and its vote does not count here: see HandleApart
-	waiting []types.NodeId // the peer is lost, and these siblings were asked and may still answer
+	judged  bool           // the status came from the failure detector in this run
+	apart   bool           // the peer is alive, but its vote does not count: see HandleApart
+	waiting []types.NodeId // the peer has failed, and pings to these siblings are outstanding
 }
 
 const never = time.Duration(math.MaxInt64)
 
-// StartConfig holds the settings from one Start to the next.
+// StartConfig holds the settings for one run, from Start to the next Start.
 type StartConfig struct {
-	Provider      types.QuorumProvider          // the rule; an unknown number means FAILURE_DOMAINS
-	ActiveMap     types.ClusterDomainsActiveMap // which failure domains count
-	Domains       map[types.NodeId]string       // those of seeds, which are asked as siblings until UpdateCluster
+	Provider      types.QuorumProvider          // the quorum rule; an unknown value means FAILURE_DOMAINS
+	ActiveMap     types.ClusterDomainsActiveMap // which failure domains are active
+	Domains       map[types.NodeId]string       // the domains of the seeds, used to find siblings until UpdateCluster
 	QuorumTimeout time.Duration                 // how long the node stays SUSPECT_NOT_IN_QUORUM
-	Probation     time.Duration                 // how long a peer stays SUSPECT_DOWN; zero: a minute
+	Probation     time.Duration                 // how long a peer stays SUSPECT_DOWN; zero means one minute
 }
 
-// ErrUnknownNode means that neither UpdateCluster nor AddNode has named a node.
+// ErrUnknownNode is returned for a node that neither UpdateCluster nor AddNode has added.
 var ErrUnknownNode = errors.New("unknown node")
 
-// New returns a machine that knows one node, itself, and does not run.
+// New returns a stopped machine that knows only this node.
 func New(self types.NodeId, domain string) *Machine {
 	own := &node{Node: Node{Status: types.NODE_STATUS_NOT_IN_QUORUM, Domain: domain}}
 	return &Machine{
@@ -72,8 +72,8 @@ func New(self types.NodeId, domain string) *Machine {
 	}
 }
 
-// Start begins a run: the node is NOT_IN_QUORUM, and peers that the failure detector of an earlier
-// run has judged are DOWN. A status that the program has written stays.
+// Start begins a run. This node becomes NOT_IN_QUORUM, and peers whose status came from the failure detector in an
+// earlier run become DOWN. Peer statuses that the application has set are kept.
 func (m *Machine) Start(cfg StartConfig) {
 	m.Stop()
 	if cfg.Probation == 0 {
@@ -91,7 +91,7 @@ func (m *Machine) Start(cfg StartConfig) {
 	m.set(m.self, m.status)
 }
 
-// Stop ends the run. All statuses stay what they are.
+// Stop ends the run. All statuses keep their values.
 func (m *Machine) Stop() {
 	m.running, m.rivaled, m.timeout, m.siblings = false, false, never, nil
 	clear(m.suspect)
@@ -100,11 +100,11 @@ func (m *Machine) Stop() {
 	}
 }
 
-// A Change says that the status of a known node has changed.
+// A Change is a status transition of a known node.
 type Change struct {
 	ID       types.NodeId
 	From, To types.NodeStatus
-	Self     bool // the node is this one
+	Self     bool // the node is this node
 }
 
 // TakeChanges returns the changes since the last call, in order.
@@ -114,8 +114,8 @@ func (m *Machine) TakeChanges() []Change {
 	return changes
 }
 
-// TakeSiblings returns the nodes to ping since the last call, because peers of their domain are
-// lost. Call HandleSiblingAnswer with the outcome of each ping.
+// TakeSiblings returns the nodes that the caller should ping because a peer in their domain has failed since the last
+// call. Report the result of each ping to [Machine.HandleSiblingAnswer].
 func (m *Machine) TakeSiblings() []types.NodeId {
 	siblings := m.siblings
 	m.siblings = nil
@@ -131,9 +131,9 @@ func (m *Machine) set(id types.NodeId, status types.NodeStatus) {
 	}
 }
 
-// HandleEvent handles SELF_ALIVE when the node has joined, and SELF_LEAVE when it leaves or was replaced. All
-// other events come from other methods. Our own status is written after each, also if the program has
-// written another one.
+// HandleEvent applies an event. Callers pass SELF_ALIVE when the node has joined, and SELF_LEAVE when it leaves or is
+// replaced; other methods raise the remaining events. Every event rewrites the self status, even if the application has
+// overridden it.
 func (m *Machine) HandleEvent(now time.Duration, event types.StateEvent) {
 	if !m.running {
 		return
@@ -143,11 +143,11 @@ func (m *Machine) HandleEvent(now time.Duration, event types.StateEvent) {
 	m.set(m.self, m.status)
 	if from == types.NODE_STATUS_UP && m.status == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM {
 		m.timeout = after(now, m.cfg.QuorumTimeout)
-		m.HandleTimeout(now) // it may be zero
+		m.HandleTimeout(now) // QuorumTimeout may be zero
 	}
 }
 
-// after is d later than now.
+// after returns now + d, saturating at never.
 func after(now, d time.Duration) time.Duration {
 	if now > 0 && d > never-now {
 		return never
@@ -155,7 +155,7 @@ func after(now, d time.Duration) time.Duration {
 	return now + d
 }
 
-// NextDeadline is when to call HandleTimeout, if ever.
+// NextDeadline returns when HandleTimeout should next be called. ok is false if no timer is pending.
 func (m *Machine) NextDeadline() (at time.Duration, ok bool) {
 	at = m.timeout
 	for _, until := range m.suspect {
@@ -164,14 +164,14 @@ func (m *Machine) NextDeadline() (at time.Duration, ok bool) {
 	return at, at < never
 }
 
-// HandleTimeout does what is due.
+// HandleTimeout fires the quorum timer and the probation timers that have expired.
 func (m *Machine) HandleTimeout(now time.Duration) {
 	if now >= m.timeout && m.timeout < never {
 		m.timeout = never
 		m.HandleEvent(now, types.TIMEOUT)
 	}
 	if len(m.suspect) == 0 {
-		return // as most of the time
+		return // the common case
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.suspect)) {
 		switch {
@@ -180,13 +180,13 @@ func (m *Machine) HandleTimeout(now time.Duration) {
 			delete(m.suspect, id)
 			m.set(id, types.NODE_STATUS_DOWN)
 		default:
-			m.suspect[id] = after(now, m.cfg.Probation) // we may be cut off ourselves
+			m.suspect[id] = after(now, m.cfg.Probation) // this node may be the partitioned one
 		}
 	}
 }
 
-// HandlePeerAlive is called when the failure detector begins to hold a peer alive, and for each live peer
-// that has just become known. The peer becomes UP, whatever it was before.
+// HandlePeerAlive marks a peer UP, regardless of its previous status. Call it when the failure detector reports the
+// peer alive, and for each live peer that has just become known.
 func (m *Machine) HandlePeerAlive(now time.Duration, id types.NodeId) {
 	if n := m.peer(id); n != nil {
 		if n.Status == types.NODE_STATUS_UP {
@@ -198,15 +198,15 @@ func (m *Machine) HandlePeerAlive(now time.Duration, id types.NodeId) {
 	}
 }
 
-// HandlePeerLeft is called when the failure detector holds a peer dead, or it has left. The peer becomes
-// DOWN, or keeps its status until its siblings were asked.
+// HandlePeerLeft reports that a peer has failed or left. The peer becomes DOWN or, under FAILURE_DOMAINS, may keep its
+// status until its siblings have been pinged; see the package documentation.
 func (m *Machine) HandlePeerLeft(now time.Duration, id types.NodeId) {
 	n := m.peer(id)
 	switch {
 	case n == nil:
-	case !m.rule().domains, !m.DomainActive(n.Domain), n.Domain == m.SelfDomain(): // we are a sibling, and reach ourselves
+	case !m.rule().domains, !m.DomainActive(n.Domain), n.Domain == m.SelfDomain(): // in our own domain, this node is a reachable sibling
 		m.judge(now, id, types.NODE_STATUS_DOWN, types.NODE_LEAVE)
-	case len(n.waiting) > 0: // they are being asked
+	case len(n.waiting) > 0: // sibling pings are already outstanding
 	default:
 		if n.waiting = m.siblingsOf(id); len(n.waiting) == 0 {
 			m.judge(now, id, types.NODE_STATUS_SUSPECT_DOWN, types.NODE_LEAVE)
@@ -215,13 +215,13 @@ func (m *Machine) HandlePeerLeft(now time.Duration, id types.NodeId) {
 	}
 }
 
-// HandleApart is called after any change with those of the live peers that vote for others: they do not list this node, have been
-// suspect for long, or have another list of voters.
+// HandleApart excludes the votes of the live peers for which apart returns true: peers that do not list this node, have
+// been suspect for a long time, or have a different voter list. Call it after any change in these conditions.
 func (m *Machine) HandleApart(now time.Duration, apart func(types.NodeId) bool) {
 	lost, back := false, false
 	for id, n := range m.nodes {
 		if len(n.waiting) > 0 {
-			continue // it is lost, and keeps its status for a moment. That must not give it its vote back
+			continue // the peer has failed and only keeps its status briefly; its vote must not return
 		}
 		if is := m.running && id != m.self && apart(id); is != n.apart {
 			n.apart, lost, back = is, lost || is, back || !is
@@ -235,8 +235,8 @@ func (m *Machine) HandleApart(now time.Duration, apart func(types.NodeId) bool) 
 	}
 }
 
-// HandleConflict says whether live peers form a quorum for another voter list. While they do, this node is not in quorum, however
-// many votes it has.
+// HandleConflict reports whether live peers form a quorum for a different voter list. While they do, this node has no
+// quorum, however many votes it has.
 func (m *Machine) HandleConflict(now time.Duration, conflict bool) {
 	if !m.running || conflict == m.rivaled {
 		return
@@ -249,8 +249,8 @@ func (m *Machine) HandleConflict(now time.Duration, conflict bool) {
 	}
 }
 
-// HandleSiblingAnswer says whether a sibling has answered. If one does, the domain is there, and the peers that
-// were lost are DOWN. If none does, they are SUSPECT_DOWN.
+// HandleSiblingAnswer reports the result of pinging a sibling. If any sibling responds, the domain is reachable and its
+// failed peers become DOWN. If none does, they become SUSPECT_DOWN.
 func (m *Machine) HandleSiblingAnswer(now time.Duration, sibling types.NodeId, answered bool) {
 	for _, id := range m.Nodes() {
 		n := m.nodes[id]
@@ -267,7 +267,7 @@ func (m *Machine) HandleSiblingAnswer(now time.Duration, sibling types.NodeId, a
 	}
 }
 
-// siblingsOf are the other nodes of its domain.
+// siblingsOf returns the other nodes in the peer's domain.
 func (m *Machine) siblingsOf(peer types.NodeId) (ids []types.NodeId) {
 	domain := m.nodes[peer].Domain
 	for id, n := range m.nodes {
@@ -283,7 +283,7 @@ func (m *Machine) siblingsOf(peer types.NodeId) (ids []types.NodeId) {
 	return ids
 }
 
-// peer returns a known peer; nil, if there is none, or the machine does not run.
+// peer returns a known peer, or nil if it is unknown or the machine is stopped.
 func (m *Machine) peer(id types.NodeId) *node {
 	if !m.running || id == m.self {
 		return nil
@@ -291,7 +291,7 @@ func (m *Machine) peer(id types.NodeId) *node {
 	return m.nodes[id]
 }
 
-// judge gives a peer the status that the failure detector has found.
+// judge sets a peer's status from the failure detector, and raises event.
 func (m *Machine) judge(now time.Duration, id types.NodeId, status types.NodeStatus, event types.StateEvent) {
 	n := m.nodes[id]
 	n.judged, n.waiting = true, nil
@@ -304,9 +304,9 @@ func (m *Machine) judge(now time.Duration, id types.NodeId, status types.NodeSta
 	m.HandleEvent(now, event)
 }
 
-// UpdateCluster says which nodes there are, and which of them are quorum members. New ones are DOWN, and are
-// returned; those that are not named are removed. The own node always stays, but without a vote if it is not
-// named. The number of quorum members named here stays the size of the cluster until the next call.
+// UpdateCluster replaces the set of known nodes and specifies the quorum members. New nodes start as DOWN and are
+// returned; nodes missing from peers are removed. This node is never removed, but loses its vote if it is missing. The
+// number of quorum members in peers is the cluster size until the next call.
 func (m *Machine) UpdateCluster(now time.Duration, peers map[types.NodeId]types.NodeUpdate) (added []types.NodeId) {
 	for id := range m.nodes {
 		if _, named := peers[id]; !named && id != m.self {
@@ -330,8 +330,8 @@ func (m *Machine) UpdateCluster(now time.Duration, peers map[types.NodeId]types.
 	return added
 }
 
-// UpdateActiveMap says which failure domains are active. It does nothing before Start, and if the rule does
-// not use domains.
+// UpdateActiveMap sets which failure domains are active. It has no effect before Start, or if the quorum rule ignores
+// domains.
 func (m *Machine) UpdateActiveMap(now time.Duration, active types.ClusterDomainsActiveMap) {
 	if m.running && m.rule().domains && !maps.Equal(m.cfg.ActiveMap, active) {
 		m.cfg.ActiveMap = maps.Clone(active)
@@ -339,7 +339,7 @@ func (m *Machine) UpdateActiveMap(now time.Duration, active types.ClusterDomains
 	}
 }
 
-// SetSelfDomain moves this node to another failure domain, and its vote with it.
+// SetSelfDomain moves this node, and its vote, to another failure domain.
 func (m *Machine) SetSelfDomain(now time.Duration, domain string) {
 	own := m.nodes[m.self]
 	if own.Domain == domain {
@@ -352,8 +352,8 @@ func (m *Machine) SetSelfDomain(now time.Duration, domain string) {
 	m.HandleEvent(now, types.UPDATE_CLUSTER_DOMAINS_ACTIVE_MAP)
 }
 
-// AddNode makes a node known, or changes what is known about it. The size of the cluster stays, and quorum is
-// looked at with the next event.
+// AddNode adds a node, or updates a known one. The cluster size is unchanged, and quorum is reevaluated at the next
+// event.
 func (m *Machine) AddNode(id types.NodeId, status types.NodeStatus, quorumMember bool, domain string) {
 	if m.nodes[id] == nil {
 		m.nodes[id] = &node{Node: Node{Status: status}}
@@ -362,7 +362,8 @@ func (m *Machine) AddNode(id types.NodeId, status types.NodeStatus, quorumMember
 	_ = m.SetStatus(id, status)
 }
 
-// RemoveNode removes a peer. The size of the cluster stays, and quorum is decided again with the next event.
+// RemoveNode removes a peer. The cluster size is unchanged, and quorum is reevaluated at the next event. It returns an
+// error for this node, and [ErrUnknownNode] for an unknown one.
 func (m *Machine) RemoveNode(id types.NodeId) error {
 	if id == m.self {
 		return errors.New("quorum: a node cannot remove itself")
@@ -380,8 +381,8 @@ func (m *Machine) forget(id types.NodeId) {
 	delete(m.cfg.Domains, id)
 }
 
-// SetStatus writes the status of a known node. Quorum is decided again with the next event, which also writes our
-// own status again.
+// SetStatus overrides the status of a known node, or returns [ErrUnknownNode]. The next event reevaluates quorum and
+// restores the self status.
 func (m *Machine) SetStatus(id types.NodeId, status types.NodeStatus) error {
 	n := m.nodes[id]
 	if n == nil {

@@ -2,14 +2,14 @@ package quorum
 
 import "github.com/nekton-go/nekton/types"
 
-// A rule says when a node is in quorum.
+// A rule defines when a node has quorum.
 type rule struct {
 	domains bool                  // only nodes in active failure domains count
 	needed  func(members int) int // how many quorum members must be alive
 }
 
-// ruleOf returns the rule of a provider. A number that is no provider means FAILURE_DOMAINS, as in
-// libopenstorage/gossip, and known is false. A new rule is a case here, and a constant beside those of types.
+// ruleOf returns the rule of a provider. An unknown value selects FAILURE_DOMAINS, as in libopenstorage/gossip, and
+// known is false. To add a rule, add a case here and a constant to package types.
 func ruleOf(p types.QuorumProvider) (r rule, known bool) {
 	majority := func(members int) int { return members/2 + 1 }
 	switch p {
@@ -21,13 +21,13 @@ func ruleOf(p types.QuorumProvider) (r rule, known bool) {
 	return rule{domains: true, needed: majority}, p == types.QUORUM_PROVIDER_FAILURE_DOMAINS
 }
 
-// IsRule reports whether there is a rule of that number.
+// IsRule reports whether p is a known quorum provider.
 func IsRule(p types.QuorumProvider) bool {
 	_, known := ruleOf(p)
 	return known
 }
 
-// rule is the rule of this machine.
+// rule returns the machine's quorum rule.
 func (m *Machine) rule() rule {
 	r, _ := ruleOf(m.cfg.Provider)
 	return r

@@ -2,11 +2,10 @@ package quorum
 
 import "github.com/nekton-go/nekton/types"
 
-// Next returns the own status that follows status when event happens, inQuorum
-// being the provider's decision at that moment. It is the whole status machine.
+// Next is the transition function of the self status. It returns the status that follows status on event, where
+// inQuorum is the provider's decision at that moment.
 //
-// A status that is no own status, and an event that does not exist, change
-// nothing.
+// If status is not a self status, or event is unknown, Next returns status unchanged.
 func Next(status types.NodeStatus, event types.StateEvent, inQuorum bool) types.NodeStatus {
 	const (
 		out     = types.NODE_STATUS_NOT_IN_QUORUM
@@ -16,8 +15,8 @@ func Next(status types.NodeStatus, event types.StateEvent, inQuorum bool) types.
 	)
 	type cell struct{ inQuorum, otherwise types.NodeStatus }
 
-	// Three entries are surprising, but intended: SELF_ALIVE does not clear a suspicion, NODE_LEAVE never
-	// lifts the status even when there is a quorum, and TIMEOUT does not lift NOT_IN_QUORUM.
+	// Three entries are surprising but intended: SELF_ALIVE does not clear SUSPECT_NOT_IN_QUORUM, NODE_LEAVE never
+	// improves the status even with quorum, and TIMEOUT does not clear NOT_IN_QUORUM.
 	table := [...][4]cell{
 		//                                       NOT_IN_QUORUM UP             SUSPECT_NOT_IN_QUORUM DOWN
 		types.SELF_ALIVE:                        {{up, out}, {up, up}, {suspect, suspect}, {down, down}},

@@ -8,54 +8,52 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// The defaults of [Config], and the limits that are not configurable.
+// Defaults for [Config], and fixed limits. All are in bytes.
 const (
-	// DefaultMaxKey is the longest key. Bytes.
+	// DefaultMaxKey is the default limit on the length of a key.
 	DefaultMaxKey = 256
-	// DefaultMaxValue is the largest encoded value. A text of 1 MiB fits, encoded. Bytes.
+	// DefaultMaxValue is the default limit on the size of an encoded value. A 1 MiB string fits after encoding.
 	DefaultMaxValue = 2 << 20
-	// DefaultMaxRecord is the largest map of one node. Bytes.
+	// DefaultMaxRecord is the default limit on the size of one node's map.
 	DefaultMaxRecord = 4 << 20
-	// DefaultMaxBytes is how much is held of all nodes. Bytes.
+	// DefaultMaxBytes is the default limit on the total size of all maps.
 	DefaultMaxBytes = 256 << 20
 
-	// MaxIDLen is the longest node id. Bytes.
+	// MaxIDLen is the maximum length of a node ID.
 	MaxIDLen = 255
 
-	// entryOverhead is the memory that an entry takes besides its key and value. Bytes.
+	// entryOverhead is the memory that an entry uses in addition to its key and value.
 	entryOverhead = 128
 )
 
-// Config holds the settings of a [Store]. They are read once, by [New]. The
-// members of a cluster need similar limits: a value that its owner may publish and a replica refuses
-// never arrives there. A replica takes keys and values of up to four times its own limits.
+// Config holds the settings of a [Store], which [New] reads once. Members of a cluster should use similar limits,
+// because a value that a replica rejects never arrives there. Replicas accept keys and values of up to four times their
+// own MaxKey and MaxValue.
 type Config struct {
-	// Self is the id of the node that owns the store: 1 to [MaxIDLen] bytes.
-	// Required.
+	// Self is the ID of the local node, 1 to [MaxIDLen] bytes. It is required.
 	Self types.NodeId
-	// MaxKey is the longest key, in bytes. If zero, [DefaultMaxKey].
+	// MaxKey limits the length of a key, in bytes. Zero means [DefaultMaxKey].
 	MaxKey int
-	// MaxValue is the largest value, in bytes. If zero, [DefaultMaxValue].
+	// MaxValue limits the size of a value, in bytes. Zero means [DefaultMaxValue].
 	MaxValue int
-	// MaxRecord is the largest map of one node, in bytes, 128 for each key included.
-	// If zero, [DefaultMaxRecord].
+	// MaxRecord limits the size of one node's map, in bytes, including 128 bytes of overhead per key. Zero means
+	// [DefaultMaxRecord].
 	MaxRecord int
-	// MaxBytes is the size of all maps together, counted alike. If zero,
-	// [DefaultMaxBytes].
+	// MaxBytes limits the total size of all maps, counted the same way. Zero means [DefaultMaxBytes].
 	MaxBytes int
-	// Known, if given, says whether the program has named a node. Maps of nodes that it has not named are
-	// taken in only while half of MaxBytes is free. It must not call the store.
+	// Known, if not nil, reports whether the application has configured a node. Entries of other nodes are accepted
+	// only while the store is at most half full. Known must not call the store.
 	Known func(types.NodeId) bool
 }
 
-// noLimit is the highest limit, so that several times a limit is still an int.
+// noLimit caps every limit, so that multiples of a limit do not overflow an int.
 const noLimit = math.MaxInt / (replicaTakes + 1)
 
-// withDefaults replaces zeros and reports all problems at once.
+// withDefaults fills in defaults, and reports all invalid fields at once.
 func (cfg Config) withDefaults() (Config, error) {
 	var errs []error
 	if n := len(cfg.Self); n == 0 || n > MaxIDLen {
-		errs = append(errs, fmt.Errorf("the id of this node, Self, has %d bytes, want 1 to %d", n, MaxIDLen))
+		errs = append(errs, fmt.Errorf("node ID (Self) is %d bytes long, want 1 to %d", n, MaxIDLen))
 	}
 	for _, limit := range []struct {
 		name  string

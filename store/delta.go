@@ -10,16 +10,16 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A delta is news of one map: some of its entries, and for which versions these are all.
+// A delta is an update to one map: some of its entries, and the version range for which they are complete.
 //
 //	64 │ id │ generation │ boot │ from │ to │ all, 0 or 1 │ updated 8 │ entries, to the end:
 //	   key │ version │ 0 if it was deleted, or 1 more than the length of the value │ value
 //
-// A copy that is complete up to from, and takes in the entries, is complete up to to. If all is 1,
-// these are all entries up to to. Then this holds for every copy, and keys that are not listed are
-// deleted. Updated is the owner's wall clock at its newest change, in nanoseconds since 1970.
+// A replica that is complete up to from is complete up to to after merging the entries. If all is 1, the delta has
+// every entry up to to. Any replica is then complete after merging it, and deletes the keys that are not listed.
+// updated is the owner's wall clock at its latest change, in Unix nanoseconds.
 type delta struct {
-	id       []byte // part of the bytes it was read from
+	id       []byte // aliases the input
 	life     Life
 	from, to Version
 	all      bool
@@ -27,7 +27,7 @@ type delta struct {
 	entries  reader
 }
 
-// newest is the highest version that a delta speaks of.
+// newest returns the highest version that the delta mentions.
 func (d delta) newest() Version {
 	newest := d.to
 	for len(d.entries.B) > 0 {
@@ -40,11 +40,12 @@ func (d delta) newest() Version {
 // begin is the first byte of a delta.
 const begin = 'd'
 
-// AppendNews appends the entries of id that were told less than copies times: the least told first,
-// among equals the newest. An entry that does not fit into room bytes is left out, and does not
-// delay others. It returns b unchanged if nothing is news, or nothing fits.
+// AppendNews appends a delta to gossip. It holds the entries of id that have been transmitted fewer than copies times,
+// least transmitted first and then newest first. An entry that does not fit in room bytes is skipped, and does not
+// delay the others. If there is nothing to transmit or nothing fits, b is returned unchanged.
 //
-// What was told as often once is no news any more, also for more copies. But 256 copies or more stand for all entries.
+// An entry that has reached the retransmit limit stays retired even if a later call passes a higher copies. As an
+// exception, a copies of 256 or more selects all entries.
 func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	r := s.records[id]
 	if r == nil {
@@ -52,7 +53,7 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	}
 	r.news = r.news[:min(copies, len(r.news))]
 	room -= r.headLen()
-	fitting := make([]*entry, 0, 8) // as a rule on the stack
+	fitting := make([]*entry, 0, 8) // usually on the stack
 	for _, told := range r.news {
 		for e := range told.Backward() {
 			if n := e.wireLen(); n <= room {
@@ -75,19 +76,19 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 		return b
 	}
 	from, all := r.leftOut(fitting)
-	if s.Lacks(id) { // the reader has to learn it, too
+	if s.Lacks(id) { // the receiver must learn of the gap too
 		from, all = max(from, r.missed), false
 	}
 	return r.appendDelta(b, from, r.whole, all, fitting)
 }
 
-// maxTold is how often an entry is told as news, at most.
+// maxTold is the highest retransmit limit for an entry.
 const maxTold = 255
 
-// shortestEntry is what the shortest entry needs in a delta. Bytes.
+// shortestEntry is the minimum encoded size of an entry, in bytes.
 const shortestEntry = 3
 
-// addOld adds other entries, as far as there is room, the newest first.
+// addOld adds the remaining entries that fit in room, newest first.
 func (r *record) addOld(entries []*entry, room int) []*entry {
 	news := make(map[*entry]bool, len(entries))
 	for _, e := range entries {
@@ -104,8 +105,8 @@ func (r *record) addOld(entries []*entry, room int) []*entry {
 	return entries
 }
 
-// leftOut returns the highest version of an entry that is not in a list, up to where the record is complete. If there is none,
-// the list is all, from the newest deletion that is forgotten. It sorts the list.
+// leftOut returns the highest version, up to r.whole, of an entry that list omits. If list omits none, all is true and
+// from is the version of the newest discarded tombstone. It sorts list.
 func (r *record) leftOut(list []*entry) (from Version, all bool) {
 	slices.SortFunc(list, func(a, b *entry) int { return cmp.Compare(b.order, a.order) })
 	next := 0
@@ -119,8 +120,9 @@ func (r *record) leftOut(list []*entry) (from Version, all bool) {
 	return r.floor, true
 }
 
-// AppendNotice appends a delta without entries, if there is news that was told less than copies times, or that we lack
-// ourselves. It is for news that has no room, or is not here yet. Its reader learns that there is something.
+// AppendNotice appends a delta without entries, which tells the receiver that there are changes to fetch. It is for
+// changes that do not fit in a packet or have not arrived here yet. It returns b unchanged unless id has entries
+// transmitted fewer than copies times, or [Store.Lacks] is true.
 func (s *Store) AppendNotice(b []byte, id types.NodeId, copies int) []byte {
 	r := s.records[id]
 	if r == nil {
@@ -136,9 +138,9 @@ func (s *Store) AppendNotice(b []byte, id types.NodeId, copies int) []byte {
 	return r.appendDelta(b, max(r.missed, r.whole), r.whole, false, nil)
 }
 
-// AppendDelta appends what the holder of a digest lacks of id. It returns b unchanged if
-// that is nothing, or if the digest cannot be read. An empty digest describes nothing. What is beyond
-// MaxDelta waits for the next digest.
+// AppendDelta appends the changes to the map of id that the sender of digest is missing. An empty digest means that the
+// sender holds nothing. If nothing is missing or the digest is malformed, b is returned unchanged. Changes beyond
+// [MaxDelta] are left for the next exchange.
 func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	r := s.records[id]
 	d, err := parseDigest(digest)
@@ -147,7 +149,7 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	}
 	from := d.whole
 	if r.life != d.life || from < r.floor {
-		from = 0 // we have forgotten what was deleted since
+		from = 0 // tombstones since then have been discarded
 	}
 	var lacking []*entry
 	for e := range r.versions.Backward() {
@@ -159,7 +161,7 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	slices.Reverse(lacking)
 	to, size := r.whole, 0
 	for i, e := range lacking {
-		if size += e.wireLen(); size >= MaxDelta && e.version >= r.floor { // or the next digest would be below it, too
+		if size += e.wireLen(); size >= MaxDelta && e.version >= r.floor { // stopping below the floor would restart the next exchange from 0
 			lacking, to = lacking[:i+1], min(to, e.version)
 			break
 		}
@@ -167,9 +169,8 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	return r.appendDelta(b, max(from, r.floor), to, from == 0, lacking)
 }
 
-// MaxDelta is the length at which a delta takes no further entry, so that slow networks carry it in time.
-// It is longer only if deletions were forgotten that the reader may have missed.
-// Bytes.
+// MaxDelta is the size in bytes at which a delta stops taking entries, so that it crosses a slow network before the
+// timeout. A delta continues past it only if the receiver may have missed discarded tombstones.
 const MaxDelta = 2 << 20
 
 func (r *record) appendDelta(b []byte, from, to Version, all bool, entries []*entry) []byte {
@@ -194,19 +195,19 @@ func (r *record) appendDelta(b []byte, from, to Version, all bool, entries []*en
 	return b
 }
 
-// headLen is what a delta of r needs before its entries, at most.
+// headLen returns the maximum size of the header of a delta of r.
 func (r *record) headLen() int {
 	life := fields.Size(r.life.Generation) + fields.Size(r.life.Boot)
 	return 1 + fields.Size(uint64(len(r.id))) + len(r.id) + life + 2*fields.Size(uint64(r.whole)) + 1 + 8
 }
 
-// wireLen is what an entry needs in a delta.
+// wireLen returns the encoded size of the entry.
 func (e *entry) wireLen() int {
 	return fields.Size(uint64(len(e.key))) + len(e.key) + fields.Size(uint64(e.version)) + fields.Size(uint64(len(e.value))+1) + len(e.value)
 }
 
-// About returns whose map a delta is about, as it stands in the bytes, and the life in
-// which it was published. The rest of the bytes may be anything.
+// About returns the node ID and process instance from the header of a delta, without validating the rest. id aliases
+// delta. ok is false if the header is malformed.
 func About(delta []byte) (id []byte, life Life, ok bool) {
 	r := reader{fields.Reader{B: delta}}
 	ok = r.Byte() == begin
@@ -214,7 +215,7 @@ func About(delta []byte) (id []byte, life Life, ok bool) {
 	return id, life, ok && !r.Bad && len(id) > 0 && len(id) <= MaxIDLen
 }
 
-// parseDelta reads a delta, and its entries once, to check that they can be read.
+// parseDelta parses a delta, and validates the encoding of all its entries.
 func parseDelta(b []byte) (d delta, err error) {
 	r := reader{fields.Reader{B: b}}
 	ok := r.Byte() == begin
@@ -242,6 +243,6 @@ func (r *reader) entry() (key []byte, version Version, value []byte, deleted boo
 	if deleted = size == 0; !deleted {
 		value = r.Take(size - 1)
 	}
-	r.Bad = r.Bad || version == 0 // the first change is 1
+	r.Bad = r.Bad || version == 0 // versions start at 1
 	return key, version, value, deleted
 }

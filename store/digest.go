@@ -9,18 +9,19 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A digest says how much of a map a store holds, without keys and values:
+// A digest summarizes how much of a map a store holds, without keys or values:
 //
 //	generation │ boot │ whole │ newest
 //
-// The copy is complete up to version whole, and newest is the newest one heard of. An empty digest
-// says that nothing is held.
+// The replica is complete up to version whole, and newest is the highest version it knows of. An empty digest means
+// that the store holds nothing.
 type digest struct {
 	life          Life
 	whole, newest Version
 }
 
-// AppendDigest appends what we hold of id.
+// AppendDigest appends a digest, which summarizes how much of the map of id the store holds. It appends nothing if the
+// store knows of no changes to that map.
 func (s *Store) AppendDigest(b []byte, id types.NodeId) []byte {
 	if r := s.records[id]; r != nil && r.newest > 0 {
 		for _, n := range []uint64{r.life.Generation, r.life.Boot, uint64(r.whole), uint64(r.newest)} {
@@ -43,9 +44,8 @@ func parseDigest(b []byte) (digest, error) {
 	return d, nil
 }
 
-// Compare orders what we hold of id and what a digest describes: -1 if we lack
-// something that its holder has, else +1 if the holder lacks something, else 0. The error
-// is [ErrMalformed].
+// Compare compares the local replica of id with a peer's digest. It returns -1 if the peer has changes that this store
+// is missing, otherwise +1 if the peer is missing changes, otherwise 0. The only error is [ErrMalformed].
 func (s *Store) Compare(id types.NodeId, digest []byte) (int, error) {
 	d, err := parseDigest(digest)
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *Store) Compare(id types.NodeId, digest []byte) (int, error) {
 		r = &record{}
 	}
 	if d.newest == 0 && r.life.Compare(d.life) < 0 {
-		return 0, nil // its holder knows a later life, in which nothing was published
+		return 0, nil // the peer knows a later instance, which has published nothing
 	}
 	if r.newest == 0 || d.newest == 0 {
 		return cmp.Compare(r.newest, d.newest), nil

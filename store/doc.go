@@ -1,47 +1,47 @@
-// Package store keeps what the members of a cluster publish: for each member a small map from keys to
-// bytes.
+// Package store holds the replicated metadata of a cluster: for each member, a small map from keys to byte strings.
 //
-// A node changes only its own map, and holds copies of all others, so there are no conflicts. The owner
-// numbers its changes: the number of a key's last change is its [Version]. To delete a key is a change,
-// too. When the owner restarts, a new [Life] begins, and its map is empty.
+// Each map has a single writer. A node changes only its own map and holds replicas of all the others, so there are no
+// conflicts. The owner numbers its changes, and a key's [Version] is the number of its last change. Deleting a key is a
+// change too. A restart of the owner begins a new process instance, or [Life], with an empty map.
 //
 //	s, err := store.New(store.Config{Self: "a"})
-//	err = s.Set(wall, "color", []byte("red")) // the caller has the clocks
+//	err = s.Set(wall, "color", []byte("red")) // the caller supplies the time
 //
-//	b := s.AppendNews(nil, "a", copies, room) // what is new, for a packet
-//	merged, err := peer.Merge(b, true)        // the receiver takes it in
+//	b := s.AppendNews(nil, "a", copies, room) // recent changes, to gossip over UDP
+//	merged, err := peer.Merge(b, true)        // the receiver applies them
 //
-// When a packet was lost, hashes differ, and a stream brings what is missing:
+// After packet loss the hashes differ, and anti-entropy over TCP transfers the missing changes:
 //
 //	if peer.Hash("a") != s.Hash("a") {
 //		digest := peer.AppendDigest(nil, "a") // what the peer has
-//		b = s.AppendDelta(nil, "a", digest)   // what it lacks
+//		b = s.AppendDelta(nil, "a", digest)   // what it is missing
 //	}
 //
-// # The rule
+// # Merge rule
 //
-// A newer value of a key wins, whatever was missed before it. A copy knows up to which version it is
-// complete. It ignores changes up to there, and judges each later one by the version of its key. So a
-// lost packet costs only what was in it, and a value that is too large for packets delays no small one.
+// The newer version of a key wins, even if earlier changes were missed. A replica tracks the version up to which it is
+// complete. It ignores changes at or below that version, and compares each later change with the version that it holds
+// for the key. A lost packet therefore delays only the changes that it carried, and a value too large for UDP does not
+// delay smaller ones.
 //
-// The law that tests hold: under any loss, order and repetition all copies become equal to the owner's
-// map, and no deleted key returns.
+// The tests check this invariant: under any loss, reordering and duplication, all replicas converge to the owner's map,
+// and no deleted key reappears.
 //
-// It holds because a delta says from which version to which it lists all changes. A copy that is complete
-// up to the first of them is complete up to the last, once it has taken them in. Deletions that it has
-// forgotten have lower versions, and changes with such versions are ignored.
+// It holds because a delta states the version range for which it lists every change. A replica that is complete up to
+// the start of the range is complete up to its end after merging. Tombstones that the replica has discarded have lower
+// versions, and changes with such versions are ignored.
 //
-// # Deletions
+// # Tombstones
 //
-// Deleted keys are remembered, so that all copies learn of them. When they outweigh the rest of the map,
-// the older half is forgotten. A copy that has missed one of those gets the whole map, which replaces all
-// that is older than itself.
+// A deleted key leaves a tombstone, so that all replicas learn of the deletion. When the tombstones take more space
+// than the rest of the map, the older half is discarded. A replica that has missed a discarded tombstone receives the
+// full map, which replaces all of its older entries.
 //
 // # Trust
 //
-// [Store.Merge] refuses what it cannot read, and leaves out what is above a limit of [Config]. It cannot
-// check that a change is really from its owner. Members trust each other, and keys keep others out. It
-// never changes the own map.
+// [Store.Merge] rejects malformed input, and skips entries that exceed a limit in [Config]. It never changes this
+// node's own map. It cannot verify that a change came from the map's owner: members trust each other, and encryption
+// keeps non-members out.
 //
-// A Store is not safe for concurrent use. Values that it returns never change.
+// A Store is not safe for concurrent use. The values that it returns are immutable.
 package store

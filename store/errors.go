@@ -8,41 +8,38 @@ import (
 )
 
 var (
-	// ErrKeyTooLong: a key is longer than [Config.MaxKey]. See [LimitError].
+	// ErrKeyTooLong means that a key exceeds [Config.MaxKey]. It is wrapped in a [LimitError].
 	ErrKeyTooLong = errors.New("key too long")
-	// ErrValueTooLarge: a value is larger than [Config.MaxValue]. See
-	// [LimitError].
+	// ErrValueTooLarge means that a value exceeds [Config.MaxValue]. It is wrapped in a [LimitError].
 	ErrValueTooLarge = errors.New("value too large")
-	// ErrRecordTooLarge: the map of a node would be larger than [Config.MaxRecord].
-	// See [LimitError].
+	// ErrRecordTooLarge means that a node's map would exceed [Config.MaxRecord]. It is wrapped in a [LimitError].
 	ErrRecordTooLarge = errors.New("record too large")
-	// ErrStoreFull: all maps together would be larger than [Config.MaxBytes]. See
-	// [LimitError].
+	// ErrStoreFull means that all maps together would exceed [Config.MaxBytes]. It is wrapped in a [LimitError].
 	ErrStoreFull = errors.New("store full")
 
-	// ErrMalformed: bytes that are no delta or digest.
+	// ErrMalformed means that the input is not a valid delta or digest.
 	ErrMalformed = errors.New("store: malformed")
 )
 
-// A LimitError says which limit is exceeded, and by what. [errors.Is] finds the
-// limit: [ErrKeyTooLong], [ErrValueTooLarge], [ErrRecordTooLarge] or [ErrStoreFull].
+// A LimitError reports an entry that exceeds a limit. Use [errors.Is] to tell which: [ErrKeyTooLong],
+// [ErrValueTooLarge], [ErrRecordTooLarge] or [ErrStoreFull].
 type LimitError struct {
-	Err   error          // which limit
-	ID    types.NodeId   // whose map
-	Key   types.StoreKey // cut off where it is too long
-	Size  int            // bytes
-	Limit int            // what is allowed
+	Err   error          // the sentinel error for the limit
+	ID    types.NodeId   // the owner of the map
+	Key   types.StoreKey // the key, truncated if it is too long
+	Size  int            // the size that exceeds the limit, in bytes
+	Limit int            // the limit, in bytes
 }
 
-// Error names the node, the key, the size and the limit.
+// Error returns a message with the node, the key, the size and the limit.
 func (e *LimitError) Error() string {
 	return fmt.Sprintf("store: %v: key %q of %q: %d bytes, limit %d", e.Err, e.Key, e.ID, e.Size, e.Limit)
 }
 
-// Unwrap returns the limit.
+// Unwrap returns e.Err.
 func (e *LimitError) Unwrap() error { return e.Err }
 
-// checkEntry compares key and value with times the limits.
+// checkEntry checks key and value against the limits multiplied by times.
 func (s *Store) checkEntry(id types.NodeId, key string, value []byte, times int) error {
 	if limit := times * s.cfg.MaxKey; len(key) > limit {
 		return &LimitError{Err: ErrKeyTooLong, ID: id, Key: types.StoreKey(key[:limit]), Size: len(key), Limit: limit}
@@ -53,11 +50,11 @@ func (s *Store) checkEntry(id types.NodeId, key string, value []byte, times int)
 	return nil
 }
 
-// replicaTakes is how many times longer a key or a value of another node may be than one of our own. So a later
-// release can publish longer ones while nodes of this release are still members.
+// replicaTakes is the factor by which a peer's keys and values may exceed the local limits. It lets a later version
+// raise the limits while nodes of this version are still in the cluster.
 const replicaTakes = 4
 
-// checkReplica reports whether there is room for e in the replica r.
+// checkReplica returns an error if e does not fit in the replica r.
 func (s *Store) checkReplica(r *record, e *entry) error {
 	if err := s.checkEntry(r.id, string(e.key), e.value, replicaTakes); err != nil {
 		return err
@@ -66,7 +63,7 @@ func (s *Store) checkReplica(r *record, e *entry) error {
 	if old := r.entries.Get(string(e.key)); old != nil {
 		more -= old.size()
 	}
-	// The owner's deletions may be as large as the rest of its map.
+	// The owner's tombstones may take as much space as the rest of its map.
 	if size, limit := r.bytes+more, 2*s.cfg.MaxRecord+minDeletions; size > limit {
 		return &LimitError{Err: ErrRecordTooLarge, ID: r.id, Key: e.key, Size: size, Limit: limit}
 	}

@@ -7,20 +7,20 @@ import (
 	"github.com/nekton-go/nekton/store"
 )
 
-// News travels in packets, and each key is taken in by its own version. Hashes find what was lost,
-// and digests repair it.
+// Changes are gossiped in UDP packets, and each key is merged by its own version. Hashes reveal a lost
+// change, and an exchange of digest and delta repairs it.
 func Example() {
 	wall := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 	a, _ := store.New(store.Config{Self: "a"})
 	b, _ := store.New(store.Config{Self: "b"})
-	const room = 1400 // of a packet
+	const room = 1400 // bytes available in a packet
 
 	_ = a.Set(wall, "color", []byte("red"))
-	_ = a.AppendNews(nil, "a", 1, room) // is lost
+	_ = a.AppendNews(nil, "a", 1, room) // this packet is lost
 	_ = a.Set(wall, "size", []byte("large"))
 	merged, err := b.Merge(a.AppendNews(nil, "a", 1, room), true)
 	size, _ := b.Get("a", "size")
-	fmt.Printf("size is %s: news %v, error %v\n", size, merged.News, err)
+	fmt.Printf("size is %s: changed %v, error %v\n", size, merged.News, err)
 
 	if a.Hash("a") != b.Hash("a") {
 		_, err = b.Merge(a.AppendDelta(nil, "a", b.AppendDigest(nil, "a")), true)
@@ -30,7 +30,7 @@ func Example() {
 		fmt.Printf("%s = %s\n", key, value)
 	}
 	// Output:
-	// size is large: news true, error <nil>
+	// size is large: changed true, error <nil>
 	// error <nil> - hashes are equal: true
 	// color = red
 	// size = large

@@ -8,11 +8,11 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Map is what a node publishes, as it was at one moment. It never changes, so it may be kept, and read
-// without the lock of the store. The zero Map is empty.
+// A Map is an immutable snapshot of the values that a node publishes. It may be retained, and read without the lock
+// that guards the store. The zero Map is empty.
 type Map struct{ entries tree.Map[*entry] }
 
-// Map returns the present map of id. This costs the same for any number of keys.
+// Map returns a snapshot of the map of id, in constant time.
 func (s *Store) Map(id types.NodeId) Map {
 	if r := s.records[id]; r != nil {
 		return Map{r.entries}
@@ -20,10 +20,10 @@ func (s *Store) Map(id types.NodeId) Map {
 	return Map{}
 }
 
-// Get returns the value under a key. It is read-only.
+// Get returns the value for key, which must not be modified.
 func (m Map) Get(key types.StoreKey) ([]byte, bool) { return m.entries.Get(string(key)).live() }
 
-// live returns the value of an entry, unless there is none or it was deleted.
+// live returns the entry's value, unless the entry is nil or a tombstone.
 func (e *entry) live() ([]byte, bool) {
 	if e == nil || e.deleted {
 		return nil, false
@@ -31,7 +31,7 @@ func (e *entry) live() ([]byte, bool) {
 	return e.value, true
 }
 
-// All returns the keys in sorted order, with their values, which are read-only.
+// All yields the keys and values in key order. The values must not be modified.
 func (m Map) All() iter.Seq2[types.StoreKey, []byte] {
 	return func(yield func(types.StoreKey, []byte) bool) {
 		for e := range m.entries.All() {
@@ -42,8 +42,8 @@ func (m Map) All() iter.Seq2[types.StoreKey, []byte] {
 	}
 }
 
-// Changed returns the keys that have another value than in an older map, or are only in one of both, in no order. For two maps of one
-// node, this costs the work of what has changed.
+// Changed yields the keys that were added, deleted or changed since an older snapshot, in unspecified order. For two
+// snapshots of the same node, the cost depends on the number of changes and not on the size of the map.
 func (m Map) Changed(since Map) iter.Seq[types.StoreKey] {
 	return func(yield func(types.StoreKey) bool) {
 		for was, is := range tree.Changes(since.entries, m.entries) {

@@ -7,29 +7,28 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Merged says what [Store.Merge] did.
+// Merged is the result of [Store.Merge].
 type Merged struct {
-	// ID is the node whose map it was about; empty if that could not be read.
+	// ID is the owner of the map, or empty if the delta was malformed.
 	ID types.NodeId
-	// News is true if what we hold has changed.
+	// News reports whether the local replica changed.
 	News bool
-	// More is true if the other store has something that we still lack.
+	// More reports whether the sender has changes that are still missing here.
 	More bool
-	// Invented is true if it had changes of our own map that we have not made.
+	// Invented reports whether the delta had changes to this node's own map that this node never made.
 	Invented bool
 }
 
-// Merge takes in what another store has appended. Each key is judged by its own version,
-// whatever was missed before it:
+// Merge applies a delta from another store. Each key is merged by its own version, even if earlier changes were missed:
 //
-//   - Up to the version where our copy is complete, changes are ignored. Their keys may have been
-//     deleted, and the deletions forgotten.
-//   - Above that, the newer change of a key wins.
+//   - Changes at or below the version up to which the replica is complete are ignored, because their keys may have been
+//     deleted and the tombstones discarded.
+//   - Above that version, the newer change to a key wins.
 //
-// If tell is true, others may not know the news, and AppendNews passes it on.
+// If tell is true, the applied changes are queued for [Store.AppendNews] to gossip on.
 //
-// Of several lives the highest counts. Nothing changes our own map. The error is
-// [ErrMalformed], or a [*LimitError] for an entry that was left out; the rest was taken in.
+// A later process instance supersedes an earlier one. This node's own map is never changed. The error is
+// [ErrMalformed], or a [*LimitError] if an entry was skipped; in that case the other entries were applied.
 func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
 	d, err := parseDelta(b)
 	if err != nil {
@@ -55,8 +54,8 @@ func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
 
 	known, follows := r.whole, d.from <= r.whole
 	if d.all && !follows && d.to > r.whole {
-		// Some of our keys may have been deleted, and the deletions forgotten. So the list replaces all that
-		// it covers.
+		// Some local keys may have been deleted and their tombstones discarded, so the delta replaces everything in its
+		// range.
 		for e := range r.entries.All() {
 			if e.version <= d.to {
 				s.take(r, e)
@@ -67,7 +66,7 @@ func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
 	if !follows {
 		s.miss(r, d.from)
 	}
-	newest, full := max(d.from, d.to), false // then only keys that we hold can change
+	newest, full := max(d.from, d.to), false // once full, only existing keys can change
 	for len(d.entries.B) > 0 {
 		key, version, value, deleted := d.entries.entry()
 		newest = max(newest, version)

@@ -9,16 +9,16 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Get returns the value under one key of the map of id. It is read-only and never changes,
-// and may be kept.
+// Get returns the value for key in the map of id. The value may be retained, but must not be modified.
 func (s *Store) Get(id types.NodeId, key types.StoreKey) ([]byte, bool) {
 	return s.Map(id).Get(key)
 }
 
-// Entries returns the live keys of the map of id, in sorted order, with their values, which are read-only and may be kept.
+// Entries yields the keys and values of the map of id in key order. The values may be retained, but must not be
+// modified.
 func (s *Store) Entries(id types.NodeId) iter.Seq2[types.StoreKey, []byte] { return s.Map(id).All() }
 
-// Size is how many bytes we hold of id, with what the memory needs besides.
+// Size returns the size of the map of id in bytes, including per-entry overhead.
 func (s *Store) Size(id types.NodeId) int {
 	if r := s.records[id]; r != nil {
 		return r.bytes
@@ -26,18 +26,19 @@ func (s *Store) Size(id types.NodeId) int {
 	return 0
 }
 
-// Lacks reports whether others have changes of the map of id that we do not hold, and have room for.
+// Lacks reports whether peers are known to have changes to the map of id that are missing here. Changes that were
+// rejected for exceeding a limit do not count.
 func (s *Store) Lacks(id types.NodeId) bool {
 	r := s.records[id]
 	return r != nil && r.missed > max(r.whole, r.refused)
 }
 
-// Lacking yields those of whom Lacks is true, in no order.
+// Lacking yields the IDs for which [Store.Lacks] is true, in unspecified order.
 func (s *Store) Lacking() iter.Seq[types.NodeId] {
 	return func(yield func(types.NodeId) bool) {
 		for id := range s.lacking {
 			if !s.Lacks(id) {
-				delete(s.lacking, id) // what was missed has come since
+				delete(s.lacking, id) // the missing changes have arrived
 			} else if !yield(id) {
 				return
 			}
@@ -45,22 +46,22 @@ func (s *Store) Lacking() iter.Seq[types.NodeId] {
 	}
 }
 
-// miss notes that others have changes up to a version.
+// miss records that peers have changes up to version.
 func (s *Store) miss(r *record, version Version) {
 	if r.missed = max(r.missed, version); s.Lacks(r.id) {
 		s.lacking[r.id] = struct{}{}
 	}
 }
 
-// Newest reports whether the holder of a digest has all changes of the map of id that we have heard of.
+// Newest reports whether the sender of digest has all the changes to the map of id that this store knows it has missed.
 func (s *Store) Newest(id types.NodeId, digest []byte) bool {
 	d, err := parseDigest(digest)
 	r := s.records[id]
 	return err == nil && (r == nil || d.life != r.life || d.whole >= r.missed)
 }
 
-// Expect notes that others have heard of what a digest describes, so that Lacks tells whether we hold it. A digest of
-// another life counts for nothing.
+// Expect records that the changes described by digest exist, so that [Store.Lacks] is true until they arrive. A digest
+// for a process instance other than life is ignored.
 func (s *Store) Expect(id types.NodeId, life Life, digest []byte) {
 	d, err := parseDigest(digest)
 	if err != nil || d.newest == 0 || d.life != life || id == s.own.id {
@@ -77,7 +78,8 @@ func (s *Store) Expect(id types.NodeId, life Life, digest []byte) {
 	}
 }
 
-// Updated is the owner's wall clock at its last change, in UTC; the zero time if nothing is held.
+// Updated returns the owner's wall clock at its last change, in UTC, or the zero time if the store holds nothing for
+// id.
 func (s *Store) Updated(id types.NodeId) time.Time {
 	if r := s.records[id]; r != nil {
 		return wallTime(r.updated)
@@ -85,8 +87,9 @@ func (s *Store) Updated(id types.NodeId) time.Time {
 	return time.Time{}
 }
 
-// IDs lists the nodes whose maps we hold, our own included.
+// IDs returns the nodes whose maps the store holds, including this node.
 func (s *Store) IDs() []types.NodeId { return slices.Collect(s.EachID()) }
 
-// EachID yields them without new memory. They may be dropped meanwhile.
+// EachID yields the same IDs as [Store.IDs] without collecting them in a slice. [Store.Drop] may be called during the
+// iteration.
 func (s *Store) EachID() iter.Seq[types.NodeId] { return maps.Keys(s.records) }

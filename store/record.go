@@ -8,42 +8,42 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A record is the map of one node: the own one, or a replica of another's.
+// A record is the map of one node: this node's own map, or a replica.
 //
-// Invariant: if the owner has last changed a key at a version ≤ whole, the record holds
-// that change, or it was a deletion ≤ floor, and the record holds nothing under the key.
-// So a record with whole at the owner's version has the owner's keys.
+// Invariant: if the owner last changed a key at a version ≤ whole, then either the record holds that change, or the
+// change was a deletion ≤ floor and the record holds nothing for the key. A record whose whole equals the owner's
+// version therefore has exactly the owner's keys.
 type record struct {
 	id      types.NodeId
 	life    Life
-	whole   Version // up to which the record is complete; the own one always is
-	newest  Version // that we have heard of
-	missed  Version // up to which others have changes that we lacked when we heard of them
-	refused Version // the newest change for which there was no room
-	floor   Version // of the newest deletion that is forgotten
-	updated int64   // owner's wall clock at its newest change, ns since 1970; 0: never
+	whole   Version // the record is complete up to here; the own record always is
+	newest  Version // the highest version known to exist
+	missed  Version // peers have changes up to here that were missing when announced
+	refused Version // the newest change rejected by a limit
+	floor   Version // the newest discarded tombstone
+	updated int64   // the owner's wall clock at its latest change, in Unix ns; 0 means never
 
 	entries  tree.Map[*entry] // by key
-	versions tree.Map[*entry] // the same ones, by version
+	versions tree.Map[*entry] // the same entries, by version
 	bytes    int              // size of all entries
-	dead     int              // size of the deletions among them
-	sum      uint64           // of the hashes of the live entries
+	dead     int              // size of the tombstones among them
+	sum      uint64           // sum of the hashes of the live entries
 
-	news []tree.Map[*entry] // those that others may not know, by version; the first ones were never told, the next ones once, and so on
+	news []tree.Map[*entry] // the gossip queue: news[i] has the entries transmitted i times, by version
 }
 
-// An entry is the last change of a key that we have heard of. It is never written to again, since each [Map] may have it.
+// An entry is the latest known change to a key. It is immutable, since any [Map] may share it.
 type entry struct {
 	key     types.StoreKey
 	version Version
 	value   []byte
 	deleted bool
-	order   string // sorts as the version does, and differs from that of any other key
+	order   string // sorts by version, and is unique per key
 }
 
 func (e *entry) size() int { return len(e.key) + len(e.value) + entryOverhead }
 
-// put replaces what r holds under the key of e. If tell is true, others may not know e.
+// put stores e in r, replacing any entry for its key. If tell is true, e is queued for gossip.
 func (s *Store) put(r *record, e *entry, tell bool) {
 	s.take(r, r.entries.Get(string(e.key)))
 	e.order = string(append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), uint64(e.version)), e.key...))
@@ -54,7 +54,7 @@ func (s *Store) put(r *record, e *entry, tell bool) {
 	s.count(r, e, +1)
 }
 
-// tell makes news of an entry that was told so often.
+// tell queues an entry for gossip that has already been transmitted told times.
 func (r *record) tell(e *entry, told int) {
 	for len(r.news) <= told {
 		r.news = append(r.news, tree.Map[*entry]{})
@@ -62,7 +62,7 @@ func (r *record) tell(e *entry, told int) {
 	r.news[told] = r.news[told].With(e.order, e)
 }
 
-// forgetNews ends the news of an entry, and returns how often it was told; -1 if it was no news.
+// forgetNews removes an entry from the gossip queue, and returns its transmit count, or -1 if it was not queued.
 func (r *record) forgetNews(e *entry) (told int) {
 	for told := range r.news {
 		if r.news[told].Get(e.order) == e {
@@ -94,8 +94,8 @@ func (s *Store) count(r *record, e *entry, sign int) {
 	r.sum += uint64(sign) * member.Hash(string(e.key), uint64(e.version))
 }
 
-// forget drops the older half of the deletions when they outweigh the rest of the record. A copy
-// that has missed them gets the whole record, which is shorter then.
+// forget discards the older half of the tombstones when they take more space than the rest of the record. A replica
+// that has missed them receives the full record, which is smaller at that point.
 func (s *Store) forget(r *record) {
 	if r.dead <= r.bytes-r.dead+minDeletions {
 		return
@@ -112,12 +112,12 @@ func (s *Store) forget(r *record) {
 	}
 }
 
-// minDeletions is the size of the deletions that a record always keeps. Bytes.
+// minDeletions is the size of the tombstones that a record can always keep, in bytes.
 const minDeletions = 4 << 10
 
-// Hash is a fingerprint of what we hold of id, well mixed, so that sums of it are
-// fingerprints of whole tables. It covers the life, the version up to which the record is complete,
-// and each key with its version. It is 0 if we hold nothing.
+// Hash returns a fingerprint of the map of id, or 0 if the store holds nothing for it. It covers the process instance,
+// the version up to which the replica is complete, and each key with its version. The bits are well mixed, so a sum of
+// hashes is a fingerprint of several maps.
 func (s *Store) Hash(id types.NodeId) uint64 {
 	r := s.records[id]
 	if r == nil || r.whole == 0 && r.sum == 0 {

@@ -9,22 +9,21 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Store holds the map that a node publishes and the replicas of the maps of its
-// peers. It does no I/O, reads no clock and starts no goroutine.
+// A Store holds the map that this node publishes, and replicas of its peers' maps. It performs no I/O, reads no clock
+// and starts no goroutine.
 //
-// A Store is not safe for concurrent use: its owner holds one lock. It keeps no slice that it is
-// given, and the values that it returns never change, so they may be kept and read after the lock
-// is released; they must not be written to.
+// A Store is not safe for concurrent use, so the caller must guard it with a lock. It retains no slice passed to it.
+// The values that it returns are immutable: they may be retained and read after the lock is released, and must not be
+// modified.
 type Store struct {
 	cfg     Config
 	own     *record
 	records map[types.NodeId]*record
-	lacking map[types.NodeId]struct{} // whose records Lacks may be true of; see Lacking
+	lacking map[types.NodeId]struct{} // IDs for which Lacks may be true; see Lacking
 	bytes   int                       // size of all records
 }
 
-// New returns a store with an empty map of our own. The error reports everything that
-// is wrong with cfg.
+// New returns a store in which this node's map is empty. The error lists every invalid field of cfg.
 func New(cfg Config) (*Store, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -36,12 +35,10 @@ func New(cfg Config) (*Store, error) {
 	}, nil
 }
 
-// Set changes one key of the own map at the wall time given. The value may be
-// empty, and so may the key. Setting a key to what it holds already is a change
-// too: the node says that it is still so. The store keeps a copy of value.
+// Set stores a copy of value under key in this node's map, and records wall as the time of the change. Both key and
+// value may be empty. Setting a key to its current value also creates a new version.
 //
-// A [*LimitError] says that the key is too long, or the value or the map too large.
-// Nothing has changed then.
+// If the key, the value or the resulting map is too large, Set returns a [*LimitError] and the store is unchanged.
 func (s *Store) Set(wall time.Time, key types.StoreKey, value []byte) error {
 	r := s.own
 	if err := s.checkEntry(r.id, string(key), value, 1); err != nil {
@@ -58,8 +55,8 @@ func (s *Store) Set(wall time.Time, key types.StoreKey, value []byte) error {
 	return nil
 }
 
-// Delete removes one key of the own map, and others learn of it. It reports whether
-// the key was there; if not, nothing changes.
+// Delete removes key from this node's map, and queues the deletion for gossip. It reports whether the key existed; if
+// not, the store is unchanged.
 func (s *Store) Delete(wall time.Time, key types.StoreKey) (existed bool) {
 	if e := s.own.entries.Get(string(key)); e == nil || e.deleted {
 		return false
@@ -68,7 +65,7 @@ func (s *Store) Delete(wall time.Time, key types.StoreKey) (existed bool) {
 	return true
 }
 
-// change makes e the newest entry of the own record.
+// change makes e the newest entry of this node's record.
 func (s *Store) change(wall time.Time, e *entry) {
 	r := s.own
 	r.newest++
@@ -78,8 +75,8 @@ func (s *Store) change(wall time.Time, e *entry) {
 	s.forget(r)
 }
 
-// Begin says that a node has begun a life. Values that another node has published in any other life
-// are dropped. Our own values stay, and are news.
+// Begin records that a node has started a new process instance. For a peer, the values of any other instance are
+// dropped. For this node, the values are kept and queued for gossip again.
 func (s *Store) Begin(id types.NodeId, life Life) {
 	r := s.records[id]
 	switch {
@@ -88,21 +85,21 @@ func (s *Store) Begin(id types.NodeId, life Life) {
 	case r == s.own && r.life != life:
 		r.life, r.whole, r.floor = life, 0, 0
 		for e := range r.entries.All() {
-			if e.deleted { // in the new life the key was never there
+			if e.deleted { // the key never existed in the new instance
 				s.take(r, e)
 			} else {
 				r.whole = max(r.whole, e.version)
 			}
 		}
 		if r.newest = r.whole; r.newest == 0 {
-			r.updated = 0 // others have nothing of this life
+			r.updated = 0 // peers hold nothing of this instance
 		}
 		s.Retell(id)
 	}
 }
 
-// Retell makes news of all that we hold of id, since others may have missed it. It reports whether
-// we hold anything.
+// Retell queues all entries of id for gossip again, because peers may have missed them. It reports whether there are
+// any.
 func (s *Store) Retell(id types.NodeId) bool {
 	r := s.records[id]
 	if r == nil {
@@ -112,7 +109,7 @@ func (s *Store) Retell(id types.NodeId) bool {
 	return !r.versions.Empty()
 }
 
-// Drop forgets everything about another node.
+// Drop removes a peer's map. It has no effect on this node's own map.
 func (s *Store) Drop(id types.NodeId) {
 	if r := s.records[id]; r != s.own {
 		delete(s.records, id)
@@ -122,8 +119,8 @@ func (s *Store) Drop(id types.NodeId) {
 	}
 }
 
-// Version returns the version up to which our copy of the map of id is complete; false if we have
-// no copy.
+// Version returns the process instance of the map of id, and the version up to which the local replica is complete. The
+// last result is false if there is no replica.
 func (s *Store) Version(id types.NodeId) (Life, Version, bool) {
 	if r := s.records[id]; r != nil {
 		return r.life, r.whole, true
@@ -131,8 +128,8 @@ func (s *Store) Version(id types.NodeId) (Life, Version, bool) {
 	return Life{}, 0, false
 }
 
-// unixNano is t in nanoseconds since 1970, or as near as 64 bits allow (the years
-// 1678 to 2262). The zero time is 0, which stands for never.
+// unixNano returns t in Unix nanoseconds, clamped to the range of an int64 (the years 1678 to 2262). The zero time maps
+// to 0, which means never.
 func unixNano(t time.Time) int64 {
 	switch year := t.UTC().Year(); {
 	case t.IsZero():
@@ -153,8 +150,9 @@ func wallTime(ns int64) time.Time {
 	return time.Unix(0, ns).UTC()
 }
 
-// A Version counts the changes that a node made to its own map within one life.
+// A Version numbers the changes that one process instance makes to its map, starting at 1.
 type Version uint64
 
-// A Life is one run of a member. A higher one replaces a lower one, and begins with an empty map.
+// A Life is an instance ID: it identifies one run of a member's process. A higher Life supersedes a lower one, and
+// starts with an empty map.
 type Life = member.Life
