@@ -6,35 +6,35 @@ import (
 	"time"
 )
 
-// calls are the calls of delegates that have to come in order. One goroutine makes them, without any lock.
+// calls queues the delegate calls that must be ordered. One goroutine makes them, with no lock held.
 type calls struct {
 	ended <-chan struct{}
-	more  chan struct{} // has room for one
+	more  chan struct{} // capacity 1
 
 	mu       sync.Mutex // guards what follows
 	events   []func()
-	messages []waiting // which are told when no event waits, so that they delay no event
-	size     int       // of all of them, in bytes
-	held     bool      // messages wait until we have joined
-	telling  bool      // the last call was that of a message, which may not have ended
-	dropped  int       // how many messages were dropped since the last one was taken
+	messages []waiting // delivered only while no event is queued, so that they never delay one
+	size     int       // total size of messages, in bytes
+	held     bool      // messages are held back until the node has joined
+	telling  bool      // the last call delivered a message, and may still be running
+	dropped  int       // messages dropped since the last report
 }
 
-// A waiting message is not yet told to the delegate.
+// A waiting is a user message that has not been delivered yet.
 type waiting struct {
 	tell func()
-	size int // that counts towards maxWaiting
+	size int // counts toward maxWaiting
 }
 
-// maxWaiting is how much memory messages may take while the delegate is busy: those that came in packets, and again
-// those that came on streams. Bytes. Each may have 2 MiB, or 20, also if it came compressed, and was short.
+// maxWaiting limits the bytes of queued messages while the delegate is busy, separately for UDP and for TCP. A message
+// that was small on the wire can decompress to 2 MiB over UDP, or 20 MiB over TCP.
 const maxWaiting = 64 << 20
 
 func newCalls(ended <-chan struct{}) *calls {
 	return &calls{ended: ended, more: make(chan struct{}, 1)}
 }
 
-// add adds an event.
+// add queues an event.
 func (c *calls) add(event func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,7 +42,7 @@ func (c *calls) add(event func()) {
 	c.wake()
 }
 
-// addMessage adds a message, unless the number of messages that wait has reached most, or their size maxWaiting.
+// addMessage queues a message, or drops it if most messages are queued already or it would exceed maxWaiting.
 func (c *calls) addMessage(most int, m waiting) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +62,7 @@ func (c *calls) wake() {
 	}
 }
 
-// hold lets messages wait, or no longer.
+// hold pauses or resumes the delivery of messages.
 func (c *calls) hold(wait bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -70,7 +70,7 @@ func (c *calls) hold(wait bool) {
 	c.wake()
 }
 
-// next takes the next call, or nil, and how many messages were dropped before it.
+// next dequeues the next call, or nil, and returns how many messages were dropped before it.
 func (c *calls) next() (call func(), dropped int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -90,7 +90,7 @@ func (c *calls) next() (call func(), dropped int) {
 	return call, dropped
 }
 
-// run makes the calls until the end. complain is told how many messages were dropped.
+// run makes the queued calls until Shutdown, and reports dropped messages to complain.
 func (c *calls) run(complain func(dropped int)) {
 	for {
 		select {
@@ -103,14 +103,14 @@ func (c *calls) run(complain func(dropped int)) {
 			complain(dropped)
 		}
 		if call != nil {
-			c.wake() // there may be another one
+			c.wake() // more calls may be queued
 			call()
 		}
 	}
 }
 
-// wait returns when all events up to now were told, or after some time, because a delegate may need a
-// lock that our caller holds. It gives up sooner if our caller may be NotifyMsg.
+// wait returns once all events queued so far have been delivered. It has a timeout, because a delegate may need a lock
+// that the caller holds. The timeout is shorter if the caller may be NotifyMsg.
 func (c *calls) wait() {
 	done, patience := make(chan struct{}), 5*time.Second
 	c.mu.Lock()
@@ -122,7 +122,8 @@ func (c *calls) wait() {
 	c.await(done, patience)
 }
 
-// settle is wait for messages, too. It gives up sooner, because programs may take long for these.
+// settle is like wait, but also waits for messages. Its timeout is short, because applications may handle messages
+// slowly.
 func (c *calls) settle() {
 	done := make(chan struct{})
 	c.addMessage(math.MaxInt, waiting{tell: func() { close(done) }})

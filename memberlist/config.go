@@ -20,138 +20,149 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
+// ProtocolVersionMin is the lowest valid [Config.ProtocolVersion].
 const ProtocolVersionMin uint8 = 1
 
 const (
-	MetaMaxSize  = 512           // bytes of [Node.Meta]
-	LabelMaxSize = seal.MaxLabel // bytes of [Config.Label]
+	MetaMaxSize  = 512           // maximum size of [Node.Meta], in bytes
+	LabelMaxSize = seal.MaxLabel // maximum length of [Config.Label], in bytes
 
-	ProtocolVersion2Compatible = 2
-	ProtocolVersionMax         = 5
+	ProtocolVersion2Compatible = 2 // the [Config.ProtocolVersion] of the default configurations
+	ProtocolVersionMax         = 5 // the highest valid [Config.ProtocolVersion]
 )
 
-// A CompressionAlgorithm is one of Grafana's memberlist.
+// A CompressionAlgorithm selects how outgoing messages are compressed. It is an extension from Grafana's fork of
+// memberlist.
 type CompressionAlgorithm string
 
 const (
-	CompressionAlgorithmLZW    CompressionAlgorithm = "lzw"
-	CompressionAlgorithmSnappy CompressionAlgorithm = "snappy"
+	CompressionAlgorithmLZW    CompressionAlgorithm = "lzw"    // the default
+	CompressionAlgorithmSnappy CompressionAlgorithm = "snappy" // not understood by hashicorp/memberlist v0.7.0
 )
 
-// A Config says how a node is to run. Begin with [DefaultLANConfig], [DefaultWANConfig] or
-// [DefaultLocalConfig], because an interval of zero switches its task off. After [Create] it is not to
-// be changed.
+// A Config holds the settings of a node. Start from [DefaultLANConfig], [DefaultWANConfig] or [DefaultLocalConfig],
+// because a zero interval disables its task. Do not modify a Config after passing it to [Create].
 type Config struct {
-	Name string // of this node, printable, and unique in the cluster; default: that of the host
+	Name string // the node's name: printable, and unique in the cluster; defaults to the host name
 
-	// Transport carries packets and streams. Default: UDP and TCP at BindAddr and BindPort. Port 0
-	// means any free one, which Create writes here.
+	// Transport carries the node's traffic. If it is nil, the node listens on UDP and TCP at BindAddr and BindPort.
+	// Port 0 selects a free port, which Create writes back to BindPort.
 	Transport Transport
 	BindAddr  string
 	BindPort  int
 
-	// AdvertiseAddr and AdvertisePort are where others reach this node. Default: where it listens; if
-	// that is everywhere, the address from which this host sends, or a private one if that is public. The
-	// port needs the address.
+	// AdvertiseAddr and AdvertisePort are the address at which peers reach this node. The default is the bind address.
+	// If the node binds all interfaces, it is the source address of the host's default route or, if that is public, one
+	// of the host's private addresses. AdvertisePort is ignored unless AdvertiseAddr is set.
 	AdvertiseAddr string
 	AdvertisePort int
 
-	// Label keeps clusters apart. With SkipInboundLabelCheck, messages with another label or none are accepted.
+	// Label separates clusters: traffic with a different label, or without one, is rejected unless
+	// SkipInboundLabelCheck is set. Give each cluster its own label if addresses can be reused across clusters, as pod
+	// IPs are. Otherwise two clusters without encryption can merge.
 	Label                 string
 	SkipInboundLabelCheck bool
 
-	// ProtocolVersion is the version that this node announces. It sends the same in all versions.
+	// ProtocolVersion is the protocol version that this node announces. It does not affect the messages that the node
+	// sends.
 	ProtocolVersion uint8
 
-	TCPTimeout time.Duration // of a stream, for what goes there and again for what comes back; default: 10 s
+	TCPTimeout time.Duration // timeout of a TCP exchange, applied to the request and again to the response; defaults to 10 s
 
-	ProbeInterval  time.Duration // how often a member is asked whether it is there
-	ProbeTimeout   time.Duration // how long it may take before others are asked to help
-	IndirectChecks int           // how many others are asked
+	ProbeInterval  time.Duration // the protocol period, in which the node probes one member
+	ProbeTimeout   time.Duration // how long to wait for an ack before probing indirectly
+	IndirectChecks int           // how many peers are asked to probe indirectly
 
-	// A member that does not answer is suspect for SuspicionMult × log10(n) × ProbeInterval if others
-	// agree, and for at most six times as long if not. SuspicionMaxTimeoutMult has no effect.
+	// SuspicionMult scales the suspicion timeout. An unresponsive member stays suspect for SuspicionMult × log10(n) ×
+	// ProbeInterval if peers confirm the suspicion, and up to six times as long if they do not. That factor is fixed,
+	// so SuspicionMaxTimeoutMult has no effect.
 	SuspicionMult           int
 	SuspicionMaxTimeoutMult int
 
-	// AwarenessMaxMultiplier has no effect: a node that gets few answers waits up to eight times as long.
+	// AwarenessMaxMultiplier has no effect. A node with poor local health extends its timeouts by a factor of up to
+	// eight.
 	AwarenessMaxMultiplier int
 
-	// A member that does not answer packets is asked on a stream as well, unless one of these says no. A node that is not
-	// listed yet is asked there even with DisableTcpPings, since it is listed only when it has answered.
+	// If a member does not acknowledge a UDP probe, it is also probed over TCP. DisableTcpPings turns that fallback off
+	// for all members, and DisableTcpPingsForNode for those for which it returns true. A joining node is probed over
+	// TCP even with DisableTcpPings, because it is listed only after it has acknowledged a ping.
 	DisableTcpPings        bool
 	DisableTcpPingsForNode func(nodeName string) bool
 
-	GossipInterval time.Duration // how often news is told
-	GossipNodes    int           // to how many members
-	RetransmitMult int           // in RetransmitMult × ⌈log10(n + 1)⌉ packets
+	GossipInterval time.Duration // time between gossip rounds
+	GossipNodes    int           // fanout: how many members each round is sent to
+	RetransmitMult int           // each update is transmitted RetransmitMult × ⌈log10(n + 1)⌉ times
 
-	// PushPullInterval is how often whole tables are compared; less often in clusters of more than 32
-	// nodes. PushPullNodes is the number of members with which they are compared each time; it exists in
-	// Grafana's memberlist.
+	// PushPullInterval is the time between anti-entropy exchanges of the full state (push-pull). It is scaled up in
+	// clusters of more than 32 nodes. PushPullNodes is the number of members contacted each time; it is an extension
+	// from Grafana's fork.
 	PushPullInterval time.Duration
 	PushPullNodes    int
 
-	// GossipToTheDeadTime has no effect: nodes look for dead members for a day, and let them join again.
+	// GossipToTheDeadTime has no effect. Nodes try to reconnect to failed members for a day, and let them rejoin.
 	GossipToTheDeadTime time.Duration
-	// DeadNodeReclaimTime has no effect: the name of a dead node goes to a node that answers at another address.
+	// DeadNodeReclaimTime has no effect. A node at another address takes over a failed member's name once it
+	// acknowledges a ping.
 	DeadNodeReclaimTime time.Duration
 
-	// Keyring has the keys that encrypt everything. SecretKey becomes its primary one. With
-	// GossipVerifyIncoming off, unencrypted messages are accepted, too. With both off, nothing is encrypted.
-	// So a running cluster can be moved to encryption, and back. Incoming without outgoing means both.
+	// Keyring holds the encryption keys. SecretKey, if set, is added to it as the primary key.
+	//
+	// GossipVerifyIncoming and GossipVerifyOutgoing let a running cluster enable or disable encryption in stages. With
+	// GossipVerifyIncoming off, the node also accepts plaintext. With both off, it also sends plaintext.
+	// GossipVerifyIncoming implies GossipVerifyOutgoing.
 	SecretKey            []byte
 	Keyring              *Keyring
 	GossipVerifyIncoming bool
 	GossipVerifyOutgoing bool
 
-	// EnableCompression compresses what is sent. What others have compressed is always read.
+	// EnableCompression compresses outgoing messages. Compressed incoming messages are always accepted.
 	EnableCompression    bool
-	CompressionAlgorithm CompressionAlgorithm // it exists in Grafana's memberlist
+	CompressionAlgorithm CompressionAlgorithm // an extension from Grafana's fork
 
-	// Delegates of the program. Those that are nil are not asked.
+	// The application's delegates. Each may be nil.
 	Delegate      Delegate
 	Events        EventDelegate
 	Conflict      ConflictDelegate
 	Merge         MergeDelegate
 	Ping          PingDelegate
 	Alive         AliveDelegate
-	NodeSelection NodeSelectionDelegate // it exists in Grafana's memberlist
+	NodeSelection NodeSelectionDelegate // an extension from Grafana's fork
 
-	// The versions that the Delegate understands, and the one that it speaks. The node does not join
-	// a cluster whose members do not understand these.
+	// The range of application protocol versions that the Delegate supports, and the version that it uses. A join fails
+	// unless each side supports the version that the other uses.
 	DelegateProtocolMin     uint8
 	DelegateProtocolMax     uint8
 	DelegateProtocolVersion uint8
 
-	// DNSConfigPath is a file like /etc/resolv.conf. If it is another one, its first name server is asked for
-	// host names, too.
+	// DNSConfigPath is the path of a file in resolv.conf format. If it is not /etc/resolv.conf, host names are resolved
+	// through the first name server in that file as well as through the system resolver.
 	DNSConfigPath string
 
-	// Logger or LogOutput gets the log, in lines like "[WARN] memberlist: …". Default: os.Stderr.
+	// Logger or LogOutput receives the log, in the format "[WARN] memberlist: …". Set at most one of them. The default
+	// is os.Stderr.
 	Logger    *log.Logger
 	LogOutput io.Writer
 
-	// HandoffQueueDepth is how many messages may wait for [Delegate.NotifyMsg]. They may have 64 MiB in all.
-	// Further ones are dropped until there is room, and the log says so.
+	// HandoffQueueDepth limits the number of messages queued for [Delegate.NotifyMsg]. Their total size is limited to
+	// 64 MiB. While the queue is full, further UDP messages are dropped and a warning is logged.
 	HandoffQueueDepth int
 
-	// UDPBufferSize is the length up to which this node fills packets.
+	// UDPBufferSize is the size in bytes up to which the node fills UDP packets.
 	UDPBufferSize int
 
-	RequireNodeNames bool        // addresses without a name are errors
-	CIDRsAllowed     []net.IPNet // where members may live, see [ParseCIDRs]; none: anywhere
+	RequireNodeNames bool        // reject addresses that have no node name
+	CIDRsAllowed     []net.IPNet // networks that members may be in, see [ParseCIDRs]; empty allows all
 
-	// Metrics go to the global sink of go-metrics, with MetricLabels. The health score, the numbers of
-	// members and the traffic go there every QueueCheckInterval.
+	// Metrics are sent to the global go-metrics sink, with MetricLabels attached. The health score, member counts and
+	// traffic counters are emitted every QueueCheckInterval.
 	MetricLabels       []metrics.Label
 	QueueCheckInterval time.Duration
 
-	// MsgpackUseNewTimeFormat has no effect: messages contain no times.
+	// MsgpackUseNewTimeFormat has no effect, because no message contains a timestamp.
 	MsgpackUseNewTimeFormat bool
 }
 
-// DefaultLANConfig is for members in one data centre.
+// DefaultLANConfig returns settings for a cluster within one data center.
 func DefaultLANConfig() *Config {
 	name, _ := os.Hostname()
 	return &Config{
@@ -165,7 +176,7 @@ func DefaultLANConfig() *Config {
 	}
 }
 
-// DefaultWANConfig is for members on several continents.
+// DefaultWANConfig returns settings for a cluster that spans continents.
 func DefaultWANConfig() *Config {
 	c := DefaultLANConfig()
 	c.TCPTimeout, c.ProbeInterval, c.ProbeTimeout, c.SuspicionMult = 30*time.Second, 5*time.Second, 3*time.Second, 6
@@ -174,7 +185,7 @@ func DefaultWANConfig() *Config {
 	return c
 }
 
-// DefaultLocalConfig is for members on one host.
+// DefaultLocalConfig returns settings for a cluster on a single host.
 func DefaultLocalConfig() *Config {
 	c := DefaultLANConfig()
 	c.TCPTimeout, c.ProbeTimeout, c.IndirectChecks, c.SuspicionMult = time.Second, 200*time.Millisecond, 1, 3
@@ -183,12 +194,13 @@ func DefaultLocalConfig() *Config {
 	return c
 }
 
-// EncryptionEnabled reports whether there are keys.
+// EncryptionEnabled reports whether Keyring holds at least one key.
 func (c *Config) EncryptionEnabled() bool { return c.Keyring != nil && len(c.Keyring.GetKeys()) > 0 }
 
-// ParseCIDRs reads networks for [Config.CIDRsAllowed]. With an error it returns those that are good.
+// ParseCIDRs parses networks in CIDR notation for [Config.CIDRsAllowed]. If some are invalid, it returns the valid ones
+// along with the error.
 func ParseCIDRs(texts []string) (networks []net.IPNet, err error) {
-	networks = []net.IPNet{} // programs may compare it with nil
+	networks = []net.IPNet{} // non-nil, because callers may compare it with nil
 	for _, text := range texts {
 		if _, network, wrong := net.ParseCIDR(strings.TrimSpace(text)); wrong != nil {
 			err = errors.Join(err, wrong)
@@ -199,7 +211,7 @@ func ParseCIDRs(texts []string) (networks []net.IPNet, err error) {
 	return networks, err
 }
 
-// complete fills in what is missing, and reports what is wrong.
+// complete fills in defaults and validates the Config.
 func (c *Config) complete() error {
 	standard := DefaultLANConfig()
 	c.Name, c.TCPTimeout = cmp.Or(c.Name, standard.Name), cmp.Or(c.TCPTimeout, standard.TCPTimeout)
@@ -211,7 +223,7 @@ func (c *Config) complete() error {
 		errs = append(errs, errors.New("both Logger and LogOutput are set, want one"))
 	}
 	if a := c.CompressionAlgorithm; a != "" && a != CompressionAlgorithmLZW && a != CompressionAlgorithmSnappy {
-		errs = append(errs, fmt.Errorf("CompressionAlgorithm is %q, which nobody knows", a))
+		errs = append(errs, fmt.Errorf("unknown CompressionAlgorithm %q, want lzw or snappy", a))
 	}
 	if len(c.SecretKey) > 0 {
 		if c.Keyring == nil {
@@ -225,7 +237,7 @@ func (c *Config) complete() error {
 	return errors.Join(errs...)
 }
 
-// withoutEffect names the fields that a program has set, and that have no effect.
+// withoutEffect returns the names of the fields that the application has changed but that have no effect.
 func (c *Config) withoutEffect() (fields []string) {
 	standard := DefaultLANConfig()
 	if m := c.SuspicionMaxTimeoutMult; m != 0 && m != standard.SuspicionMaxTimeoutMult {
@@ -237,40 +249,40 @@ func (c *Config) withoutEffect() (fields []string) {
 	return fields
 }
 
-// doubts returns what works, and is probably not meant.
+// doubts returns warnings about settings that are valid but probably unintended.
 func (c *Config) doubts() (list []string) {
 	doubt := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	for i, n := range c.CIDRsAllowed {
 		if _, bits := n.Mask.Size(); bits == 0 {
-			doubt("CIDRsAllowed has %v without a valid mask, which counts as %v", n.IP, c.networks()[i].Masked())
+			doubt("CIDRsAllowed entry %v has no valid mask and is treated as %v", n.IP, c.networks()[i].Masked())
 		}
 	}
 	if !c.EncryptionEnabled() {
 		if c.SecretKey != nil {
-			doubt("nothing is encrypted, because SecretKey is empty; is a variable not set?")
+			doubt("encryption is disabled because SecretKey is empty; check for an unset variable")
 		}
 		return list
 	}
 	for _, key := range c.Keyring.GetKeys() {
 		if seal.IsUnfilled(key) {
-			doubt("a key has the same byte %d times; was it ever filled?", len(key))
+			doubt("all %d bytes of an encryption key are equal; the key may be uninitialized", len(key))
 		}
 	}
 	switch {
 	case c.GossipVerifyIncoming:
 	case c.GossipVerifyOutgoing:
-		doubt("there are keys, and clear traffic is taken from everybody, because GossipVerifyIncoming is off")
+		doubt("accepting unencrypted traffic from any host because GossipVerifyIncoming is off")
 	default:
-		doubt("there are keys, and nothing is sent encrypted, because GossipVerifyIncoming and GossipVerifyOutgoing are off")
+		doubt("sending unencrypted traffic despite configured keys because GossipVerifyIncoming and GossipVerifyOutgoing are off")
 	}
 	return list
 }
 
-// Format prints the Config without its SecretKey, whatever the verb. Package fmt cannot call it if the Config is in a
-// field that is not exported.
+// Format implements [fmt.Formatter], and omits SecretKey for every verb. Package fmt cannot call it for a Config that
+// is stored in an unexported field.
 func (c Config) Format(f fmt.State, verb rune) {
 	type plain Config
-	type Config plain // with the same name, and without this method
+	type Config plain // the same name, without this method
 	c.SecretKey = nil
 	fmt.Fprintf(f, fmt.FormatString(f, verb), Config(c))
 }
@@ -287,12 +299,12 @@ func (c *Config) layer() (seal.Layer, error) {
 		case c.GossipVerifyOutgoing:
 			policy = seal.Preferred
 		}
-		cfg.Keyring = c.Keyring.ring.Under(policy) // other nodes may use these keys in another way
+		cfg.Keyring = c.Keyring.ring.Under(policy) // other nodes may share the keyring under another policy
 	}
 	return seal.V1(cfg)
 }
 
-// versions are those of the protocol, and of the Delegate.
+// versions returns the version ranges of the protocol and of the Delegate, in wire order.
 func (c *Config) versions() [6]byte {
 	return [6]byte{
 		ProtocolVersionMin, ProtocolVersionMax, c.ProtocolVersion,
@@ -300,7 +312,7 @@ func (c *Config) versions() [6]byte {
 	}
 }
 
-// protocol returns the settings of the core. around is how many bytes of a packet the layer needs.
+// protocol returns the settings of the protocol core. around is the per-packet overhead of the layer, in bytes.
 func (c *Config) protocol(around int) swim.Config {
 	p := node.Protocol(types.GossipIntervals{
 		ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, SuspicionMult: c.SuspicionMult,

@@ -20,16 +20,16 @@ func TestTheLogTellsWhatIsProbablyNotMeant(t *testing.T) {
 	}{
 		{func(*Config) {}, ""},
 		{func(c *Config) { c.SecretKey = key }, ""},
-		{func(c *Config) { c.SecretKey = []byte("") }, "nothing is encrypted"},
-		{func(c *Config) { c.SecretKey = make([]byte, 32) }, "a key has the same byte 32 times"},
-		{func(c *Config) { c.SecretKey, c.GossipVerifyIncoming = key, false }, "clear traffic is taken from everybody"},
-		{func(c *Config) { c.SecretKey, c.GossipVerifyIncoming, c.GossipVerifyOutgoing = key, false, false }, "nothing is sent encrypted"},
+		{func(c *Config) { c.SecretKey = []byte("") }, "encryption is disabled"},
+		{func(c *Config) { c.SecretKey = make([]byte, 32) }, "all 32 bytes of an encryption key are equal"},
+		{func(c *Config) { c.SecretKey, c.GossipVerifyIncoming = key, false }, "accepting unencrypted traffic from any host"},
+		{func(c *Config) { c.SecretKey, c.GossipVerifyIncoming, c.GossipVerifyOutgoing = key, false, false }, "sending unencrypted traffic"},
 		{func(c *Config) { c.CIDRsAllowed, _ = ParseCIDRs([]string{"127.0.0.0/8", "0.0.0.0/0"}) }, ""},
 		{func(c *Config) { c.CIDRsAllowed = []net.IPNet{{IP: net.IP{192, 0, 2, 1}}} },
-			"192.0.2.1 without a valid mask, which counts as 0.0.0.0/0"},
+			"192.0.2.1 has no valid mask and is treated as 0.0.0.0/0"},
 		{func(c *Config) {
 			c.CIDRsAllowed = []net.IPNet{{IP: net.IP{192, 0, 2, 0}, Mask: net.IPv4Mask(255, 0, 255, 0)}}
-		}, "192.0.2.0 without a valid mask"},
+		}, "192.0.2.0 has no valid mask"},
 	} {
 		var text bytes.Buffer
 		m := w.start(t, "a", func(cfg *Config) {

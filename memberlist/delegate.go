@@ -2,85 +2,90 @@ package memberlist
 
 import "time"
 
-// A Delegate adds data of the program to what members tell each other. Calls of [Delegate.NotifyMsg]
-// come one at a time, and never during an event, see [EventDelegate]. The other methods may be called
-// at any time, also at once, and before [Create] returns. None is called with a lock held.
+// A Delegate lets the application send its own data through the gossip protocol. Calls to [Delegate.NotifyMsg] are
+// serialized with each other and with those to the [EventDelegate]. The other methods may be called at any time,
+// concurrently, and before [Create] returns. No method is called with a lock held.
 type Delegate interface {
-	// NodeMeta returns what others see as [Node.Meta], at most limit bytes. It is called by Create
-	// and [Memberlist.UpdateNode].
+	// NodeMeta returns this node's metadata, at most limit bytes, which peers see as [Node.Meta]. It is called by
+	// [Create] and [Memberlist.UpdateNode].
 	NodeMeta(limit int) []byte
-	// NotifyMsg is given a message of another program, which it may keep.
+	// NotifyMsg receives a user message from a peer. It may retain the slice.
 	NotifyMsg([]byte)
-	// GetBroadcasts returns messages for a packet of gossip. Each takes overhead bytes more than it
-	// has, and all together at most limit. A [TransmitLimitedQueue] chooses them.
+	// GetBroadcasts returns user messages to piggyback on a gossip packet. Each costs its length plus overhead bytes,
+	// and the total must not exceed limit. A [TransmitLimitedQueue] can make the selection.
 	GetBroadcasts(overhead, limit int) [][]byte
-	// LocalState returns what goes with a whole table to another member, at most 20 MiB. join says that one of
-	// the two is joining the other. Nobody may write to it afterwards, since a long one is sent without a copy.
+	// LocalState returns the application state to send in a push-pull, at most 20 MiB. join is true if the exchange is
+	// part of a join. The slice must not be modified afterward, because a large state is sent without being copied.
 	LocalState(join bool) []byte
-	// MergeRemoteState is given what LocalState has returned at the other member, which it may keep.
+	// MergeRemoteState receives the result of a peer's LocalState. It may retain the slice.
 	MergeRemoteState(buf []byte, join bool)
 }
 
-// An EventDelegate is told which members join, leave and change. Its methods are called in order, and
-// one at a time. The first call is for the own node, before [Create] returns; those that follow from
-// [Memberlist.Join] come before that returns. A slow delegate delays only itself.
+// An EventDelegate receives membership changes. Its methods are called one at a time, in order. The first call is for
+// the local node, before [Create] returns, and the events caused by [Memberlist.Join] are delivered before Join
+// returns. A slow delegate does not delay the protocol.
 type EventDelegate interface {
-	NotifyJoin(*Node)
-	NotifyLeave(*Node)
-	NotifyUpdate(*Node) // its Meta has changed
+	NotifyJoin(*Node)   // the member has joined or rejoined
+	NotifyLeave(*Node)  // the member has left or failed; see [Node.State]
+	NotifyUpdate(*Node) // the member's Meta has changed
 }
 
-// A NodeEventType says what has happened.
+// A NodeEventType is the kind of a [NodeEvent].
 type NodeEventType int
 
 const (
-	NodeJoin NodeEventType = iota
-	NodeLeave
-	NodeUpdate
+	NodeJoin   NodeEventType = iota // sent by NotifyJoin
+	NodeLeave                       // sent by NotifyLeave
+	NodeUpdate                      // sent by NotifyUpdate
 )
 
-// A NodeEvent is what [ChannelEventDelegate] sends.
+// A NodeEvent is a membership change, as sent by [ChannelEventDelegate].
 type NodeEvent struct {
 	Event NodeEventType
 	Node  *Node
 }
 
-// A ChannelEventDelegate sends events to a channel. While that is full, events wait.
+// A ChannelEventDelegate is an [EventDelegate] that sends each event to Ch. While Ch is full, events are queued.
 type ChannelEventDelegate struct{ Ch chan<- NodeEvent }
 
-func (c *ChannelEventDelegate) NotifyJoin(n *Node)   { c.Ch <- NodeEvent{NodeJoin, n} }
-func (c *ChannelEventDelegate) NotifyLeave(n *Node)  { c.Ch <- NodeEvent{NodeLeave, n} }
+// NotifyJoin sends a [NodeJoin] event.
+func (c *ChannelEventDelegate) NotifyJoin(n *Node) { c.Ch <- NodeEvent{NodeJoin, n} }
+
+// NotifyLeave sends a [NodeLeave] event.
+func (c *ChannelEventDelegate) NotifyLeave(n *Node) { c.Ch <- NodeEvent{NodeLeave, n} }
+
+// NotifyUpdate sends a [NodeUpdate] event.
 func (c *ChannelEventDelegate) NotifyUpdate(n *Node) { c.Ch <- NodeEvent{NodeUpdate, n} }
 
-// A ConflictDelegate is told that another node claims the name of a member. It is called in order with
-// events.
+// A ConflictDelegate is notified when another node claims the name of an existing member. Calls are ordered with those
+// to the [EventDelegate].
 type ConflictDelegate interface {
 	NotifyConflict(existing, other *Node)
 }
 
-// An AliveDelegate judges members that claim to be alive. A member that it refuses is not listed. It may be called at
-// any time, also at once, and for the same node again and again.
+// An AliveDelegate filters nodes that announce themselves as alive. If NotifyAlive returns an error, the node is not
+// listed. It may be called at any time, concurrently, and repeatedly for the same node.
 type AliveDelegate interface {
 	NotifyAlive(peer *Node) error
 }
 
-// A MergeDelegate judges all members of another cluster before this node joins it, or before a node of
-// it joins us. An error keeps the two clusters apart, unless the other side has agreed already.
+// A MergeDelegate inspects the members of another cluster before this node joins it, or before one of its nodes joins
+// this cluster. An error cancels the merge, unless the other side has already accepted it.
 type MergeDelegate interface {
 	NotifyMerge(peers []*Node) error
 }
 
-// A PingDelegate adds data to the answers to pings, and is told how long they took. It is called in order
-// with events.
+// A PingDelegate attaches a payload to this node's acks, and receives the round-trip time and payload of each completed
+// probe. Calls to NotifyPingComplete are ordered with those to the [EventDelegate].
 type PingDelegate interface {
 	AckPayload() []byte
 	NotifyPingComplete(other *Node, rtt time.Duration, payload []byte)
 }
 
-// A NodeSelectionDelegate chooses the members to which this node sends gossip, and with which it
-// compares tables. It exists in Grafana's memberlist.
+// A NodeSelectionDelegate chooses the targets of gossip and push-pull. It is an extension from Grafana's fork.
 type NodeSelectionDelegate interface {
-	// SelectNodes is given all nodes, also this one and those that are gone. It returns the nodes to choose from, and one
-	// that is always chosen if it is not nil. This node, and those that are gone, are never chosen.
+	// SelectNodes receives all nodes, including the local node and those that have failed or left. It returns the
+	// candidates to choose from and, optionally, a preferred node that is always chosen. The local node and nodes that
+	// have failed or left are never chosen.
 	SelectNodes([]*NodeState) (selected []*NodeState, preferred *NodeState)
 }

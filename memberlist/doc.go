@@ -1,15 +1,15 @@
-// Package memberlist has the API of hashicorp/memberlist on nekton's engine. A program needs one line in
-// its go.mod, and no other change:
+// Package memberlist implements the API of hashicorp/memberlist on top of nekton. An application switches to it with
+// one directive in its go.mod, and no code changes:
 //
 //	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace v0.1.0
 //
-// Nodes speak memberlist's wire, so they can be replaced one by one in a running cluster, and back.
-// docs/memberlist.md says what gets better, and what differs. New programs are better off with package
-// nekton.
+// Nodes use memberlist's wire protocol, so a running cluster can be migrated, or rolled back, one node at a time.
+// docs/memberlist.md lists the supported versions of serf, the improvements and the differences. New applications
+// should use package nekton.
 //
 // # Delegates
 //
-// One goroutine tells delegates of events, conflicts, round trips and messages, in order and without a
-// lock. Messages wait until all else is told. A slow delegate does not delay the protocol. If too many
-// messages wait, further ones are dropped, and the log says so.
+// A single goroutine delivers membership events, name conflicts, ping results and user messages to the delegates, in
+// order and with no lock held. User messages have the lowest priority. A slow delegate does not delay the protocol. If
+// too many user messages are queued, new ones are dropped and a warning is logged.
 package memberlist

@@ -14,10 +14,10 @@ import (
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// maxRivals is how many the ConflictDelegate and the log are told of in one PushPullInterval.
+// maxRivals limits the name conflicts reported to the ConflictDelegate and the log per PushPullInterval.
 const maxRivals = 8
 
-// follow queues calls of the delegates. The engine calls it with its lock held.
+// follow queues the delegate calls for events. The engine calls it with its lock held.
 func (m *Memberlist) follow(now time.Duration, n *node.Node, events []node.Event) {
 	for _, e := range events {
 		switch e.Kind {
@@ -28,39 +28,39 @@ func (m *Memberlist) follow(now time.Duration, n *node.Node, events []node.Event
 		case node.Conflict:
 			maps.DeleteFunc(m.rivals, func(_ netip.AddrPort, told time.Duration) bool { return now >= told+m.config.PushPullInterval })
 			if _, again := m.rivals[e.Rival.Addr]; again || len(m.rivals) >= maxRivals {
-				continue // serf has its members vote each time, and can do that only once at a time
+				continue // serf holds a vote for each conflict, and can run only one at a time
 			}
 			m.rivals[e.Rival.Addr] = now
 			held := n.Core().View().Get(e.Name)
 			m.calls.add(func() { m.conflict(nodeOf(&held.Claim), nodeOf(e.Rival)) })
 		case node.Pinged:
-			if v := e.Ping; v.Took > 0 && v.Why != probe.Command { // the program knows the result of its own
+			if v := e.Ping; v.Took > 0 && v.Why != probe.Command { // Ping returns its result directly
 				m.calls.add(func() { m.pinged(nodeOf(&v.Member.Claim), v.Took, v.Payload) })
 			}
 		}
 	}
 }
 
-// changed tells that a member has come, gone, or changed what it says about itself.
+// changed reports that a member has joined, failed, left or changed its metadata.
 func (m *Memberlist) changed(c member.Change) {
 	o, events := nodeOf(&c.Member.Claim), m.config.Events
 	self := o.Name == m.config.Name
 	if self && c.Was == member.Unknown && m.config.Alive != nil && m.admit(&c.Member.Claim) != nil {
-		return // memberlist asks about the own node, too
+		return // memberlist also passes the local node to the AliveDelegate
 	}
 	live, was := c.Member.State.Live(), c.Was.Live()
 	switch {
 	case self && c.Replaced:
-		m.log.Error("another process has the name of this node, which takes no part any more")
+		m.log.Error("another process has taken over this node's name; this node is no longer a member")
 	case self && live && c.Was > member.Alive:
-		m.log.Warn("others have taken this node for "+c.Was.String()+", and hear that it is not", "node", o.Name)
+		m.log.Warn("refuting a false report about this node", "node", o.Name, "state", c.Was.String())
 	case c.Member.State == member.Suspect:
-		m.log.Info("a member does not answer", "node", o.Name, "addr", o.Address(), "from", c.Member.From)
+		m.log.Info("member does not answer probes and is now suspect", "node", o.Name, "addr", o.Address(), "from", c.Member.From)
 	case c.Member.State == member.Dead:
-		m.log.Info("a member has failed", "node", o.Name, "addr", o.Address(), "from", c.Member.From)
+		m.log.Info("member failed", "node", o.Name, "addr", o.Address(), "from", c.Member.From)
 	}
 	m.count(c.Member.State)
-	if former := c.Former; former.Name != "" && !self && events != nil { // programs keep addresses, and many ignore updates
+	if former := c.Former; former.Name != "" && !self && events != nil { // the address changed, and many applications ignore updates
 		former.State, was = member.Dead, false
 		events.NotifyLeave(nodeOf(&former))
 	}
@@ -76,7 +76,7 @@ func (m *Memberlist) changed(c member.Change) {
 }
 
 func (m *Memberlist) conflict(held, other *Node) {
-	m.log.Error("two nodes have one name", "node", held.Name, "addr", held.Address(), "other", other.Address())
+	m.log.Error("name conflict: two nodes use the same name", "node", held.Name, "addr", held.Address(), "other", other.Address())
 	if m.config.Conflict != nil {
 		m.config.Conflict.NotifyConflict(held, other)
 	}
@@ -88,14 +88,14 @@ func (m *Memberlist) pinged(o *Node, took time.Duration, payload []byte) {
 	}
 }
 
-// receive takes a message that came on a stream. There are no answers. The sender was told that it has arrived, so the
-// message waits until there is room for it.
+// receive queues a user message that arrived over TCP. There is no response. The sender considers the message
+// delivered, so receive blocks until the queue has room instead of dropping it.
 func (m *Memberlist) receive(_ string, text []byte) ([]byte, error) {
 	if m.config.Delegate == nil {
 		return nil, nil
 	}
 	size := 1 + len(text)>>10
-	m.receiving.Lock() // or two large ones could each have half of the room
+	m.receiving.Lock() // otherwise two large messages could deadlock, each holding half of the capacity
 	defer m.receiving.Unlock()
 	for range size {
 		select {
@@ -114,7 +114,7 @@ func (m *Memberlist) receive(_ string, text []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// hear queues a message for our Delegate.
+// hear queues a user message that arrived over UDP.
 func (m *Memberlist) hear(text []byte) {
 	if m.config.Delegate == nil {
 		return
@@ -122,22 +122,23 @@ func (m *Memberlist) hear(text []byte) {
 	m.calls.addMessage(m.config.HandoffQueueDepth, waiting{func() { m.notify(text) }, len(text)})
 }
 
-// notify gives a message to our Delegate, which may want to pass it on.
+// notify delivers a message to the Delegate, and then polls it for broadcasts, since it may want to rebroadcast the
+// message.
 func (m *Memberlist) notify(text []byte) {
 	m.config.Delegate.NotifyMsg(text)
 	m.engine.Talk()
 }
 
-// admit asks our AliveDelegate.
+// admit consults the AliveDelegate.
 func (m *Memberlist) admit(c *member.Claim) error {
 	err := m.config.Alive.NotifyAlive(nodeOf(c))
 	if err != nil {
-		m.log.Warn("a node is refused", "node", c.Name, "addr", c.Addr, "error", err)
+		m.log.Warn("AliveDelegate rejected a node", "node", c.Name, "addr", c.Addr, "error", err)
 	}
 	return err
 }
 
-// unite judges a cluster that we are about to join, or that joins us.
+// unite checks a peer's cluster before merging with it. Its error texts are sent to the peer.
 func (m *Memberlist) unite(table []member.Claim) error {
 	ours, nodes := m.config.versions(), make([]*Node, len(table))
 	for i := range table {
@@ -152,13 +153,13 @@ func (m *Memberlist) unite(table []member.Claim) error {
 		return nil
 	}
 	if err := m.config.Merge.NotifyMerge(nodes); err != nil {
-		m.log.Warn("another cluster is refused", "error", err)
+		m.log.Warn("MergeDelegate rejected a cluster merge", "error", err)
 		return errors.New("merge refused: " + err.Error())
 	}
 	return nil
 }
 
-// understand reports whether a node that has versions a understands what one with b speaks.
+// understand reports whether a node with versions a supports the versions that a node with b uses.
 func understand(a, b [6]byte) bool {
 	return a[0] <= b[2] && b[2] <= a[1] && a[3] <= b[5] && b[5] <= a[4]
 }

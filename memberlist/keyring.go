@@ -6,12 +6,12 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 )
 
-// A Keyring has the keys that encrypt what members send. They have 16, 24 or 32 bytes. The primary one
-// encrypts, and all of them decrypt. Changes hold from the next packet on. Its methods may be called
-// concurrently.
+// A Keyring holds the AES keys that encrypt cluster traffic. A key is 16, 24 or 32 bytes long. The primary key
+// encrypts, and every key decrypts. Changes take effect with the next packet. A Keyring is safe for concurrent use.
 type Keyring struct{ ring seal.Keyring }
 
-// NewKeyring makes a keyring. Without any key nothing is encrypted until one is added.
+// NewKeyring returns a keyring with primaryKey and keys. If both are empty, traffic is unencrypted until a key is
+// added.
 func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
 	k := new(Keyring)
 	if len(keys)+len(primaryKey) == 0 {
@@ -25,18 +25,18 @@ func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
 	return k, nil
 }
 
-// ValidateKey reports what is wrong with a key.
+// ValidateKey returns an error if key is not 16, 24 or 32 bytes long.
 func ValidateKey(key []byte) error {
 	return new(seal.Keyring).AddKey(key)
 }
 
-// AddKey adds a key that decrypts. The first one becomes the primary one.
+// AddKey adds a key for decryption. The first key added becomes the primary key.
 func (k *Keyring) AddKey(key []byte) error { return k.ring.AddKey(key) }
 
-// UseKey makes a key that is there the primary one.
+// UseKey makes key the primary key. It must already be in the keyring.
 func (k *Keyring) UseKey(key []byte) error { return k.ring.UseKey(key) }
 
-// RemoveKey removes a key that is not the primary one. It may be gone already.
+// RemoveKey removes a key other than the primary key. Removing an absent key is not an error.
 func (k *Keyring) RemoveKey(key []byte) error {
 	if err := k.ring.RemoveKey(key); !errors.Is(err, seal.ErrUnknownKey) {
 		return err
@@ -44,7 +44,7 @@ func (k *Keyring) RemoveKey(key []byte) error {
 	return nil
 }
 
-// GetKeys returns all keys, the primary one first.
+// GetKeys returns all keys, starting with the primary key.
 func (k *Keyring) GetKeys() [][]byte { return k.ring.Keys() }
 
 // GetPrimaryKey returns the primary key, or nil if there is none.

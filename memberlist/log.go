@@ -10,9 +10,9 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// A lines handler writes the log in the lines of memberlist, which programs parse:
+// lines is a slog.Handler that writes memberlist's log format, which applications parse:
 //
-//	[WARN] memberlist: what has happened addr=10.0.0.1:7946
+//	[WARN] memberlist: message addr=10.0.0.1:7946
 type lines struct {
 	to    *log.Logger
 	attrs string
@@ -31,7 +31,7 @@ func (l lines) Handle(_ context.Context, r slog.Record) error {
 }
 
 func attr(a slog.Attr) string {
-	return " " + a.Key + "=" + logs.Word(a.Value.String()) // which may come from the network
+	return " " + a.Key + "=" + logs.Word(a.Value.String()) // the value may come from the network
 }
 
 func (l lines) WithAttrs(attrs []slog.Attr) slog.Handler {
@@ -43,7 +43,7 @@ func (l lines) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (l lines) WithGroup(string) slog.Handler { return l }
 
-// LogConn returns the remote address of a connection, as log lines have it.
+// LogConn formats the remote address of conn like [LogAddress]. conn may be nil.
 func LogConn(conn net.Conn) string {
 	if conn == nil {
 		return LogAddress(nil)
@@ -51,7 +51,7 @@ func LogConn(conn net.Conn) string {
 	return LogAddress(conn.RemoteAddr())
 }
 
-// LogAddress returns an address as log lines have it.
+// LogAddress formats addr for a log line as "from=host:port", or "from=unknown" if addr is nil.
 func LogAddress(addr net.Addr) string {
 	if addr == nil {
 		return "from=unknown"

@@ -25,21 +25,21 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A Memberlist is a node, and what it knows about the others. Its methods may be called concurrently, and
-// by delegates.
+// A Memberlist is a running node and its view of the cluster. Its methods are safe for concurrent use, and may be
+// called from delegates.
 type Memberlist struct {
 	config    *Config
 	engine    *engine.Engine
 	log       *slog.Logger
-	lines     logs.Queue // before the Logger of config
+	lines     logs.Queue // buffers records for the configured logger
 	calls     *calls
-	reliable  chan struct{} // one for each KiB of messages from streams that wait
-	receiving sync.Mutex    // held while one of them waits for room
+	reliable  chan struct{} // one token per KiB of queued TCP messages
+	receiving sync.Mutex    // held while a TCP message waits for tokens
 	began     time.Time
 
 	mu     sync.Mutex // guards what follows
 	core   *swim.Core
-	rivals map[netip.AddrPort]time.Duration // when the ConflictDelegate was told of them
+	rivals map[netip.AddrPort]time.Duration // when each name conflict was last reported
 
 	left  atomic.Bool
 	end   sync.Once
@@ -48,7 +48,8 @@ type Memberlist struct {
 	group sync.WaitGroup
 }
 
-// Create starts a node that knows nobody else. Others can join it from now on.
+// Create starts a node as a cluster of one. Peers can join it immediately; call [Memberlist.Join] to join an existing
+// cluster.
 func Create(conf *Config) (*Memberlist, error) {
 	if err := conf.complete(); err != nil {
 		return nil, fmt.Errorf("memberlist: %w", err)
@@ -63,7 +64,7 @@ func Create(conf *Config) (*Memberlist, error) {
 	m.log = m.lines.Before(slog.New(lines{to: logger}))
 	defer m.lines.Flush(time.Second)
 	for _, field := range conf.withoutEffect() {
-		m.log.Warn("a field of Config has no effect, see its documentation", "field", field)
+		m.log.Warn("Config field has no effect; see its documentation", "field", field)
 	}
 	for _, doubt := range conf.doubts() {
 		m.log.Warn(doubt)
@@ -72,7 +73,9 @@ func Create(conf *Config) (*Memberlist, error) {
 		return nil, fmt.Errorf("memberlist: %w", err)
 	}
 	tell := func() {
-		m.calls.run(func(dropped int) { m.log.Warn("messages were dropped: the delegate is too slow", "dropped", dropped) })
+		m.calls.run(func(dropped int) {
+			m.log.Warn("messages were dropped because NotifyMsg is too slow", "dropped", dropped)
+		})
 	}
 	for _, f := range []func(){tell, m.measure, m.selectNodes, m.talk, m.warn} {
 		m.group.Add(1)
@@ -102,7 +105,7 @@ func (m *Memberlist) start() error {
 		return err
 	}
 	if isPublic(at.Addr().Unmap()) && !c.EncryptionEnabled() {
-		m.log.Warn("the address of this node may be public, and nothing is encrypted", "addr", at)
+		m.log.Warn("advertising a public address without encryption; set SecretKey or AdvertiseAddr", "addr", at)
 	}
 	cfg := engine.Config{
 		Transport: t, Advertise: at, Layer: layer, Wire: wirev1.Wire{}, Networks: c.networks(), Logger: m.log, Lock: &m.mu,
@@ -115,8 +118,8 @@ func (m *Memberlist) start() error {
 	if d := c.Delegate; d != nil {
 		cfg.State, cfg.Fill = m.state, d.GetBroadcasts
 		cfg.Merge = func(state []byte, join bool) {
-			// The program hears first of the members that came with it, and of what they said before. But who joins may
-			// want no old messages, and serf tells them by the state.
+			// Deliver the membership events and earlier messages before the state. On a join, deliver only the events:
+			// the application may not want old messages, and serf recognizes them from the state.
 			if join {
 				m.calls.wait()
 			} else {
@@ -130,7 +133,7 @@ func (m *Memberlist) start() error {
 		cfg.Admit = m.admit
 	}
 	if c.Ping != nil {
-		cfg.Payload = func() []byte { return c.Ping.AckPayload() } // which may change
+		cfg.Payload = func() []byte { return c.Ping.AckPayload() } // c.Ping may change
 	}
 	carrier, own := t.(*carrier)
 	if own {
@@ -147,7 +150,7 @@ func (m *Memberlist) start() error {
 	return nil
 }
 
-// transport opens sockets, or takes those of the program. It returns where others reach us, too.
+// transport opens the sockets or wraps Config.Transport. It also returns the advertised address.
 func (m *Memberlist) transport() (transport.Transport, netip.AddrPort, error) {
 	c := m.config
 	if c.Transport == nil {
@@ -167,53 +170,53 @@ func (m *Memberlist) transport() (transport.Transport, netip.AddrPort, error) {
 	}
 	ip, port, err := c.Transport.FinalAdvertiseAddr(c.AdvertiseAddr, c.AdvertisePort)
 	if err != nil {
-		return nil, netip.AddrPort{}, fmt.Errorf("where others reach this node: %w", err)
+		return nil, netip.AddrPort{}, fmt.Errorf("determine advertise address: %w", err)
 	}
 	at := addrOf(&Node{Addr: ip, Port: uint16(port)})
 	carrier := newCarrier(c.Transport, at)
-	if len(ip) == net.IPv6len { // to memberlist, the two forms of an address of IPv4 are two addresses
+	if len(ip) == net.IPv6len { // memberlist treats the 4-byte and 16-byte forms of an IPv4 address as different
 		at = netip.AddrPortFrom(netip.AddrFrom16([16]byte(ip)), at.Port())
 	}
 	return carrier, at, nil
 }
 
-// dials reports whether a node may be pinged on a stream.
+// dials reports whether a node may be pinged over TCP.
 func (m *Memberlist) dials(name string) bool {
 	c := m.config
 	return (!c.DisableTcpPings || !m.lists(name)) && (c.DisableTcpPingsForNode == nil || !c.DisableTcpPingsForNode(name))
 }
 
-// lists reports whether a node is a member that lives.
+// lists reports whether a node is a live member.
 func (m *Memberlist) lists(name string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.core.View().Get(name).State.Live()
 }
 
-// meta is what our Delegate says about us.
+// meta returns this node's metadata from the Delegate.
 func (m *Memberlist) meta() ([]byte, error) {
 	if m.config.Delegate == nil {
 		return nil, nil
 	}
 	meta := m.config.Delegate.NodeMeta(MetaMaxSize)
 	if len(meta) > MetaMaxSize {
-		return nil, fmt.Errorf("NodeMeta has returned %d bytes, the limit is %d", len(meta), MetaMaxSize)
+		return nil, fmt.Errorf("NodeMeta returned %d bytes, limit is %d", len(meta), MetaMaxSize)
 	}
-	return bytes.Clone(meta), nil // the program may use its memory again
+	return bytes.Clone(meta), nil // the application may reuse the slice
 }
 
-// state is what our Delegate sends with a table.
+// state returns the Delegate's state for a push-pull.
 func (m *Memberlist) state(join bool) []byte {
 	state := m.config.Delegate.LocalState(join)
 	if len(state) > maxOnStream {
-		m.log.Error("other members refuse what Delegate.LocalState has returned: it is too long", "bytes", len(state), "limit", maxOnStream)
+		m.log.Error("state from Delegate.LocalState is too large; peers will reject it", "bytes", len(state), "limit", maxOnStream)
 	}
 	return state
 }
 
-// Join compares tables with the nodes at some addresses, all at the same time, and so makes two clusters
-// one. An address is "host", "host:port", or one of these after "name/". A host name may stand for many. It
-// returns how many nodes have answered; the error is nil if one has.
+// Join merges this node's cluster with those of the given nodes, by running a push-pull with all of them concurrently.
+// An address is "host" or "host:port", optionally prefixed with "name/". A host name may resolve to several nodes. Join
+// returns the number of nodes that responded, and a nil error if there was at least one.
 func (m *Memberlist) Join(existing []string) (int, error) {
 	var (
 		group   sync.WaitGroup
@@ -236,7 +239,7 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 		go func() { defer group.Done(); f() }()
 	}
 	if m.NumMembers() == 1 {
-		m.calls.hold(true) // until the state of another node has come
+		m.calls.hold(true) // until a peer's state has arrived
 		defer m.calls.hold(false)
 	}
 	for _, addr := range existing {
@@ -249,7 +252,7 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 				do(func() {
 					err := explain(m.engine.Join(context.Background(), name, at))
 					if note(at.String(), err); err == nil && at != addrOf(m.LocalNode()) {
-						m.met() // the other node may have no state
+						m.met() // the peer may have sent no state
 					}
 				})
 			}
@@ -264,34 +267,35 @@ func (m *Memberlist) Join(existing []string) (int, error) {
 	return 0, errors.Join(errs...)
 }
 
-// met lets messages through after we have joined others, and not just ourselves, as programs do that have one list for all nodes.
+// met resumes message delivery once the node has joined a peer. Joining only itself does not count, which happens when
+// all nodes share one seed list.
 func (m *Memberlist) met() {
 	if m.NumMembers() > 1 {
 		m.calls.hold(false)
 	}
 }
 
-// Members lists the members that are not gone, this node included.
+// Members returns the alive and suspect members, including this node.
 func (m *Memberlist) Members() (nodes []*Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for o := range m.core.View().All() {
 		if !o.State.Live() {
-			break // the members that follow are gone, too
+			break // live members come first
 		}
 		nodes = append(nodes, nodeOf(&o.Claim))
 	}
 	return nodes
 }
 
-// NumMembers is the number of Members.
+// NumMembers returns the number of members that [Memberlist.Members] would return.
 func (m *Memberlist) NumMembers() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.core.View().Live()
 }
 
-// LocalNode is this node.
+// LocalNode returns this node.
 func (m *Memberlist) LocalNode() *Node {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -299,18 +303,19 @@ func (m *Memberlist) LocalNode() *Node {
 	return nodeOf(&self.Claim)
 }
 
-// GetHealthScore is 0 if this node is healthy, and more if it gets few answers.
+// GetHealthScore returns Lifeguard's local health score. It is 0 for a healthy node, and rises when the node's probes
+// go unanswered.
 func (m *Memberlist) GetHealthScore() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.core.Health()
 }
 
-// ProtocolVersion is that of Config.
+// ProtocolVersion returns [Config.ProtocolVersion].
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
 
-// UpdateNode gets new data from [Delegate.NodeMeta], and returns when others were told often enough. A
-// timeout of zero means none.
+// UpdateNode fetches new metadata from [Delegate.NodeMeta], and waits until the update has been gossiped up to its
+// retransmit limit. A zero timeout waits indefinitely.
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	meta, err := m.meta()
 	if err != nil {
@@ -320,13 +325,13 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	ctx, cancel := within(timeout)
 	defer cancel()
 	if err := m.engine.Until(ctx, func(n *node.Node) bool { return n.Core().Told(m.config.Name) }); err != nil {
-		return fmt.Errorf("memberlist: telling others what has changed: %w", err)
+		return fmt.Errorf("memberlist: broadcast node update: %w", err)
 	}
 	m.calls.wait()
 	return nil
 }
 
-// within is a context that ends after a time, unless that is zero.
+// within returns a context with the given timeout, or without one if it is not positive.
 func within(timeout time.Duration) (context.Context, context.CancelFunc) {
 	if timeout <= 0 {
 		return context.WithCancel(context.Background())
@@ -334,7 +339,7 @@ func within(timeout time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), timeout)
 }
 
-// SendToAddress sends a message in one packet, which may get lost.
+// SendToAddress sends a user message to an address in one UDP packet, which may be lost.
 func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
 	if err := m.checkName(a.Name); err != nil {
 		return err
@@ -346,52 +351,54 @@ func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
 	return m.engine.Tell(probe.Peer{Name: a.Name, Addr: to}, msg)
 }
 
-// SendBestEffort sends a message to a member in one packet, which may get lost.
+// SendBestEffort sends a user message to a member in one UDP packet, which may be lost.
 func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
 	return m.engine.Tell(probe.Peer{Name: to.Name, Addr: addrOf(to)}, msg)
 }
 
-// SendTo is [Memberlist.SendToAddress].
+// SendTo is like [Memberlist.SendToAddress], without a node name.
 //
-// Deprecated: and so are SendToUDP and SendToTCP, which are SendBestEffort and SendReliable.
+// Deprecated: Use [Memberlist.SendToAddress].
 func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
 	return m.SendToAddress(Address{Addr: to.String()}, msg)
 }
 
-// SendToUDP is [Memberlist.SendBestEffort].
+// SendToUDP is the former name of [Memberlist.SendBestEffort], which new code should use.
 func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEffort(to, msg) }
 
-// SendToTCP is [Memberlist.SendReliable].
+// SendToTCP is the former name of [Memberlist.SendReliable], which new code should use.
 func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliable(to, msg) }
 
-// maxOnStream is the longest message, and the longest state, that members take, also those of hashicorp/memberlist. Bytes.
+// maxOnStream limits the size of a user message or state over TCP, in bytes. hashicorp/memberlist has the same limit.
 const maxOnStream = 20 << 20
 
-// SendReliable sends a message of at most 20 MiB to a member on a stream. It returns when the member has taken the
-// message: one of nekton then has it in its queue, and one of hashicorp/memberlist has called its [Delegate]. After an
-// error, the message may have arrived, or not.
+// SendReliable sends a user message of at most 20 MiB to a member over TCP, and waits until the member has accepted it.
+// By then a nekton node has queued the message, and a hashicorp/memberlist node has called its [Delegate]. After an
+// error, the message may or may not have been delivered.
 func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
 	if len(msg) > maxOnStream {
-		return fmt.Errorf("memberlist: the message has %d bytes, and members take at most %d", len(msg), maxOnStream)
+		return fmt.Errorf("memberlist: message is %d bytes; members accept at most %d", len(msg), maxOnStream)
 	}
 	_, err := m.engine.Ask(context.Background(), to.Name, addrOf(to), msg)
 	return explain(err)
 }
 
-// explain says what it may mean that the other side has ended a stream without an answer.
+// explain adds the likely causes to the error if the peer closed the connection without responding.
 func explain(err error) error {
 	if transport.IsHangUp(err) {
-		return fmt.Errorf("it hangs up; does it have another Config.Label, or is this too long for it? %w", err)
+		return fmt.Errorf("peer closed the connection (different Config.Label, or message too large?): %w", err)
 	}
 	return err
 }
 
-// A NoPingResponseError means that a node of that name has not answered a ping.
+// A NoPingResponseError is returned by [Memberlist.Ping] when the named node does not acknowledge the ping.
 type NoPingResponseError struct{ node string }
 
+// Error implements the error interface.
 func (e NoPingResponseError) Error() string { return "memberlist: no answer from node " + e.node }
 
-// Ping measures how long a member takes to answer. The error is a [NoPingResponseError] if it does not.
+// Ping measures the round-trip time to the named node at addr. If the node does not respond, the error is a
+// [NoPingResponseError].
 func (m *Memberlist) Ping(name string, addr net.Addr) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), m.config.TCPTimeout)
 	defer cancel()
@@ -402,9 +409,9 @@ func (m *Memberlist) Ping(name string, addr net.Addr) (time.Duration, error) {
 	return took, err
 }
 
-// Leave tells the others that this node goes, and waits until some have confirmed it, or no other member
-// is left. Messages of the Delegate have RetransmitMult rounds of gossip to arrive before. The node still
-// answers until Shutdown, and cannot join again. A timeout of zero means none.
+// Leave leaves the cluster gracefully. It announces the leave, and waits until some peers have acknowledged it or no
+// other member remains. If there is a Delegate, Leave first allows RetransmitMult gossip rounds for its pending
+// broadcasts. The node keeps responding until Shutdown, but cannot rejoin. A zero timeout waits indefinitely.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	if m.left.Swap(true) {
 		<-m.gone
@@ -413,7 +420,7 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	defer close(m.gone)
 	ctx, cancel := within(timeout)
 	defer cancel()
-	if m.config.Delegate != nil && m.NumMembers() > 1 { // to serf, a member has failed if its goodbye comes later
+	if m.config.Delegate != nil && m.NumMembers() > 1 { // serf reports a failure if its own leave message arrives later
 		pause := time.Duration(m.config.RetransmitMult) * m.config.GossipInterval
 		if timeout > 0 {
 			pause = min(pause, timeout/2)
@@ -426,13 +433,13 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	heard, missed := m.engine.Leave(ctx)
 	m.calls.wait()
 	if heard == 0 && missed > 0 {
-		return errors.New("memberlist: no member has confirmed that this node leaves")
+		return errors.New("memberlist: no peer acknowledged the leave")
 	}
 	return nil
 }
 
-// Shutdown ends the node. Without [Memberlist.Leave], the others find out that it does not answer. No
-// delegate is called afterwards, unless one takes longer than a second.
+// Shutdown stops the node. Unless [Memberlist.Leave] was called first, peers detect it as failed. No delegate is called
+// after Shutdown returns, unless a call in progress takes longer than a second.
 func (m *Memberlist) Shutdown() (err error) {
 	m.end.Do(func() {
 		close(m.ended)
@@ -445,7 +452,7 @@ func (m *Memberlist) Shutdown() (err error) {
 		}()
 		select {
 		case err = <-closed:
-		case <-time.After(time.Second): // a delegate may wait for our caller
+		case <-time.After(time.Second): // a delegate may be waiting for the caller
 		}
 	})
 	return err

@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// count counts that a member has come into a state: memberlist.msg.alive, .suspect and .dead.
+// count increments memberlist.msg.alive, .suspect or .dead for a member's state transition.
 func (m *Memberlist) count(s member.State) {
 	name := s.String()
 	if s == member.Left {
@@ -19,13 +19,13 @@ func (m *Memberlist) count(s member.State) {
 	metrics.IncrCounterWithLabels([]string{"memberlist", "msg", name}, 1, m.config.MetricLabels)
 }
 
-// since tells how long something took.
+// since emits a timing metric.
 func (m *Memberlist) since(what string, began time.Time) {
 	metrics.MeasureSinceWithLabels([]string{"memberlist", what}, began, m.config.MetricLabels)
 }
 
-// measure tells these metrics every QueueCheckInterval, until Shutdown: memberlist.health.score,
-// .node.instances, .udp.sent and .received, .tcp.connect, .accept and .sent.
+// measure emits these metrics every QueueCheckInterval, until Shutdown: memberlist.health.score, .node.instances,
+// .udp.sent, .udp.received, .tcp.connect, .tcp.accept and .tcp.sent.
 func (m *Memberlist) measure() {
 	if m.config.QueueCheckInterval <= 0 {
 		return

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// A MockNetwork is a network in memory, for tests. Package nektontest has one that can be cut and lose packets.
+// A MockNetwork is an in-memory network for tests. For partitions and packet loss, see package nektontest.
 type MockNetwork struct {
 	mu    sync.Mutex
 	hosts map[string]*MockTransport // by address
 }
 
-// A MockTransport is a [Transport] of a [MockNetwork]. It loses nothing, and packets may have any length.
+// A MockTransport is a [Transport] on a [MockNetwork]. It drops no packets, and has no limit on their size.
 type MockTransport struct {
 	network *MockNetwork
 	addr    net.TCPAddr
@@ -24,7 +24,7 @@ type MockTransport struct {
 	end     context.CancelFunc
 }
 
-// NewTransport adds a host. Its address is new, and the name is not used.
+// NewTransport adds a host with a new address to the network. The name argument is ignored.
 func (n *MockNetwork) NewTransport(string) *MockTransport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -44,15 +44,15 @@ func (t *MockTransport) at(addr string) (*MockTransport, error) {
 	if to := t.network.hosts[addr]; to != nil && to.life.Err() == nil {
 		return to, nil
 	}
-	return nil, fmt.Errorf("memberlist: nobody is at %s", addr)
+	return nil, fmt.Errorf("memberlist: no mock transport at %s", addr)
 }
 
-// FinalAdvertiseAddr is part of [Transport].
+// FinalAdvertiseAddr implements [Transport].
 func (t *MockTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.addr.IP, t.addr.Port, nil
 }
 
-// WriteTo is part of [Transport].
+// WriteTo implements [Transport].
 func (t *MockTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := t.at(addr)
 	if err == nil {
@@ -66,7 +66,7 @@ func (t *MockTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), err
 }
 
-// DialTimeout is part of [Transport].
+// DialTimeout implements [Transport].
 func (t *MockTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to, err := t.at(addr)
 	if err != nil {
@@ -83,11 +83,11 @@ func (t *MockTransport) DialTimeout(addr string, timeout time.Duration) (net.Con
 	}
 }
 
-// PacketCh is part of [Transport].
+// PacketCh implements [Transport].
 func (t *MockTransport) PacketCh() <-chan *Packet { return t.packets }
 
-// StreamCh is part of [Transport].
+// StreamCh implements [Transport].
 func (t *MockTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-// Shutdown is part of [Transport].
+// Shutdown implements [Transport].
 func (t *MockTransport) Shutdown() error { t.end(); return nil }

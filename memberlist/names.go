@@ -16,14 +16,14 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// lookUp returns the addresses that "name/host:port" stands for. Name and port may be missing. It takes as long as the
-// name servers may take, since the first of them may be silent.
+// lookUp resolves "name/host:port", in which the name and the port are optional. It sets no timeout of its own, because
+// the first name server may be unresponsive.
 func (m *Memberlist) lookUp(addr string) (name string, addrs []netip.AddrPort, err error) {
 	name, addr, named := strings.Cut(addr, "/")
 	if !named {
 		name, addr = "", name
 	} else if name == "" {
-		return name, nil, errors.New("memberlist: the name before the slash is missing")
+		return name, nil, errors.New("memberlist: empty node name before the slash")
 	}
 	if err := m.checkName(name); err != nil {
 		return name, nil, err
@@ -37,16 +37,16 @@ func (m *Memberlist) lookUp(addr string) (name string, addrs []netip.AddrPort, e
 
 func (m *Memberlist) checkName(name string) error {
 	if name == "" && m.config.RequireNodeNames {
-		return errors.New("memberlist: the node has no name, and RequireNodeNames is set")
+		return errors.New("memberlist: address has no node name, but RequireNodeNames is set")
 	}
 	return nil
 }
 
-// nameServers ask for a name in two ways, and return what both know. Some servers leave out addresses in answers by UDP and
-// do not say so, as Consul's does. And the system may know names that no server has.
+// nameServers merges the results of DNS over TCP and of the system resolver. Some servers, such as Consul's, omit
+// addresses from UDP responses without flagging the truncation, and the system may resolve names that are not in DNS.
 type nameServers struct{ byTCP, system transport.Resolver }
 
-// waitForTCP is how long we wait for the answer by TCP when there is another one.
+// waitForTCP is how long to wait for the TCP result once the system resolver has succeeded.
 const waitForTCP = time.Second
 
 func (n nameServers) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
@@ -75,7 +75,8 @@ func (n nameServers) LookupNetIP(ctx context.Context, network, host string) ([]n
 
 const resolvConf = "/etc/resolv.conf"
 
-// byTCP asks the name servers of the system by TCP, or the first one that another file like resolv.conf names.
+// byTCP returns a resolver that queries over TCP: the system's name servers, or the first one in path if that is not
+// /etc/resolv.conf.
 func byTCP(path string) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, server string) (net.Conn, error) {
 		if cmp.Or(path, resolvConf) != resolvConf {
@@ -96,7 +97,7 @@ func firstServer(path string) (string, error) {
 	lines := strings.Split(string(b), "\n")
 	i := slices.IndexFunc(lines, func(line string) bool { f := strings.Fields(line); return len(f) > 1 && f[0] == "nameserver" })
 	if i < 0 {
-		return "", fmt.Errorf("%s has no name server", path)
+		return "", fmt.Errorf("no nameserver entry in %s", path)
 	}
 	server := strings.Fields(lines[i])[1]
 	if _, _, err := net.SplitHostPort(server); err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A NetTransportConfig says where a [NetTransport] listens. Logger and MetricLabels have no effect,
-// because a NetTransport logs and measures nothing.
+// A NetTransportConfig specifies where a [NetTransport] listens. Logger and MetricLabels have no effect, because a
+// NetTransport emits neither logs nor metrics.
 type NetTransportConfig struct {
 	BindAddrs    []string
 	BindPort     int
@@ -26,10 +26,10 @@ type NetTransportConfig struct {
 	MetricLabels []metrics.Label
 }
 
-// A NetTransport is the [Transport] over UDP and TCP, for programs that wrap it. Without a Transport a
-// node uses the same sockets with less work.
+// A NetTransport is a [Transport] over UDP and TCP, for applications that wrap it. A node with a nil [Config.Transport]
+// uses the same sockets with less overhead.
 type NetTransport struct {
-	sockets []*transport.Socket // which all have one port
+	sockets []*transport.Socket // all on the same port
 	packets chan *Packet
 	streams chan net.Conn
 	closed  chan struct{}
@@ -37,10 +37,10 @@ type NetTransport struct {
 	group   sync.WaitGroup
 }
 
-// NewNetTransport listens on all addresses that config names.
+// NewNetTransport listens on UDP and TCP at every address in config.BindAddrs.
 func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 	if len(config.BindAddrs) == 0 {
-		return nil, errors.New("memberlist: there is no address to listen on")
+		return nil, errors.New("memberlist: NetTransportConfig.BindAddrs is empty")
 	}
 	t := &NetTransport{packets: make(chan *Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
 	port := config.BindPort
@@ -68,22 +68,23 @@ func listen(ip string, port int) (*transport.Socket, error) {
 	return transport.Listen(context.Background(), nil, net.JoinHostPort(ip, strconv.Itoa(port)))
 }
 
-// advertise decides where others reach a socket.
+// advertise returns the address to advertise for a socket.
 func advertise(socket *transport.Socket, ip string, port int) (netip.AddrPort, error) {
 	if ip != "" {
 		ip = net.JoinHostPort(ip, strconv.Itoa(port))
 	}
-	// An address for documentation, which only the default route reaches.
+	// An address reserved for documentation, so only the default route matches it.
 	elsewhere := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, 1}), 9)
 	at, err := transport.Advertise(context.Background(), nil, socket.LocalAddr(), ip, elsewhere)
-	if ip == "" && socket.LocalAddr().Addr().IsUnspecified() { // memberlist uses the long form then, and takes the other for another address
+	if ip == "" && socket.LocalAddr().Addr().IsUnspecified() { // memberlist uses the 16-byte form here, and the forms must match
 		local, _ := transport.HostAddrs()
 		at = netip.AddrPortFrom(netip.AddrFrom16(private(at.Addr(), local).As16()), at.Port())
 	}
 	return at, err
 }
 
-// private returns the first private address of this host in the place of a public one, which others may not reach.
+// private replaces a public address, which peers may be unable to reach, with the host's first private address, if
+// there is one.
 func private(ip netip.Addr, local []netip.Addr) netip.Addr {
 	if i := slices.IndexFunc(local, netip.Addr.IsPrivate); i >= 0 && isPublic(ip) {
 		return local[i]
@@ -91,8 +92,8 @@ func private(ip netip.Addr, local []netip.Addr) netip.Addr {
 	return ip
 }
 
-// isPublic reports whether an address may be reached from everywhere. Some clouds give pods those of carriers, or those for
-// benchmarks.
+// isPublic reports whether ip may be reachable from the internet. The carrier-grade NAT and benchmarking ranges count
+// as private, because some clouds assign them to pods.
 func isPublic(ip netip.Addr) bool {
 	carriers, benchmarks := netip.PrefixFrom(netip.AddrFrom4([4]byte{100, 64}), 10), netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18}), 15)
 	return ip.IsGlobalUnicast() && !ip.IsPrivate() && !carriers.Contains(ip) && !benchmarks.Contains(ip)
@@ -130,16 +131,16 @@ func (t *NetTransport) accept(socket *transport.Socket) {
 	}
 }
 
-// GetAutoBindPort is the port that it listens on.
+// GetAutoBindPort returns the port that the transport listens on.
 func (t *NetTransport) GetAutoBindPort() int { return int(t.sockets[0].LocalAddr().Port()) }
 
-// FinalAdvertiseAddr is part of [Transport].
+// FinalAdvertiseAddr implements [Transport].
 func (t *NetTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	at, err := advertise(t.sockets[0], ip, port)
 	return at.Addr().AsSlice(), int(at.Port()), err
 }
 
-// WriteTo is part of [Transport].
+// WriteTo implements [Transport].
 func (t *NetTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := transport.ParseAddr(context.Background(), nil, addr)
 	if err == nil {
@@ -148,28 +149,28 @@ func (t *NetTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), err
 }
 
-// WriteToAddress is part of [NodeAwareTransport].
+// WriteToAddress implements [NodeAwareTransport].
 func (t *NetTransport) WriteToAddress(b []byte, addr Address) (time.Time, error) {
 	return t.WriteTo(b, addr.Addr)
 }
 
-// PacketCh is part of [Transport].
+// PacketCh implements [Transport].
 func (t *NetTransport) PacketCh() <-chan *Packet { return t.packets }
 
-// DialTimeout is part of [Transport].
+// DialTimeout implements [Transport].
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-// DialAddressTimeout is part of [NodeAwareTransport].
+// DialAddressTimeout implements [NodeAwareTransport].
 func (t *NetTransport) DialAddressTimeout(addr Address, timeout time.Duration) (net.Conn, error) {
 	return t.DialTimeout(addr.Addr, timeout)
 }
 
-// StreamCh is part of [Transport].
+// StreamCh implements [Transport].
 func (t *NetTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-// IngestPacket is part of [IngestionAwareTransport]. The packet is all that conn has.
+// IngestPacket implements [IngestionAwareTransport]. It reads conn to EOF, and delivers the bytes as one packet.
 func (t *NetTransport) IngestPacket(conn net.Conn, addr net.Addr, now time.Time, shouldClose bool) error {
 	if shouldClose {
 		defer conn.Close()
@@ -181,7 +182,7 @@ func (t *NetTransport) IngestPacket(conn net.Conn, addr net.Addr, now time.Time,
 	return err
 }
 
-// IngestStream is part of [IngestionAwareTransport].
+// IngestStream implements [IngestionAwareTransport].
 func (t *NetTransport) IngestStream(conn net.Conn) error {
 	select {
 	case t.streams <- conn:
@@ -191,7 +192,7 @@ func (t *NetTransport) IngestStream(conn net.Conn) error {
 	}
 }
 
-// Shutdown frees the addresses, and waits until all its goroutines have ended.
+// Shutdown closes the sockets, and waits for the transport's goroutines to exit.
 func (t *NetTransport) Shutdown() (err error) {
 	t.close.Do(func() {
 		close(t.closed)

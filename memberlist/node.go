@@ -9,42 +9,42 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A NodeStateType says how a member is.
+// A NodeStateType is the state of a member according to the failure detector.
 type NodeStateType int
 
 const (
-	StateAlive NodeStateType = iota
-	StateSuspect
-	StateDead
-	StateLeft
+	StateAlive   NodeStateType = iota // the member responds to probes
+	StateSuspect                      // the member has failed a probe, and can still refute
+	StateDead                         // the member was declared failed
+	StateLeft                         // the member left gracefully
 )
 
-// A Node is a member as it was at one moment. It is not changed afterwards.
+// A Node is a snapshot of a member. It is not updated when the member changes.
 type Node struct {
 	Name string
 	Addr net.IP
 	Port uint16
-	Meta []byte // what its [Delegate] says about it; not to be changed
+	Meta []byte // metadata from the member's [Delegate]; must not be modified
 
-	// State is StateAlive for suspects, too, because programs leave out members in other states. Only a
-	// [MergeDelegate] sees the real state. For [EventDelegate.NotifyLeave], it is StateDead or StateLeft.
+	// State is StateAlive even for a suspect, because applications tend to skip members in any other state. Only a
+	// [MergeDelegate] sees StateSuspect here. In [EventDelegate.NotifyLeave], State is StateDead or StateLeft.
 	State NodeStateType
 
-	PMin, PMax, PCur uint8 // which versions of the protocol it understands, and which it speaks
-	DMin, DMax, DCur uint8 // the same for its Delegate
+	PMin, PMax, PCur uint8 // the supported range of protocol versions, and the version in use
+	DMin, DMax, DCur uint8 // the same for the member's Delegate
 }
 
-// Address is "host:port".
+// Address returns the node's address as "host:port".
 func (n *Node) Address() string { return net.JoinHostPort(n.Addr.String(), strconv.Itoa(int(n.Port))) }
 
-// FullAddress is the address with the name.
+// FullAddress returns the node's address and name.
 func (n *Node) FullAddress() Address { return Address{Addr: n.Address(), Name: n.Name} }
 
-// String is the name.
+// String returns the node's name.
 func (n *Node) String() string { return n.Name }
 
-// A NodeState is a member for a [NodeSelectionDelegate], with the state that it really has. It exists
-// in Grafana's memberlist.
+// A NodeState describes a member to a [NodeSelectionDelegate]. Unlike [Node.State], its State can be StateSuspect. It
+// is an extension from Grafana's fork.
 type NodeState struct {
 	Node
 	Incarnation uint32
@@ -52,10 +52,10 @@ type NodeState struct {
 	StateChange time.Time
 }
 
-// DeadOrLeft reports whether the member is gone.
+// DeadOrLeft reports whether the member has failed or left.
 func (n *NodeState) DeadOrLeft() bool { return n.State >= StateDead }
 
-// An Address is the address of a node, as "host:port", and its name, if that is known.
+// An Address is a node's "host:port" and, if known, its name.
 type Address struct {
 	Addr string
 	Name string
@@ -72,7 +72,7 @@ func (a *Address) String() string {
 // stateOf returns the state in memberlist's terms.
 func stateOf(s member.State) NodeStateType { return NodeStateType(s - member.Alive) }
 
-// nodeOf shows what a member claims about itself.
+// nodeOf converts a membership record to a Node.
 func nodeOf(c *member.Claim) *Node {
 	v := c.Versions
 	n := &Node{

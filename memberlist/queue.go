@@ -7,37 +7,39 @@ import (
 	"sync"
 )
 
-// A Broadcast is a message to all members.
+// A Broadcast is a user message to gossip to all members.
 type Broadcast interface {
-	// Invalidates reports whether an older message in the queue need not be sent any more.
+	// Invalidates reports whether this broadcast makes an older queued one obsolete.
 	Invalidates(old Broadcast) bool
+	// Message returns the payload.
 	Message() []byte
-	// Finished is called when the message has been sent often enough, or was invalidated.
+	// Finished is called when the broadcast leaves the queue, because it has reached its retransmit limit or was
+	// invalidated or pruned.
 	Finished()
 }
 
-// A NamedBroadcast invalidates the one of the same name, and no other.
+// A NamedBroadcast invalidates the queued broadcast with the same name, and no other.
 type NamedBroadcast interface {
 	Broadcast
 	Name() string
 }
 
-// A UniqueBroadcast invalidates no other, and none invalidates it.
+// A UniqueBroadcast neither invalidates other broadcasts nor is invalidated by them.
 type UniqueBroadcast interface {
 	Broadcast
 	UniqueBroadcast()
 }
 
-// A TransmitLimitedQueue holds messages, each until it was sent RetransmitMult × ⌈log10(n + 1)⌉ times,
-// where n is what NumNodes returns. Both fields have to be set.
+// A TransmitLimitedQueue holds each broadcast until it has been transmitted RetransmitMult × ⌈log10(n + 1)⌉ times,
+// where n is the result of NumNodes. Both fields are required.
 type TransmitLimitedQueue struct {
 	NumNodes       func() int
 	RetransmitMult int
 
 	mu     sync.Mutex
-	queue  []*queued // in the order in which they are sent
+	queue  []*queued // in transmit order
 	named  map[string]*queued
-	number int // of the latest
+	number int // sequence number of the latest broadcast
 }
 
 type queued struct {
@@ -46,8 +48,8 @@ type queued struct {
 	sent, size, number int
 }
 
-// byTurn sorts messages by how often they were sent. Of equal ones, long messages come first, since they are
-// hard to place, and then new ones.
+// byTurn orders broadcasts by transmit count, then largest first, since large ones are hard to fit, and then newest
+// first.
 func byTurn(a, b *queued) int {
 	return cmp.Or(cmp.Compare(a.sent, b.sent), cmp.Compare(b.size, a.size), cmp.Compare(b.number, a.number))
 }
@@ -57,14 +59,14 @@ func (q *TransmitLimitedQueue) insert(b *queued) {
 	q.queue = slices.Insert(q.queue, i, b)
 }
 
-// finish tells a message that has left the queue.
+// finish notifies a broadcast that it has left the queue.
 func (q *TransmitLimitedQueue) finish(b *queued) {
 	if b.Finished(); b.name != "" {
 		delete(q.named, b.name)
 	}
 }
 
-// drop takes out messages.
+// drop removes the broadcasts that match a predicate.
 func (q *TransmitLimitedQueue) drop(which func(*queued) bool) {
 	q.queue = slices.DeleteFunc(q.queue, func(b *queued) bool {
 		if !which(b) {
@@ -84,7 +86,7 @@ func isPlain(b Broadcast) bool {
 	return true
 }
 
-// QueueBroadcast adds a message, and drops those that it invalidates.
+// QueueBroadcast adds a broadcast, and removes those that it invalidates.
 func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -110,8 +112,8 @@ func (q *TransmitLimitedQueue) QueueBroadcast(b Broadcast) {
 	q.insert(added)
 }
 
-// GetBroadcasts returns messages for one packet, and counts them as sent. Each takes overhead bytes more
-// than it has, and all together at most limit.
+// GetBroadcasts returns the messages for one packet, and counts them as transmitted. Each costs its length plus
+// overhead bytes, and the total does not exceed limit.
 func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) (messages [][]byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -139,14 +141,14 @@ func (q *TransmitLimitedQueue) GetBroadcasts(overhead, limit int) (messages [][]
 	return messages
 }
 
-// NumQueued is the number of messages.
+// NumQueued returns the number of queued broadcasts.
 func (q *TransmitLimitedQueue) NumQueued() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.queue)
 }
 
-// Prune keeps maxRetain messages, and drops those that were sent most.
+// Prune shrinks the queue to at most maxRetain broadcasts, dropping the most transmitted ones first.
 func (q *TransmitLimitedQueue) Prune(maxRetain int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -156,5 +158,5 @@ func (q *TransmitLimitedQueue) Prune(maxRetain int) {
 	}
 }
 
-// Reset drops all messages.
+// Reset drops all broadcasts.
 func (q *TransmitLimitedQueue) Reset() { q.Prune(0) }

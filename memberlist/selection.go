@@ -7,7 +7,8 @@ import (
 	"github.com/nekton-go/nekton/swim"
 )
 
-// selectNodes asks the NodeSelectionDelegate about as often as we talk to others, until Shutdown.
+// selectNodes polls the NodeSelectionDelegate at the gossip or push-pull interval, whichever is shorter, until
+// Shutdown.
 func (m *Memberlist) selectNodes() {
 	interval := m.config.GossipInterval
 	if p := m.config.PushPullInterval; p > 0 && (p < interval || interval <= 0) {
@@ -36,7 +37,7 @@ func (m *Memberlist) selectNodes() {
 	}
 }
 
-// everybody is all members, also this node and those that are gone.
+// everybody returns all members, including this node and those that have failed or left.
 func (m *Memberlist) everybody() (all []*NodeState) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

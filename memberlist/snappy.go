@@ -2,7 +2,7 @@ package memberlist
 
 import "github.com/golang/snappy"
 
-// snappyCodec compresses as Grafana's memberlist does, if a program wants that.
+// snappyCodec implements the optional Snappy compression of Grafana's fork.
 type snappyCodec struct{}
 
 func (snappyCodec) Compress(text []byte) []byte { return snappy.Encode(nil, text) }

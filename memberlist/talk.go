@@ -3,11 +3,11 @@ package memberlist
 import "time"
 
 const (
-	calm   = 10 * time.Second // after so long without a message,
-	seldom = 3                // the Delegate is asked only every so many intervals, since each question wakes the process
+	calm   = 10 * time.Second // after this long without a broadcast,
+	seldom = 3                // poll the Delegate only once per this many intervals, since each poll wakes the process
 )
 
-// talk asks our Delegate for messages in each GossipInterval, until Shutdown.
+// talk polls the Delegate for broadcasts every GossipInterval, until Shutdown.
 func (m *Memberlist) talk() {
 	interval := m.config.GossipInterval
 	if m.config.Delegate == nil || interval <= 0 {

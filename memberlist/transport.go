@@ -13,54 +13,59 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A Packet is a datagram that has arrived.
+// A Packet is a received datagram.
 type Packet struct {
 	Buf       []byte
-	From      net.Addr // its String is "ip:port"
+	From      net.Addr // the sender; its String method must return "ip:port"
 	Timestamp time.Time
 }
 
-// A Transport carries packets and streams to addresses like "10.0.0.1:7946". Packets may get lost, and may
-// have any length. A Transport may keep the bytes that it is given.
+// A Transport carries datagrams and stream connections, normally UDP and TCP, to addresses such as "10.0.0.1:7946".
+// Datagrams may be lost, and may have any size. A Transport may retain the slices passed to it.
 type Transport interface {
-	// FinalAdvertiseAddr returns where others reach this node, given Config.AdvertiseAddr and
+	// FinalAdvertiseAddr returns the address at which peers reach this node, given Config.AdvertiseAddr and
 	// Config.AdvertisePort.
 	FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
+	// WriteTo sends one datagram. The node ignores the returned time.
 	WriteTo(b []byte, addr string) (time.Time, error)
+	// PacketCh returns the channel of incoming datagrams.
 	PacketCh() <-chan *Packet
+	// DialTimeout opens a connection to a peer.
 	DialTimeout(addr string, timeout time.Duration) (net.Conn, error)
+	// StreamCh returns the channel of incoming connections.
 	StreamCh() <-chan net.Conn
+	// Shutdown closes the transport. [Memberlist.Shutdown] calls it once.
 	Shutdown() error
 }
 
-// A NodeAwareTransport is also told the names of the nodes that it sends to, if they are known.
+// A NodeAwareTransport is a [Transport] that also receives the name of the destination node, when it is known.
 type NodeAwareTransport interface {
 	Transport
 	WriteToAddress(b []byte, addr Address) (time.Time, error)
 	DialAddressTimeout(addr Address, timeout time.Duration) (net.Conn, error)
 }
 
-// An IngestionAwareTransport takes packets and streams that have come another way.
+// An IngestionAwareTransport accepts packets and connections that arrived by another route, such as a gateway.
 type IngestionAwareTransport interface {
 	IngestPacket(conn net.Conn, addr net.Addr, now time.Time, shouldClose bool) error
 	IngestStream(conn net.Conn) error
 }
 
-// A carrier gives the engine the Transport of a program.
+// A carrier adapts an application's Transport to the engine.
 type carrier struct {
 	Transport
 	at     netip.AddrPort
 	closed chan struct{}
 	close  sync.Once
 
-	received, sent, accepted, dialed atomic.Uint64 // bytes of packets, and streams
+	received, sent, accepted, dialed atomic.Uint64 // packet bytes, and connection counts
 }
 
 func newCarrier(t Transport, at netip.AddrPort) *carrier {
 	return &carrier{Transport: t, at: at, closed: make(chan struct{})}
 }
 
-// deliver gives the engine all packets until Close.
+// deliver passes incoming packets to the engine until Close.
 func (c *carrier) deliver(e *engine.Engine) {
 	for {
 		select {
@@ -111,7 +116,7 @@ func (c *carrier) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	}
 	c.dialed.Add(1)
 	results := make(chan result)
-	deadline, _ := ctx.Deadline() // there is one
+	deadline, _ := ctx.Deadline() // the engine always sets one
 	go func() {
 		var r result
 		if aware, ok := c.Transport.(NodeAwareTransport); ok {
@@ -147,7 +152,8 @@ func (c *carrier) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// Close lets deliver go on until the Transport has ended, because that may wait until its last packet is read.
+// Close keeps deliver running until the Transport has shut down, because Shutdown may block until its last packet is
+// read.
 func (c *carrier) Close() (err error) {
 	c.close.Do(func() {
 		err = c.Shutdown()

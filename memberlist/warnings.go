@@ -6,7 +6,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// warn logs what an operator should know, once a minute while it lasts, until Shutdown.
+// warn logs each ongoing problem once a minute, until Shutdown.
 func (m *Memberlist) warn() {
 	const often = 5 * time.Second
 	ticker := time.NewTicker(often)
@@ -21,10 +21,10 @@ func (m *Memberlist) warn() {
 	}
 }
 
-// warnings are those that the log has had.
+// warnings tracks which warnings have been logged.
 type warnings struct {
 	logs.Pace
-	full int // how many claims of members had no room then
+	full int // updates rejected by the member limit, as of the last warning
 }
 
 func (m *Memberlist) look(w *warnings) {
@@ -33,10 +33,10 @@ func (m *Memberlist) look(w *warnings) {
 	at, listed := view.Self().Addr, view.Live()
 	m.mu.Unlock()
 	if apart && w.Due("apart") {
-		m.log.Warn("others answer this node, but do not list it, because they cannot reach it; see Config.AdvertiseAddr", "addr", at)
+		m.log.Warn("peers respond but cannot reach this node, so they do not list it; check Config.AdvertiseAddr", "addr", at)
 	}
 	if full > w.full && w.Due("full") {
 		w.full = full
-		m.log.Warn("there are more members than a node can list, and it ignores the rest", "listed", listed)
+		m.log.Warn("member limit reached; ignoring additional members", "listed", listed)
 	}
 }

@@ -28,7 +28,7 @@ func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
 		core.Receive(0, at, &swim.Packet{Claims: []member.Claim{{Name: "b", Addr: at, State: member.Alive, Stamp: member.Stamp{Incarnation: 1}}}})
 		m.look(w)
 	}
-	if n := strings.Count(out.String(), "[WARN] memberlist: there are more members than a node can list"); n != 1 {
+	if n := strings.Count(out.String(), "[WARN] memberlist: member limit reached; ignoring additional members"); n != 1 {
 		t.Errorf("%d warnings:\n%s", n, out)
 	}
 }

@@ -1,9 +1,9 @@
-// Package memberlist is what a program gets in the place of hashicorp/memberlist, if its go.mod says so:
+// Package memberlist is the drop-in replacement for hashicorp/memberlist. An application selects it in its go.mod:
 //
 //	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace v0.1.0
 //
-// Everything is in [github.com/nekton-go/nekton/memberlist]. It has to be another module, since this one is
-// built under the name of the one that it replaces.
+// It only re-exports [github.com/nekton-go/nekton/memberlist], which has the documentation. It has to be a separate
+// module, because it is built under the import path of the module that it replaces.
 package memberlist
 
 import (
@@ -12,6 +12,7 @@ import (
 	"github.com/nekton-go/nekton/memberlist"
 )
 
+// Aliases for the types of [github.com/nekton-go/nekton/memberlist].
 type (
 	Address                 = memberlist.Address
 	AliveDelegate           = memberlist.AliveDelegate
@@ -46,6 +47,7 @@ type (
 	UniqueBroadcast         = memberlist.UniqueBroadcast
 )
 
+// The constants of [github.com/nekton-go/nekton/memberlist].
 const (
 	MetaMaxSize                = memberlist.MetaMaxSize
 	LabelMaxSize               = memberlist.LabelMaxSize
@@ -66,26 +68,36 @@ const (
 	CompressionAlgorithmSnappy = memberlist.CompressionAlgorithmSnappy
 )
 
+// Create calls [memberlist.Create].
 func Create(conf *Config) (*Memberlist, error) { return memberlist.Create(conf) }
 
+// DefaultLANConfig calls [memberlist.DefaultLANConfig].
 func DefaultLANConfig() *Config { return memberlist.DefaultLANConfig() }
 
+// DefaultWANConfig calls [memberlist.DefaultWANConfig].
 func DefaultWANConfig() *Config { return memberlist.DefaultWANConfig() }
 
+// DefaultLocalConfig calls [memberlist.DefaultLocalConfig].
 func DefaultLocalConfig() *Config { return memberlist.DefaultLocalConfig() }
 
+// LogAddress calls [memberlist.LogAddress].
 func LogAddress(addr net.Addr) string { return memberlist.LogAddress(addr) }
 
+// LogConn calls [memberlist.LogConn].
 func LogConn(conn net.Conn) string { return memberlist.LogConn(conn) }
 
+// NewKeyring calls [memberlist.NewKeyring].
 func NewKeyring(keys [][]byte, primaryKey []byte) (*Keyring, error) {
 	return memberlist.NewKeyring(keys, primaryKey)
 }
 
+// NewNetTransport calls [memberlist.NewNetTransport].
 func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 	return memberlist.NewNetTransport(config)
 }
 
+// ParseCIDRs calls [memberlist.ParseCIDRs].
 func ParseCIDRs(texts []string) ([]net.IPNet, error) { return memberlist.ParseCIDRs(texts) }
 
+// ValidateKey calls [memberlist.ValidateKey].
 func ValidateKey(key []byte) error { return memberlist.ValidateKey(key) }
