@@ -119,7 +119,7 @@ func TestNetworksSayWhereMembersLive(t *testing.T) {
 		join(t, w.start(t, "b", within), a)
 		join(t, w.start(t, "c", func(c *Config) { c.Transport = elsewhere{c.Transport.(*MockTransport)} }), a)
 		time.Sleep(time.Minute)
-		if n := a.NumMembers(); n != 2 || !strings.Contains(out.String(), "does not allow node=c") {
+		if n := a.NumMembers(); n != 2 || !strings.Contains(out.String(), "outside the allowed networks node=c") {
 			t.Errorf("there are %d members, and the log is\n%s", n, out)
 		}
 	})
@@ -167,7 +167,7 @@ func TestNobodyDoubtsTheAddressOfAMemberThatIsBack(t *testing.T) {
 			join(t, nodes[i], nodes[(i+1)%4], nodes[(i+2)%4], nodes[(i+3)%4])
 			time.Sleep(time.Minute)
 		}
-		if strings.Contains(out.String(), "does not answer where") {
+		if strings.Contains(out.String(), "does not respond at its advertised address") {
 			t.Errorf("the log is\n%s", out)
 		}
 	})

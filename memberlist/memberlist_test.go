@@ -157,7 +157,7 @@ func TestAClusterIsMovedToEncryptionWhileItRuns(t *testing.T) {
 		t.Error("who has no key joins")
 	}
 	eventually(t, "the log says that somebody is refused", func() bool {
-		return strings.Contains(out.String(), "[WARN] memberlist: refused what somebody has sent")
+		return strings.Contains(out.String(), "[WARN] memberlist: rejected traffic from a peer")
 	})
 }
 
