@@ -9,59 +9,88 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// String returns "a and b got no answer, and it did not object within 4 s", and what else is known. It is empty if there is nothing
-// to explain.
-func (w *Why) String() string {
+// String is [Why.Describe] for an observer whose name is not known.
+func (w *Why) String() string { return w.Describe("") }
+
+// Describe returns the evidence as one line, such as "no ack received by a,b; connection refused; not refuted within 101 ms". The
+// observer is the name of the node that reported w; Alone and Health are about that node. The result is empty if w is nil.
+func (w *Why) Describe(observer string) string {
 	if w == nil {
 		return ""
 	}
+	who := "the observing node"
+	if observer != "" {
+		who = logs.Word(observer)
+	}
 	var text []string
 	switch {
-	case w.Alone && !w.Refused: // who hears a refusal has a network
-		text = append(text, "nobody at all answered this node, so it may have been cut off itself")
+	case w.Alone && !w.Refused: // a refused connection proves that the observer's network works
+		text = append(text, who+" got no ack from any member and may have been isolated itself")
 	case len(w.Accusers) > 0:
-		text = append(text, some(w.Accusers)+" got no answer")
+		text = append(text, "no ack received by "+commaList(w.Accusers))
 	case w.Told:
 		text = append(text, "reported by a peer")
 	}
-	if w.Waited > 0 {
-		text = append(text, "it did not object within "+Short(w.Waited))
-	}
 	if w.Refused {
-		text = append(text, "its host said that nothing listens there")
+		text = append(text, "connection refused")
+	}
+	if w.Waited > 0 {
+		text = append(text, "not refuted within "+Short(w.Waited))
 	}
 	if w.Others && !w.Alone {
-		text = append(text, "others were suspect at the same time")
+		text = append(text, "other members were suspect at the same time")
 	}
 	if w.Health > 1 && !w.Alone {
-		text = append(text, "this node itself got few answers then")
+		text = append(text, fmt.Sprintf("%s was missing acks itself (local health score %d)", who, w.Health))
 	}
 	return strings.Join(text, "; ")
 }
 
-// String returns "c failed: a and b got no answer", without the time.
-func (c *Change) String() string {
+// String describes the change without its time, such as "c failed: no ack received by a,b".
+func (c *Change) String() string { return c.describe("") }
+
+func (c *Change) describe(observer string) string {
 	text := c.What
 	switch c.What {
 	case Suspect:
 		text = "became suspect"
 	case Alive:
-		text = "is alive after all"
+		text = "refuted the suspicion"
 	case Moved:
 		text = fmt.Sprint("moved to ", c.Addr)
-	case Joined, Restarted, Returned:
+	case Joined, Restarted:
 		text = fmt.Sprintf("%s at %v", c.What, c.Addr)
+	case Returned:
+		text = fmt.Sprint("rejoined at ", c.Addr)
 	case Rivalled:
-		text = fmt.Sprintf("has a rival: another process at %v has its name", c.Addr)
+		text = fmt.Sprint("has a name conflict with the process at ", c.Addr)
+	case Gained:
+		text = "gained quorum"
+	case Lost:
+		text = "lost quorum"
 	}
 	text = logs.Word(c.Member) + " " + logs.Sentence(text)
-	if why := c.Why.String(); why != "" {
+	if why := c.Why.Describe(observer); why != "" {
 		text += ": " + why
 	}
 	return text
 }
 
-// Short returns a time in one unit: "12 ms", "1.2 s", "12 s", "3 min", "5 h", "2 d".
+// Explain returns the text of an error from a query, for display. It differs from err.Error() in the wording of [ErrSilent], [ErrEnded],
+// [ErrHangs] and [ErrNoHost], whose own texts are part of the wire protocol. The result is empty if err is nil.
+func Explain(err error) string {
+	if err == nil {
+		return ""
+	}
+	return strings.NewReplacer(
+		ErrSilent.Error(), "the node's version of nekton does not support queries",
+		ErrEnded.Error(), "connection refused; no process is listening on that port",
+		ErrHangs.Error(), "connected, but no response; the process may be paused, hung or overloaded",
+		ErrNoHost.Error(), "connection timed out; the host is down, or a firewall or route drops the traffic",
+	).Replace(err.Error())
+}
+
+// Short formats a duration with a single unit: "12 ms", "1.2 s", "12 s", "3 min", "5 h", "2 d".
 func Short(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:

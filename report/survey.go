@@ -1,5 +1,12 @@
 package report
 
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
 // A survey indexes the replies of a cluster by member, so that computing all findings takes time linear in the size of the replies.
 type survey struct {
 	*Cluster
@@ -59,4 +66,33 @@ func (s *survey) partitioned(a, b string) bool {
 	x, placedA := s.side[a]
 	y, placedB := s.side[b]
 	return placedA && placedB && x != y
+}
+
+// address returns where a member listens, or the zero value if no node lists it.
+func (s *survey) address(name string) netip.AddrPort {
+	if r := s.replies[name]; r != nil {
+		return r.Addr
+	}
+	if views := s.views[name]; len(views) > 0 {
+		return views[0].Addr
+	}
+	return netip.AddrPort{}
+}
+
+// maxAddressed is how many members a finding lists with their addresses. Longer lists have only names.
+const maxAddressed = 3
+
+// withAddresses returns "a (10.0.0.1:7946), b (10.0.0.2:7946)".
+func (s *survey) withAddresses(names []string) string {
+	if len(names) > maxAddressed {
+		return commaList(names)
+	}
+	words := make([]string, len(names))
+	for i, name := range names {
+		words[i] = logs.Word(name)
+		if addr := s.address(name); addr.IsValid() {
+			words[i] += " (" + logs.Word(addr.String()) + ")"
+		}
+	}
+	return strings.Join(words, ", ")
 }

@@ -24,35 +24,35 @@ import (
 	"github.com/nekton-go/nekton/status"
 )
 
-const agentHelp = `Runs one node until it is told to end (SIGINT or SIGTERM), and prints what happens, one
-event a line. Then it leaves the cluster. It also does so when the pipe that it prints to is closed.
+const agentHelp = `Runs one node and prints one line per event. On SIGINT or SIGTERM, or when its output pipe is
+closed, the node leaves the cluster gracefully.
 
   nekton agent -name a -listen 127.0.0.1:7001
-  nekton agent -name b -listen 127.0.0.1:7002 -join 127.0.0.1:7001 -set colour=blue
+  nekton agent -name b -listen 127.0.0.1:7002 -join 127.0.0.1:7001 -set color=blue
 
-The file of -keys has keys of 16, 24 or 32 random bytes in base64 (openssl rand -base64 32),
-one a line. The first one encrypts, all of them decrypt. What follows # is a comment, and the
-word none stands for no encryption. The agent follows changes of the file, and reads it at once
-after SIGHUP. So a cluster gets another key, or begins with encryption, while it runs. Bring each
-of these to all nodes before the next:
+The -keys file has one base64 key of 16, 24 or 32 random bytes per line (openssl rand -base64 32).
+The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
+a comment. The agent reloads the file when it changes and on SIGHUP, so you can rotate keys or
+enable encryption without a restart. Roll out each step to all nodes before the next:
 
-  another key       old, new     new, old     new
-  encryption        none, new    new, none    new
+                       step 1       step 2       step 3
+  rotate a key         old, new     new, old     new
+  enable encryption    none, new    new, none    new
 
-The exit status is 0 after a departure that others have confirmed, 1 if the node could not
-run, 2 if the flags make no sense, and 3 if nobody has confirmed that it leaves.
+The exit status is 0 after a graceful leave, 1 if the node could not run, 2 for a usage error,
+and 3 if no peer acknowledged the leave.
 `
 
 // agent is nekton agent.
 func agent(ctx context.Context, c *command) error {
 	cfg := nekton.Config{Values: map[string]any{}}
 	level := slog.LevelWarn
-	c.StringVar(&cfg.Name, "name", "", "`name` of the node, unique in its cluster (default the host's name)")
-	c.StringVar(&cfg.Listen, "listen", ":7946", "`host:port` to listen on, by UDP and TCP")
-	c.StringVar(&cfg.Advertise, "advertise", "", "`host:port` at which others reach the node, if ports or addresses are mapped")
-	c.Func("join", "`host:port` of other nodes, separated by commas; one that answers is enough", list(&cfg.Join))
-	c.StringVar(&cfg.Cluster, "cluster", "", "`name` of the cluster; nodes of another one are refused")
-	const networks = "`prefixes` of the networks that others may come from, such as 10.0.0.0/8, separated by commas (default anywhere)"
+	c.StringVar(&cfg.Name, "name", "", "node `name`, unique in the cluster (default the host's name)")
+	c.StringVar(&cfg.Listen, "listen", ":7946", "`host:port` to listen on, for UDP and TCP")
+	c.StringVar(&cfg.Advertise, "advertise", "", "`host:port` at which peers reach this node; set it behind NAT or a port mapping")
+	c.Func("join", "comma-separated `host:port` addresses of seed nodes; one reachable seed is enough", list(&cfg.Join))
+	c.StringVar(&cfg.Cluster, "cluster", "", "cluster `name`; nodes with a different one are rejected")
+	const networks = "comma-separated network `prefixes` that peers may connect from, such as 10.0.0.0/8 (default anywhere)"
 	c.Func("networks", networks, func(s string) error {
 		var prefixes []string
 		if _ = list(&prefixes)(s); len(prefixes) == 0 {
@@ -70,8 +70,8 @@ func agent(ctx context.Context, c *command) error {
 		}
 		return nil
 	})
-	keys := c.String("keys", "", "`file` with keys for encryption, see above")
-	c.Func("set", "a value to publish, `key=value`; may be repeated", func(s string) error {
+	keys := c.String("keys", "", "`file` with encryption keys; see above")
+	c.Func("set", "metadata to publish, as `key=value`; may be repeated", func(s string) error {
 		key, value, ok := strings.Cut(s, "=")
 		if !ok || key == "" {
 			return errors.New("want key=value")
@@ -79,13 +79,13 @@ func agent(ctx context.Context, c *command) error {
 		cfg.Values[key] = value
 		return nil
 	})
-	c.Func("voters", "`names` of the nodes whose majority counts, separated by commas", list(&cfg.Voters))
+	c.Func("voters", "comma-separated `names` of the nodes that count toward quorum", list(&cfg.Voters))
 	scrape := c.String("metrics", "", "`host:port` on which to serve /metrics for Prometheus, and /live and /ready for Kubernetes")
-	c.TextVar(&level, "log", level, "`level` from which the node logs to stderr: debug, info, warn or error")
+	c.TextVar(&level, "log", level, "minimum `level` logged to stderr: debug, info, warn or error")
 	if args, err := c.parse(agentHelp); err != nil {
 		return err
 	} else if len(args) > 0 {
-		return usageError{fmt.Errorf("%q is no flag; to join a node there, write -join %[1]s", args[0])}
+		return usageError{fmt.Errorf("unexpected argument %q; to join that node, use -join %[1]s", args[0])}
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(c.err, &slog.HandlerOptions{Level: level}))
 	file, err := openKeys(ctx, *keys)
@@ -96,13 +96,13 @@ func agent(ctx context.Context, c *command) error {
 	cfg.Keys = file.keys
 	c.Visit(func(f *flag.Flag) {
 		if f.Name == "keys" && *keys == "" {
-			cfg.Logger.Warn("nothing is encrypted, because -keys is empty; is a variable not set?")
+			cfg.Logger.Warn("-keys is empty, so traffic is not encrypted; check for an unset variable")
 		}
 		if f.Name == "join" && len(cfg.Join) == 0 {
-			cfg.Logger.Warn("the node joins nobody, because -join is empty; is a variable not set?")
+			cfg.Logger.Warn("-join is empty, so the node has no seeds; check for an unset variable")
 		}
 		if f.Name == "voters" && len(cfg.Voters) == 0 {
-			cfg.Logger.Warn("no node is in the majority, because -voters is empty; is a variable not set?")
+			cfg.Logger.Warn("-voters is empty, so the node never has quorum; check for an unset variable")
 		}
 	})
 	var listener net.Listener

@@ -213,9 +213,9 @@ func hangUp(t *testing.T) {
 
 func TestEmptyFlagsAreLogged(t *testing.T) {
 	a := launch(t, "-name", "a", "-keys", "", "-voters", "")
-	a.line(`.*nothing is encrypted, because -keys is empty.*`)
-	a.line(`.*no node is in the majority, because -voters is empty.*`)
-	launch(t, "-name", "b", "-join", "").line(`.*the node joins nobody, because -join is empty.*`)
+	a.line(`.*-keys is empty, so traffic is not encrypted.*`)
+	a.line(`.*-voters is empty, so the node never has quorum.*`)
+	launch(t, "-name", "b", "-join", "").line(`.*-join is empty, so the node has no seeds.*`)
 }
 
 // All lists may have spaces and a comma at their end.
@@ -258,10 +258,10 @@ func TestKeysFollowTheirFile(t *testing.T) {
 	}
 	write(0o644, key)
 	if code, _, errs := runs(t, "agent", "-keys", file); code != exitFailed ||
-		!strings.Contains(errs, "everybody on this host can read") || strings.Contains(errs, key) {
+		!strings.Contains(errs, "accessible to all users") || strings.Contains(errs, key) {
 		t.Errorf("exits with %d: %s", code, errs)
 	}
-	if code, _, errs := runs(t, "agent", "-keys", filepath.Dir(file)); code != exitFailed || !strings.Contains(errs, "is a folder") {
+	if code, _, errs := runs(t, "agent", "-keys", filepath.Dir(file)); code != exitFailed || !strings.Contains(errs, "is a directory") {
 		t.Errorf("exits with %d: %s", code, errs)
 	}
 	write(0o600, "none", key)
@@ -270,15 +270,15 @@ func TestKeysFollowTheirFile(t *testing.T) {
 	b := launch(t, "-name", "b", "-keys", file, "-join", seed)
 	b.line(`a joined at \S+`)
 	write(0o600, "rubbish!")
-	a.line(`.*the keys stay as they were.*line 2 is not base64.*`)
+	a.line(`.*keeping the current keys.*line 2 is not base64.*`)
 	write(0o600, key)
-	a.line(`.*other keys now.*keys=1`)
-	b.line(`.*other keys now.*keys=1`)
+	a.line(`.*keys changed.*keys=1`)
+	b.line(`.*keys changed.*keys=1`)
 	hangUp(t)
-	a.line(`.*the keys were read again, and are the same.*`)
+	a.line(`.*keys are unchanged.*`)
 
 	// A node without the key cannot join, and one with it can.
-	launch(t, "-name", "stranger", "-join", seed).line(`.*the node is alone, and goes on trying.*`)
+	launch(t, "-name", "stranger", "-join", seed).line(`.*cannot reach any other member; retrying.*`)
 	secret, _ := base64.StdEncoding.DecodeString(key)
 	c, err := nekton.Start(nekton.Config{Name: "c", Listen: "127.0.0.1:0", Join: []string{seed}, Keys: [][]byte{secret}})
 	if err != nil {
@@ -290,5 +290,5 @@ func TestKeysFollowTheirFile(t *testing.T) {
 		t.Error("a stranger came in, or somebody was lost")
 	}
 	write(0o600, "none")
-	a.line(`.*nothing is encrypted.*`)
+	a.line(`.*encryption is disabled.*`)
 }

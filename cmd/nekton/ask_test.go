@@ -52,13 +52,13 @@ func TestAskACluster(t *testing.T) {
 		{[]string{"members", at, "-keys", readers}, 0, "load=3"},
 		{[]string{"members", at, "-keys", keys}, 0, "1 alive"},
 		{[]string{"members", at, "-keys", keys}, 0, " " + self.Release + " "},
-		{[]string{"why", at, "a", "-keys", readers}, 0, "has answered just now"},
-		{[]string{"why", at, "b", "-keys", readers}, 0, "No member knows b"},
-		{[]string{"members", at}, 1, "-keys has to name the file"},
-		{[]string{"members", at, "-keys", others}, 1, "refused: key mismatch; does -keys name the keys of this cluster?"},
+		{[]string{"why", at, "a", "-keys", readers}, 0, "a responded to this query"},
+		{[]string{"why", at, "b", "-keys", readers}, 0, "no node has a record of b"},
+		{[]string{"members", at}, 1, "pass its key file with -keys"},
+		{[]string{"members", at, "-keys", others}, 1, ": key mismatch; check that -keys has this cluster's keys"},
 		{[]string{"members"}, 2, "want HOST:PORT of a member"},
 		{[]string{"members", ""}, 2, "HOST:PORT is empty"},
-		{[]string{"members", "127.0.0.1:1"}, 1, "nothing listens there"},
+		{[]string{"members", "127.0.0.1:1"}, 1, "127.0.0.1:1: connection refused"},
 	} {
 		code, out, errs := runs(t, c.args...)
 		if code != c.code || !strings.Contains(out+errs, c.want) {
@@ -96,7 +96,7 @@ func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
 		code int
 		want string
 	}{
-		{nil, exitOK, "All well: a is the only member."},
+		{nil, exitOK, "Healthy: a is the only member."},
 		{[]string{"127.0.0.1:1"}, exitFailed, "a: runs alone, and has not reached any of the nodes that it is to join"}, // nobody listens there
 	} {
 		node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", Join: test.join, Logger: quiet()})
@@ -136,8 +136,8 @@ func TestOtherProgramsAreNoNodes(t *testing.T) {
 		}
 	}()
 	for at, want := range map[string]string{
-		once.Addr().String():         ": no node answers there",
-		web.Listener.Addr().String(): "is very busy, or is no node", other.Addr().String(): ": no node answers there",
+		once.Addr().String():         ": not a nekton or memberlist node",
+		web.Listener.Addr().String(): "overloaded, or it is not a nekton node", other.Addr().String(): ": not a nekton or memberlist node",
 	} {
 		ctx, stop := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer stop()
@@ -179,8 +179,8 @@ func TestTheDoctorFailsOnlyWhenQuorumIsLost(t *testing.T) {
 		code         int
 		first, later string
 	}{
-		{[]string{"a"}, exitOK, "All well", "One more failure loses quorum: 1 of 1 voter"},
-		{[]string{"a", "b", "c"}, exitFailed, "Quorum lost on a: 1 of 3 voters available, 2 needed", "1 of 1 members have answered"},
+		{[]string{"a"}, exitOK, "Healthy", "One more failure loses quorum: 1 of 1 voter"},
+		{[]string{"a", "b", "c"}, exitFailed, "Quorum lost on a: 1 of 3 voters available, 2 needed", "1 of 1 members responded"},
 	} {
 		node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", Voters: test.voters, Logger: quiet()})
 		if err != nil {

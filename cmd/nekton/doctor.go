@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -12,18 +13,20 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-const doctorHelp = `Queries all members and reports what is broken or inconsistent, the worst first, with a remedy. If the
-cluster has voters, lost quorum and partitions come first. The exit status is 1 if there is a problem, and 0
-if there are only notes, such as "One more failure loses quorum".
+const doctorHelp = `Queries all members and reports problems, the most severe first, each with a remedy. Lost quorum
+and network partitions come first. The exit status is 1 if there is a problem, and 0 if there are
+only notes, such as "One more failure loses quorum".
 
   nekton doctor 10.0.0.7:7946
+  nekton doctor 10.0.0.7:7946 -json | jq -r '.findings[].kind'
 `
 
-// askAgain is the pause before the doctor asks once more. Nobody should be accused of a busy moment.
+// askAgain is the pause before the second round of queries, which filters out transient problems.
 const askAgain = 4 * time.Second
 
 // doctor is nekton doctor.
 func doctor(ctx context.Context, c *command) error {
+	asJSON := c.Bool("json", false, "print the diagnosis as JSON")
 	cfg, _, err := c.asking(ctx, doctorHelp, 0)
 	if err != nil {
 		return err
@@ -34,7 +37,7 @@ func doctor(ctx context.Context, c *command) error {
 	}
 	found := cluster.Findings(nil)
 	if slices.ContainsFunc(found, isProblem) {
-		fmt.Fprintln(c.err, "Something is odd. Asking once more …")
+		fmt.Fprintln(c.err, "Possible problem found. Checking again to confirm …")
 		select {
 		case <-time.After(askAgain):
 		case <-ctx.Done():
@@ -46,11 +49,43 @@ func doctor(ctx context.Context, c *command) error {
 		}
 		found = cluster.Findings(before)
 	}
-	printDiagnosis(c.out, cluster, found)
-	if slices.ContainsFunc(found, isProblem) {
+	if *asJSON {
+		err = printJSON(c.out, newDiagnosis(cluster, found))
+	} else {
+		printDiagnosis(c.out, cluster, found)
+	}
+	if err == nil && slices.ContainsFunc(found, isProblem) {
 		return errTold
 	}
-	return nil
+	return err
+}
+
+// A diagnosis is the output of nekton doctor -json.
+type diagnosis struct {
+	Healthy  bool             `json:"healthy"`
+	Findings []report.Finding `json:"findings"`
+	Nodes    []queried        `json:"nodes"`
+}
+
+// queried is the outcome of the query to one node.
+type queried struct {
+	Name      string         `json:"name"`
+	Addr      netip.AddrPort `json:"addr"`
+	Responded bool           `json:"responded"`
+	Error     string         `json:"error,omitempty"`
+	Quorum    *bool          `json:"quorum,omitempty"` // nil if the node did not respond or has no voters
+}
+
+func newDiagnosis(cluster *report.Cluster, found []report.Finding) diagnosis {
+	d := diagnosis{Healthy: !slices.ContainsFunc(found, isProblem), Findings: append([]report.Finding{}, found...)}
+	for _, r := range cluster.Nodes {
+		node := queried{Name: r.Name, Addr: r.Addr, Responded: r.Err == nil, Error: report.Explain(r.Err)}
+		if len(r.Voters) > 0 {
+			node.Quorum = &r.Majority
+		}
+		d.Nodes = append(d.Nodes, node)
+	}
+	return d
 }
 
 func isProblem(f report.Finding) bool { return !f.Note }
@@ -85,9 +120,9 @@ func summarize(cluster *report.Cluster, healthy bool) string {
 	}
 	switch {
 	case healthy && len(cluster.Nodes) == 1:
-		return fmt.Sprintf("All well: %s is the only member.\n", logs.Word(cluster.Nodes[0].Name))
+		return fmt.Sprintf("Healthy: %s is the only member.\n", logs.Word(cluster.Nodes[0].Name))
 	case healthy:
-		return fmt.Sprintf("All well: %d members agree on who is alive, and on settings, and reach each other.\n", answered)
+		return fmt.Sprintf("Healthy: %d members reach each other and agree on membership and settings.\n", answered)
 	}
-	return fmt.Sprintf("%d of %d members have answered.\n", answered, len(cluster.Nodes))
+	return fmt.Sprintf("%d of %d members responded.\n", answered, len(cluster.Nodes))
 }

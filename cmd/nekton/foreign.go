@@ -20,10 +20,10 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-var errForeign = errors.New("its cluster speaks memberlist's wire, on which nobody can tell why; nekton members lists who is there")
+var errForeign = errors.New("the cluster uses memberlist's wire protocol, which supports only nekton members")
 
 // errNoNode is for whatever is neither on nekton's own wire, nor on memberlist's with the label that we have.
-var errNoNode = errors.New("no node answers there; if its cluster speaks memberlist's wire and has a label, -label has to name it")
+var errNoNode = errors.New("not a nekton or memberlist node; if it is a memberlist node with a label, use nekton members -label")
 
 // unlisted says why an address has given no table to listForeign.
 func unlisted(err error) error {

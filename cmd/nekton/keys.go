@@ -6,36 +6,49 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/nekton-go/nekton"
 )
 
-// readKeys reads the file of -keys. No error shows a key.
+// readKeys reads the file of -keys. Errors name the file once, and never show a key.
 func readKeys(ctx context.Context, name string) (text []byte, keys [][]byte, err error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return nil, nil, fmt.Errorf("keys: %w", err)
+	if err = checkKeyFile(name); err == nil {
+		text, err = read(ctx, func() ([]byte, error) { return os.ReadFile(name) })
 	}
-	if info.IsDir() {
-		return nil, nil, fmt.Errorf("keys: %s is a folder; name the file in it", name)
-	}
-	// Docker and Kubernetes let everybody read a secret, in a container that has nobody else, and mount it read-only.
-	if mode := info.Mode().Perm(); mode&0o007 != 0 && runtime.GOOS != "windows" && !isReadOnly(name) {
-		return nil, nil, fmt.Errorf("keys: everybody on this host can read %s (mode %v): chmod o= %s, or mount it read-only", name, mode, name)
-	}
-	if text, err = read(ctx, func() ([]byte, error) { return os.ReadFile(name) }); err == nil {
-		keys, err = nekton.ParseKeys(text)
+	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+		err = pathErr.Err
 	}
 	if err != nil {
-		return text, nil, fmt.Errorf("keys: %s: %w", name, err)
+		return text, nil, fmt.Errorf("key file %s: %w", name, err)
+	}
+	if keys, err = nekton.ParseKeys(text); err != nil {
+		return text, nil, fmt.Errorf("key file %s: %s", name, strings.TrimPrefix(strings.TrimPrefix(err.Error(), "nekton: "), "keys: "))
 	}
 	return text, keys, nil
+}
+
+// checkKeyFile rejects directories and world-readable files.
+func checkKeyFile(name string) error {
+	info, err := os.Stat(name)
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		return errors.New("is a directory")
+	}
+	// Docker and Kubernetes make secrets world-readable inside the container, but mount them read-only.
+	if mode := info.Mode().Perm(); mode&0o007 != 0 && runtime.GOOS != "windows" && !isReadOnly(name) {
+		return fmt.Errorf("accessible to all users (mode %v); run chmod o= on it, or mount it read-only", mode)
+	}
+	return nil
 }
 
 // A keyFile is the file of -keys. Without one, its name is empty.
@@ -95,7 +108,7 @@ func (f *keyFile) update(asked bool, node *nekton.Node, log *slog.Logger) {
 	if err == nil && bytes.Equal(text, f.used) {
 		f.failed = false
 		if asked {
-			log.Warn("the keys were read again, and are the same", "keys", len(keys))
+			log.Warn("key file reloaded; keys are unchanged", "keys", len(keys))
 		}
 		return
 	}
@@ -107,9 +120,9 @@ func (f *keyFile) update(asked bool, node *nekton.Node, log *slog.Logger) {
 	}
 	if err == nil {
 		f.used = text
-		log.Warn("the node has other keys now", "keys", len(keys))
+		log.Warn("key file reloaded; keys changed", "keys", len(keys))
 	} else if asked || !f.failed {
-		log.Error("the keys stay as they were", "error", err)
+		log.Error("cannot reload the key file; keeping the current keys", "error", err)
 	}
 	f.failed = err != nil
 }
@@ -123,11 +136,11 @@ func hasTerminal() bool {
 	return err == nil
 }
 
-const keysHelp = `Prints keys for readers, derived from those in a file of keys. With such a key, nekton members, why, doctor
-and page can ask an encrypted cluster, and nobody can do anything else. So it may lie on a laptop.
+const keysHelp = `Prints a read-only key for each key in a key file. Read-only keys let nekton members, why, doctor
+and page query an encrypted cluster. They allow nothing else, so they suit an operator's laptop.
 
-  nekton keys /etc/nekton/keys > readers
-  nekton members 10.0.0.7:7946 -keys readers
+  (umask 077; nekton keys /etc/nekton/keys > readonly.keys)
+  nekton members 10.0.0.7:7946 -keys readonly.keys
 `
 
 // readerKeys is nekton keys.
@@ -137,7 +150,7 @@ func readerKeys(ctx context.Context, c *command) error {
 		return err
 	}
 	if len(words) != 1 {
-		return usageError{errors.New("want the name of a file with the keys of the cluster")}
+		return usageError{errors.New("want the path of the cluster's key file; see nekton keys -help")}
 	}
 	_, keys, err := readKeys(ctx, words[0])
 	if err != nil {
@@ -145,7 +158,7 @@ func readerKeys(ctx context.Context, c *command) error {
 	}
 	readers := nekton.ReaderKeys(keys...)
 	if len(readers) == 0 {
-		return fmt.Errorf("%s has no key, so nothing is encrypted, and everybody can ask", words[0])
+		return fmt.Errorf("%s has no key: the cluster is not encrypted, so queries need none", words[0])
 	}
 	for _, key := range readers {
 		if _, err := fmt.Fprintln(c.out, base64.StdEncoding.EncodeToString(key)); err != nil {

@@ -17,27 +17,26 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
-const labHelp = `Shows SWIM on a page for your browser: the code of every node as it is, in the simulator. You
-kill nodes, break the network, and see who believes what of whom. There are lessons, and time goes back.
+const labHelp = `Serves an interactive SWIM lab that runs the real protocol code in the simulator. Crash nodes,
+partition the network, rewind time, and watch each node's view of the cluster. Lessons are included.
 
-  nekton lab                            begins with the first lesson
-  nekton lab crash                      begins with this story; nekton sim -list lists them all
-  nekton lab "start a,b,c" "wait 5s" "kill a"
-                                        begins with any lines that nekton sim plays
+  nekton lab                                     start with the first lesson
+  nekton lab crash                               start with a built-in scenario (see nekton sim -list)
+  nekton lab "start a,b,c" "wait 5s" "kill a"    start with these scenario lines
 
-The page is for this machine only. In a checkout, make lab makes a folder of it for a web server.
+The lab listens on loopback only. In a checkout, "make lab" builds a static copy for a web server.
 `
 
 // showLab is nekton lab.
 func showLab(ctx context.Context, c *command) error {
-	listen := c.String("listen", "127.0.0.1:7901", "the `address` of the page, on a loopback interface; port 0 is any free one")
+	listen := c.String("listen", "127.0.0.1:7901", "loopback `address` to serve on; port 0 picks a free port")
 	args, err := c.parse(labHelp)
 	switch {
 	case err != nil:
 		return err
 	case len(args) == 1 && !strings.Contains(args[0], " "):
 		if _, err := fs.Stat(sim.Stories, "stories/"+args[0]+".txt"); err != nil {
-			return usageError{fmt.Errorf("there is no story %q; nekton sim -list lists all", args[0])}
+			return usageError{fmt.Errorf("unknown scenario %q; see nekton sim -list", args[0])}
 		}
 	}
 	story := ""
@@ -50,7 +49,7 @@ func showLab(ctx context.Context, c *command) error {
 // serve serves a page on this machine until ctx ends. what says in a word or two what the page shows.
 func (c *command) serve(ctx context.Context, listen, what, path string, handler func(addr string) http.Handler) error {
 	if at, err := netip.ParseAddrPort(listen); err != nil || !at.Addr().IsLoopback() {
-		return usageError{fmt.Errorf("-listen %s: want an address of this machine alone, such as %s", listen, c.Lookup("listen").DefValue)}
+		return usageError{fmt.Errorf("-listen %s: want a loopback address, such as %s", listen, c.Lookup("listen").DefValue)}
 	}
 	l, err := net.Listen("tcp", listen)
 	if err != nil {

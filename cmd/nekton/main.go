@@ -1,13 +1,17 @@
-// Command nekton shows and runs the library.
+// Command nekton runs, inspects and simulates nekton clusters.
 //
-//	nekton demo     start a cluster on this machine, break it, heal it, and check every step
-//	nekton agent    run one node, and print what happens
-//	nekton sim      simulate a cluster: what happens if …?
-//	nekton lab      the same on a page, where you break it
-//	nekton members  show who is in a running cluster; why, doctor, page and keys go with it
-//	nekton version  name this build, for reports of bugs
+//	nekton agent    run one node and print its events
+//	nekton members  list the members of a running cluster
+//	nekton doctor   diagnose a running cluster
+//	nekton why      explain the state and history of one member
+//	nekton page     serve a live dashboard of a running cluster
+//	nekton keys     derive read-only keys
+//	nekton demo     run a local cluster through failures and recovery
+//	nekton sim      simulate a cluster in virtual time
+//	nekton lab      explore the simulator in a browser
+//	nekton version  print the version
 //
-// Each command explains itself with -help.
+// Run nekton COMMAND -help for details. docs/cli.md lists all flags and exit statuses.
 package main
 
 import (
@@ -18,6 +22,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 )
 
@@ -25,13 +30,13 @@ import (
 const (
 	exitOK      = 0
 	exitFailed  = 1 // the command has failed
-	exitUsage   = 2 // the command line makes no sense
-	exitUnheard = 3 // the agent left, and nobody has confirmed it
+	exitUsage   = 2 // the command line is invalid
+	exitUnheard = 3 // no peer acknowledged that the agent left
 )
 
 var (
-	errUnheard = errors.New("nobody has confirmed that the node leaves")
-	errTold    = errors.New("the user has read it already")
+	errUnheard = errors.New("no peer acknowledged the leave message; peers may report this node as failed")
+	errTold    = errors.New("the failure has already been printed")
 
 	// errInterrupted means that the command has ended early, because the user wanted it.
 	errInterrupted = errors.New("interrupted")
@@ -46,31 +51,35 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-const help = `Cluster membership: who is alive, what does each publish, who has the majority?
+const help = `nekton runs, inspects and simulates clusters: membership, failure detection, metadata and quorum.
 
-  nekton demo     start a cluster on this machine, break it, heal it, and check every step
-  nekton agent    run one node, and print what happens
-  nekton sim      simulate a cluster: what happens if ...?
-  nekton lab      the same on a page, where you break it
-  nekton version  name this build, for reports of bugs
+  nekton agent    run one node and print its events
+  nekton demo     run a local cluster through failures and recovery
+  nekton sim      simulate a cluster in virtual time
+  nekton lab      explore the simulator in a browser
+  nekton version  print the version
 
-Ask a running cluster, at the address of any member:
+Inspect a running cluster through any of its members:
 
-  nekton members HOST:PORT       who is there
-  nekton why HOST:PORT NAME      why is a member suspect, or was called dead
-  nekton doctor HOST:PORT        what is wrong, and what to do
-  nekton page HOST:PORT          all of that on a page for your browser, live
-  nekton keys FILE               keys that can only ask, for encrypted clusters
+  nekton members HOST:PORT     list the members
+  nekton doctor HOST:PORT      diagnose problems and suggest remedies
+  nekton why HOST:PORT NAME    explain the state and history of one member
+  nekton page HOST:PORT        serve a live dashboard
+  nekton keys FILE             derive read-only keys for an encrypted cluster
 
-nekton COMMAND -help explains each.
+Run nekton COMMAND -help for details.
 `
 
-// run is the whole program. It returns the exit code.
-func run(ctx context.Context, args []string, out, errs io.Writer) int {
-	commands := map[string]func(context.Context, *command) error{
+// commands returns the subcommands by name, except for help and version.
+func commands() map[string]func(context.Context, *command) error {
+	return map[string]func(context.Context, *command) error{
 		"demo": demo, "agent": agent, "sim": simulate, "lab": showLab, "members": members, "why": why,
 		"doctor": doctor, "page": showPage, "keys": readerKeys,
 	}
+}
+
+// run is the whole program. It returns the exit code.
+func run(ctx context.Context, args []string, out, errs io.Writer) int {
 	if len(args) == 0 {
 		fmt.Fprint(errs, help)
 		return exitUsage
@@ -78,7 +87,7 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 	if args[0] == "help" && len(args) > 1 {
 		args = []string{args[1], "-help"}
 	}
-	do := commands[args[0]]
+	do := commands()[args[0]]
 	if do == nil {
 		switch args[0] {
 		case "-h", "-help", "--help", "help":
@@ -88,7 +97,7 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 			fmt.Fprintln(out, version())
 			return exitOK
 		}
-		fmt.Fprintf(errs, "nekton: there is no command %q; see nekton help\n", args[0])
+		fmt.Fprintf(errs, "nekton: unknown command %q; see nekton help\n", args[0])
 		return exitUsage
 	}
 	c := &command{FlagSet: flag.NewFlagSet(args[0], flag.ContinueOnError), given: args[1:], out: out, err: errs}
@@ -101,7 +110,7 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 	case errors.Is(err, errTold):
 		return exitFailed
 	}
-	fmt.Fprintf(errs, "nekton %s: %v\n", args[0], err)
+	fmt.Fprintf(errs, "nekton %s: %v\n", args[0], strings.TrimPrefix(err.Error(), "nekton: "))
 	switch {
 	case errors.As(err, &usage):
 		return exitUsage
@@ -111,7 +120,7 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 	return exitFailed
 }
 
-// A command is one call of demo, agent, sim or lab.
+// A command is one invocation of a subcommand.
 type command struct {
 	*flag.FlagSet
 	given    []string
@@ -123,7 +132,9 @@ func (c *command) parse(help string) (rest []string, err error) {
 	for left := c.given; ; left = c.Args()[1:] {
 		err := c.Parse(left)
 		if errors.Is(err, flag.ErrHelp) {
-			fmt.Fprintf(c.out, "%s\nFlags:\n", help)
+			heading := ""
+			c.VisitAll(func(*flag.Flag) { heading = "\nFlags:\n" })
+			fmt.Fprint(c.out, help, heading)
 			c.SetOutput(c.out)
 			c.PrintDefaults()
 			return nil, err

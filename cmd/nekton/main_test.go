@@ -44,19 +44,19 @@ func TestWhatMakesNoSenseIsSaid(t *testing.T) {
 		want string
 	}{
 		{"", "nekton COMMAND -help"},
-		{"dmeo", `there is no command "dmeo"`},
+		{"dmeo", `unknown command "dmeo"`},
 		{"demo -interval 1ms", "want 50ms at least"},
 		{"demo -interval soon", "see nekton demo -help"},
 		{"demo -fast", "not defined: -fast"},
 		{"demo now", `"now" is no flag`},
 		{"agent -set red", "want key=value"},
-		{"agent 127.0.0.1:7402", "write -join 127.0.0.1:7402"},
+		{"agent 127.0.0.1:7402", "use -join 127.0.0.1:7402"},
 		{"agent -networks 127.0.0.1,10.0.0.0/40", "10.0.0.0/40"}, // and not the first
 		{"agent -networks ,", "want prefixes such as 10.0.0.0/8"},
 		{"agent -log loud", "see nekton agent -help"},
 		{"sim -nodes 3", "a usual day needs 4 at least"},
-		{"lab crahs", `there is no story "crahs"`},
-		{"lab -listen 0.0.0.0:7901", "an address of this machine alone"},
+		{"lab crahs", `unknown scenario "crahs"`},
+		{"lab -listen 0.0.0.0:7901", "want a loopback address"},
 	} {
 		code, _, errs := runs(t, strings.Fields(test.args)...)
 		if code != exitUsage || !strings.Contains(errs, test.want) {

@@ -58,7 +58,7 @@ func TestPageGivesUpOnASilentPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	if code, _, errs := runs(t, "page", silent.Addr().String()); code != exitFailed || !strings.Contains(errs, "does not answer") {
+	if code, _, errs := runs(t, "page", silent.Addr().String()); code != exitFailed || !strings.Contains(errs, "no response") {
 		t.Errorf("status %d: %s", code, errs)
 	}
 }

@@ -8,12 +8,12 @@ import (
 
 // version names the build of this program, for reports of bugs. The commit is only known where git was when it was built.
 func version() string {
-	release, commit := "(unknown release)", ""
+	release, commit := "(unknown version)", ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		release = info.Main.Version
 		for _, s := range info.Settings {
 			if s.Key == "vcs.revision" {
-				commit = " of commit " + s.Value
+				commit = ", commit " + s.Value
 			}
 		}
 	}

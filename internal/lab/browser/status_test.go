@@ -49,7 +49,7 @@ func TestThePageTellsWhyAMemberIsGone(t *testing.T) {
 		r.sees("#wrong", "nothing listens there")
 		r.do(click("#wrong button"))
 		r.sees("#card h2", "store-c")
-		r.sees("#story", "got no answer")
+		r.sees("#story", "no ack received by")
 		r.do(click("[data-name*=onerror]"))
 		r.sees("#card h2", evil)
 		r.sees("#values", evil)

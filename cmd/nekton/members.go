@@ -1,0 +1,162 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"unicode/utf8"
+
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/report"
+)
+
+const membersHelp = `Lists the members of a running cluster, as one node sees them.
+
+  nekton members 10.0.0.7:7946
+  nekton members 10.0.0.7:7946 -json | jq '.members[].name'
+`
+
+// members is nekton members.
+func members(ctx context.Context, c *command) error {
+	asJSON := c.Bool("json", false, "print the node's whole report as JSON")
+	label := c.String("label", "", "the cluster's `label`, if it uses memberlist's wire protocol and has one")
+	cfg, _, err := c.asking(ctx, membersHelp, 0)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	a, err := cfg.Inspect(ctx, "", report.Question{})
+	foreign := errors.Is(err, report.ErrOther)
+	if foreign {
+		a, err = listForeign(ctx, &cfg, *label)
+	}
+	if err != nil {
+		return unanswered(ctx, &cfg, err)
+	}
+	if *asJSON {
+		return printJSON(c.out, a)
+	}
+	if err := printMembers(c.out, &a); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.out, "\n%d alive.", a.Alive)
+	if a.Name != "" { // a memberlist node behind a forwarded port cannot be identified
+		fmt.Fprint(c.out, " * marks the queried node.")
+	}
+	if len(a.Voters) > 0 {
+		fmt.Fprintf(c.out, " It has %squorum.", map[bool]string{false: "NO "}[a.Majority])
+	}
+	if foreign {
+		fmt.Fprint(c.out, "\nThis cluster uses memberlist's wire protocol, which reports neither ages nor reasons.")
+	}
+	if a.Truncated {
+		fmt.Fprint(c.out, "\nThe response reached its size limit, so some metadata is not shown.")
+	}
+	if a.Stranger {
+		fmt.Fprint(c.out, "\nMetadata is hidden. To see it, run this command on a member's host.")
+	}
+	fmt.Fprintln(c.out)
+	return nil
+}
+
+// printMembers prints the member table, with the members that need attention first.
+func printMembers(out io.Writer, a *report.Answer) error {
+	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left}
+	slices.SortStableFunc(a.Members, func(x, y report.Member) int {
+		return cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State))
+	})
+	header := "NAME\tADDRESS\tSTATE\tAGE\tRTT\tVERSION\tMETADATA"
+	if slices.ContainsFunc(a.Members, func(m report.Member) bool { return reason(&m, a.Name) != "" }) {
+		header += "\tREASON"
+	}
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, header)
+	for i := range a.Members {
+		m := &a.Members[i]
+		name, age, rtt, version := logs.Word(m.Name), "", "", ""
+		if m.Name == a.Name {
+			name += " *"
+		}
+		if !m.Since.IsZero() {
+			age = report.Short(a.Time.Sub(m.Since))
+		}
+		if m.RoundTrip > 0 {
+			rtt = report.Short(m.RoundTrip)
+		}
+		if m.Release != "" {
+			version = logs.Word(m.Release)
+		}
+		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
+		fmt.Fprintln(w, strings.Join([]string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values), reason(m, a.Name)}, "\t"))
+	}
+	_ = w.Flush() // a strings.Builder does not fail
+	for line := range strings.Lines(table.String()) {
+		if _, err := fmt.Fprintln(out, strings.TrimRight(line, " \n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reason returns why the observer sees a member as suspect or failed, or else the error of the member's health check.
+func reason(m *report.Member, observer string) string {
+	if why := m.Why.Describe(observer); why != "" || m.Check == "" {
+		return why
+	}
+	return "health check failing: " + logs.Sentence(m.Check)
+}
+
+// metadataWidth is the width of the metadata column, in characters.
+const metadataWidth = 70
+
+// metadata returns as many key=value pairs as fit in the column, and counts the rest. Only the first pair is ever truncated.
+func metadata(values map[string]any) string {
+	var line string
+	for i, key := range slices.Sorted(maps.Keys(values)) {
+		pair := logs.Word(fmt.Sprintf("%s=%v", key, withoutExponents(values[key])))
+		switch length := utf8.RuneCountInString(line + pair); {
+		case i == 0 && length > metadataWidth:
+			line = string([]rune(pair)[:metadataWidth-1]) + "…"
+		case i == 0:
+			line = pair
+		case length < metadataWidth:
+			line += " " + pair
+		default:
+			return fmt.Sprintf("%s (+%d more)", line, len(values)-i)
+		}
+	}
+	return line
+}
+
+// withoutExponents returns a copy of a decoded JSON value that %v prints with plain digits. JSON decodes integers as float64.
+func withoutExponents(value any) any {
+	switch v := value.(type) {
+	case float64:
+		if size := math.Abs(v); size >= 1 && size < 1e21 {
+			return strconv.FormatFloat(v, 'f', -1, 64)
+		}
+	case []any:
+		list := make([]any, len(v))
+		for i := range v {
+			list[i] = withoutExponents(v[i])
+		}
+		return list
+	case map[string]any:
+		object := make(map[string]any, len(v))
+		for key := range v {
+			object[key] = withoutExponents(v[key])
+		}
+		return object
+	}
+	return value
+}
