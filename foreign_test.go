@@ -3,6 +3,7 @@
 package nekton_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -103,6 +104,23 @@ func TestClustersDoNotMergeThroughAReusedAddress(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A request for a member that has just crashed reaches the foreign process, which says that it is not meant.
+func TestAskDoesNotMergeClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &neighborhood{t: t}
+		x, old, y := s.start("app-0", "x0"), s.start("app-1", "reused", "x0"), s.start("web-0", "y0")
+		time.Sleep(5 * time.Second)
+		old.Kill()
+		heir := s.start("web-1", "reused", "y0")
+		time.Sleep(time.Millisecond)
+		if _, err := x.Ask(t.Context(), "app-1", "topic", nil); !errors.Is(err, nekton.ErrNoMember) {
+			t.Error(err)
+		}
+		s.expectCluster(x)
+		s.expectCluster(y, heir)
+	})
 }
 
 func TestMembersThatRestartWithoutAReachableSeedAreTakenBack(t *testing.T) {

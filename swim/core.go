@@ -157,7 +157,7 @@ func (c *Core) compareTables(now time.Duration) {
 	regular := c.repairs.Regular(now)
 	if peer := c.repairs.Partner(now, c.view); peer.IsValid() {
 		for _, m := range c.chooseMembers(c.cfg.Partners, member.Member{Claim: member.Claim{Addr: peer}}) {
-			d := c.resync(now, m.Addr)
+			d := c.resync(m.Addr)
 			d.First.Bare = !regular
 			c.ready.Dials = append(c.ready.Dials, d)
 		}
@@ -172,7 +172,7 @@ func (c *Core) seekLost(now, wall time.Duration) {
 		if m := c.view.Get(c.view.Whose(place)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(place) {
 			c.handleOutcome(now, c.probes.Ask(now, m, probe.Lost))
 		} else {
-			c.ready.Dials = append(c.ready.Dials, c.resync(now, place))
+			c.ready.Dials = append(c.ready.Dials, c.resync(place))
 		}
 	}
 }

@@ -12,8 +12,14 @@ import (
 // ownRow is what we say of ourselves.
 func (c *Core) ownRow() repair.Row { return repair.Row{Claim: c.view.Self().Claim} }
 
-// PushPull is a push-pull with the member at an address.
-func (c *Core) PushPull(with netip.AddrPort) Dial {
+// PushPull returns a push-pull with the process at an address. If a member has or had that address, the process has to belong to this
+// cluster: see foreign.go.
+func (c *Core) PushPull(with netip.AddrPort) Dial { return c.pushPull(with, c.view.Whose(with) != "") }
+
+// resync is PushPull for an address that the core has chosen itself, from its seeds or its member list.
+func (c *Core) resync(with netip.AddrPort) Dial { return c.pushPull(with, true) }
+
+func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
 	f := Frame{Kind: FrameOpen, From: c.ownRow(), Join: c.view.Live() == 1}
 	switch {
 	case f.Join || c.members.CutOff: // others would not believe the table of a member that was cut off
@@ -22,7 +28,9 @@ func (c *Core) PushPull(with netip.AddrPort) Dial {
 	default:
 		f.Sums = repair.Sums(c.view)
 	}
-	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f}
+	verify = verify && !c.cfg.WholeTables && !c.isTrustedSeed(with) // memberlist has no instance IDs: see seekLost
+	f.Join = f.Join && !verify
+	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f, Verify: verify}
 }
 
 // pingFrame is a ping on a stream. If we hold the member suspect or gone, the frame says so.

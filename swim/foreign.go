@@ -23,18 +23,13 @@ import (
 // staleSeed is how long after a member has gone its address may still be a seed only because DNS has not caught up.
 const staleSeed = time.Minute
 
-// resync returns a push-pull with the member that we have, or had, at an address. Any process is accepted at a seed address,
-// because the application has asked to join it.
-func (c *Core) resync(now time.Duration, with netip.AddrPort) Dial {
-	d := c.PushPull(with)
-	if c.cfg.WholeTables { // these have no instance IDs: see seekLost
-		return d
+// isTrustedSeed reports whether any process is accepted at an address, because the application has asked to join it.
+func (c *Core) isTrustedSeed(addr netip.AddrPort) bool {
+	if !c.repairs.IsSeed(addr) {
+		return false
 	}
-	m := c.view.Get(c.view.Whose(with))
-	if !c.repairs.IsSeed(with) || m.State.Live() || m.State != member.Unknown && now < m.Since+staleSeed {
-		d.Verify, d.First.Join = true, false
-	}
-	return d
+	m := c.view.Get(c.view.Whose(addr))
+	return m.State == member.Unknown || !m.State.Live() && c.lastInput >= m.Since+staleSeed
 }
 
 // knows reports whether the member list has the process of a claim, in any state.

@@ -91,7 +91,7 @@ func (c *Core) Reached(now time.Duration, at netip.Addr) {
 func (c *Core) Host(now time.Duration, has []netip.AddrPort) {
 	if c.members.Host(has); c.members.Astray() {
 		for _, m := range c.view.Pick(c.cfg.Rand, 1, func(m member.Member) bool { return m.State == member.Alive }) {
-			c.ready.Dials = append(c.ready.Dials, c.resync(now, m.Addr))
+			c.ready.Dials = append(c.ready.Dials, c.resync(m.Addr))
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (c *Core) seekReach(now time.Duration) {
 	}
 	if r.rival != "" && now >= r.again {
 		r.again = now + period
-		d := c.resync(now, c.view.Get(r.rival).Addr)
+		d := c.resync(c.view.Get(r.rival).Addr)
 		d.Name, d.First.Bare = r.rival, true
 		c.ready.Dials = append(c.ready.Dials, d)
 	}
