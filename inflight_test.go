@@ -84,9 +84,14 @@ func TestAnOverloadedMemberAnswersErrBusy(t *testing.T) {
 		var busy atomic.Int64
 		target, release := c.nodes[0], make(chan struct{})
 		target.Handle("slow", func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+		target.Handle("also slow", func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
 		target.Handle("fast", answerAtOnce)
 		for _, n := range c.nodes[1:] {
-			flood(c, &group, n, "n0", "slow", 128, func(err error) {
+			flood(c, &group, n, "n0", "also slow", 4, func(error) {})
+		}
+		time.Sleep(time.Second)
+		for _, n := range c.nodes[1:] {
+			flood(c, &group, n, "n0", "slow", 120, func(err error) {
 				if errors.Is(err, nekton.ErrBusy) {
 					busy.Add(1)
 				} else if err != nil {
@@ -98,7 +103,7 @@ func TestAnOverloadedMemberAnswersErrBusy(t *testing.T) {
 		c.answersAtOnce(c.nodes[1], "n0", "fast")
 		close(release)
 		group.Wait()
-		if got, queue := int(busy.Load()), 1000; got != 12*128-queue && got != 12*128-queue-1 { // the handler may have taken one
+		if got, queue := int(busy.Load()), 1000; got != 12*120-queue && got != 12*120-queue-1 { // the handler may have taken one
 			c.Errorf("%d requests got ErrBusy", got)
 		}
 	})

@@ -17,8 +17,8 @@ import (
 	"github.com/nekton-go/nekton/status"
 )
 
-// brittle is a network whose first connection breaks after the node has read a given number of bytes. Later ones cannot be opened if
-// once is set.
+// brittle is a network whose first connection breaks after the node has read a given number of bytes. If once is set, it opens no
+// other connection, and those that it accepts break after its first reply.
 type brittle struct {
 	nekton.Network
 	bytes  int
@@ -37,6 +37,28 @@ func (b *brittle) Dial(ctx context.Context, network, address string) (net.Conn, 
 		conn = &brittleConn{conn, b}
 	}
 	return conn, err
+}
+
+func (b *brittle) Listen(network, address string) (net.Listener, error) {
+	l, err := b.Network.Listen(network, address)
+	if b.once {
+		l = hangsUp{l}
+	}
+	return l, err
+}
+
+type hangsUp struct{ net.Listener }
+
+func (l hangsUp) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return oneReply{conn}, err
+}
+
+type oneReply struct{ net.Conn }
+
+func (c oneReply) Write(b []byte) (int, error) {
+	defer c.Close()
+	return c.Conn.Write(b)
 }
 
 type brittleConn struct {
@@ -89,7 +111,7 @@ func TestWaitJoinedReturnsWhereverTheFirstConnectionBreaks(t *testing.T) {
 	}
 }
 
-// The seed has read the request, and its answer is lost. Probes alone show that both have the same membership list.
+// No push-pull completes. The two meet through a ping over TCP, and probes show that they have the same membership list.
 func TestWaitJoinedNeedsNoSecondConnectionIfTheListsAgree(t *testing.T) {
 	virtual(t, 1, nil, func(c *cluster) {
 		c.waitJoined(c.start(func(config *nekton.Config) {
