@@ -17,7 +17,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// defaultPort is the port of Listen and of addresses to join.
+// defaultPort is the default port of Config.Listen and of seed addresses.
 const defaultPort = "7946"
 
 // withPort adds a port to an address that has none.
@@ -28,7 +28,7 @@ func withPort(addr, port string) string {
 	return addr
 }
 
-// nowhere returns the addresses of Join where nobody can be, and whether the node can join others all the same.
+// nowhere returns the invalid addresses in Join, and whether the node has another way to join.
 func (c *Config) nowhere() (list []string, joins bool) {
 	joins = c.Discover != nil
 	for _, addr := range c.Join {
@@ -41,23 +41,22 @@ func (c *Config) nowhere() (list []string, joins bool) {
 	return list, joins
 }
 
-// isAddress reports whether a text has the form of one address, on whatever network. The zone of an IP address may be any text:
-// Windows has interfaces such as "Ethernet 2".
+// isAddress reports whether addr has the form of a single address on any Network. The zone of an IP address may be any text,
+// because Windows has interfaces such as "Ethernet 2".
 func isAddress(addr string) bool {
 	host, _, err := net.SplitHostPort(withPort(addr, defaultPort))
 	_, literal := netip.ParseAddr(host)
 	return err == nil && (literal == nil || !strings.ContainsAny(host, " ,:"))
 }
 
-// isPlace reports whether others can be at an address of the system's network, as far as that can be seen without looking up
-// its host.
+// isPlace reports whether addr is a valid peer address on the operating system's network. It does not resolve the host.
 func isPlace(addr string) bool {
 	host, port, err := net.SplitHostPort(withPort(addr, defaultPort))
 	number, bad := strconv.ParseUint(port, 10, 16)
 	return err == nil && bad == nil && number > 0 && isHost(host)
 }
 
-// isHost reports whether a text can be an IP address or the name of a host.
+// isHost reports whether host can be an IP address or a hostname.
 func isHost(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return true
@@ -65,7 +64,7 @@ func isHost(host string) bool {
 	return host != "" && !strings.ContainsAny(host, ` ,:/'"`) && member.Printable(host)
 }
 
-// resolver returns the resolver for the host names of a Network, or nil if only its Dial knows them.
+// resolver returns the resolver for the hostnames of a Network, or nil if only its Dial can resolve them.
 func resolver(network Network) transport.Resolver {
 	if network == nil {
 		return net.DefaultResolver
@@ -74,7 +73,7 @@ func resolver(network Network) transport.Resolver {
 	return r
 }
 
-// lookUpSeed is lookUp for addresses at which others may be.
+// lookUpSeed resolves a peer's address, and drops the results outside Config.Networks.
 func (n *Node) lookUpSeed(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	addrs, err := n.lookUp(ctx, withPort(addr, defaultPort))
 	outside := func(at netip.AddrPort) bool { return !member.Within(n.config.Networks, at.Addr()) }
@@ -87,7 +86,7 @@ func (n *Node) lookUpSeed(ctx context.Context, addr string) ([]netip.AddrPort, e
 	return addrs, err
 }
 
-// lookUp returns the addresses that a host name stands for, or the one that is written there.
+// lookUp resolves addr, which has a hostname or an IP address.
 func (n *Node) lookUp(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	names := resolver(n.config.Network)
 	if _, err := netip.ParseAddrPort(addr); err == nil || names != nil {
@@ -95,18 +94,18 @@ func (n *Node) lookUp(ctx context.Context, addr string) ([]netip.AddrPort, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
 	defer cancel()
-	conn, err := n.config.Network.Dial(ctx, "tcp", addr) // the connection shows the address of the host
+	conn, err := n.config.Network.Dial(ctx, "tcp", addr) // the connection reveals the host's address
 	if err != nil {
 		return nil, err
 	}
 	return []netip.AddrPort{transport.AddrOf(conn.RemoteAddr())}, conn.Close()
 }
 
-// advertiseTimeout is how long Start may look for the address of Config.Advertise.
+// advertiseTimeout is how long Start waits for Config.Advertise to resolve.
 const advertiseTimeout = 5 * time.Second
 
-// advertised returns where others reach a node that listens at an address. If the host of Config.Advertise has no address yet,
-// the node is not located: a name server may learn it later, as that of Kubernetes does when a pod is ready.
+// advertised returns the address to advertise for a node that listens at bound. located is false if Config.Advertise does not
+// resolve yet. It may do so later, as a pod's name does in Kubernetes once the pod is ready.
 func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool, err error) {
 	if n.config.Advertise == "" {
 		return bound, true, nil
@@ -128,8 +127,8 @@ func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool
 	return addrs[0], true, nil
 }
 
-// locate keeps up with the address of this node, which may change while it runs. It looks from time to time, and at once
-// when others did not reach the node. If the name of Config.Advertise has no address yet, it is not located.
+// locate tracks this node's address, which may change while it runs. It checks periodically, and at once when peers suspect the
+// node. located is false until Config.Advertise has resolved.
 func (n *Node) locate(bound netip.AddrPort, located bool) {
 	host, _, _ := net.SplitHostPort(withPort(n.config.Advertise, defaultPort))
 	_, literal := netip.ParseAddr(host)
@@ -143,14 +142,14 @@ func (n *Node) locate(bound netip.AddrPort, located bool) {
 			located = n.lookUpSelf(withPort(n.config.Advertise, fmt.Sprint(bound.Port()))) || located
 		}
 		select {
-		case <-time.After(soon): // however often others doubt
+		case <-time.After(soon): // limits the rate, however often peers suspect the node
 		case <-n.ctx.Done():
 			return
 		}
 		look := time.NewTimer(later)
 		for end := time.After(later); located; {
 			wait := n.pingOverdue()
-			if wait <= 0 { // the address may have moved, and we should know before others hold us dead
+			if wait <= 0 { // the address may have changed: find out before peers declare the node failed
 				n.lookAtHost(bound)
 				wait = soon
 			}
@@ -168,7 +167,7 @@ func (n *Node) locate(bound netip.AddrPort, located bool) {
 	}
 }
 
-// lookAtHost finds out which addresses the host has, if the node listens at all of them.
+// lookAtHost tells the protocol the host's current addresses, if the node is bound to the wildcard address.
 func (n *Node) lookAtHost(bound netip.AddrPort) {
 	if bound.Addr().IsUnspecified() {
 		has := addrsOf(n.config.Network, bound)
@@ -176,14 +175,15 @@ func (n *Node) lookAtHost(bound netip.AddrPort) {
 	}
 }
 
-// pingOverdue returns how long to wait until others should have pinged this node. One of them does so in each period.
+// pingOverdue returns the time until an incoming probe is overdue. Some peer probes this node in every protocol period.
 func (n *Node) pingOverdue() (wait time.Duration) {
 	period := n.config.Timing.protocol().ProbeInterval
 	n.engine.Do(func(now time.Duration, node *node.Node) { wait = node.Core().Pinged() + period*5/4 - now })
 	return wait
 }
 
-// lookUpSelf follows the host name of Config.Advertise when it gets another address. It reports whether there is one.
+// lookUpSelf resolves Config.Advertise again, and advertises the new address if it has changed. It reports whether the name
+// resolved.
 func (n *Node) lookUpSelf(name string) bool {
 	ctx, cancel := context.WithTimeout(n.ctx, later)
 	defer cancel()
@@ -195,7 +195,7 @@ func (n *Node) lookUpSelf(name string) bool {
 	return true
 }
 
-// addrsOf lists the addresses of this host on which a node listens that is bound to all. A Network may know them, too.
+// addrsOf lists the host's addresses that a wildcard listener covers. A Network can supply them through InterfaceAddrs.
 func addrsOf(network Network, bound netip.AddrPort) (has []netip.AddrPort) {
 	list := net.InterfaceAddrs
 	if network != nil {
@@ -205,7 +205,7 @@ func addrsOf(network Network, bound netip.AddrPort) (has []netip.AddrPort) {
 		}
 		list = own.InterfaceAddrs
 	}
-	found, _ := list() // without them, others try what the node names
+	found, _ := list() // without them, peers try the address that the node advertises
 	for _, a := range found {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && (p.Addr().Is4() || bound.Addr().Is6()) {
 			has = append(has, netip.AddrPortFrom(p.Addr().Unmap(), bound.Port()))
@@ -214,7 +214,7 @@ func addrsOf(network Network, bound netip.AddrPort) (has []netip.AddrPort) {
 	return has
 }
 
-// likely is where others will probably reach a node that has met nobody yet. Only the node itself is told.
+// likely guesses the address at which peers will reach a node that has not met any yet. The guess is only shown locally.
 func likely(network Network, bound netip.AddrPort) netip.AddrPort {
 	if network == nil {
 		if at, err := transport.Advertise(context.Background(), nil, bound, ""); err == nil {

@@ -53,7 +53,7 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) ([]byte
 	return r.body, nil
 }
 
-// withEnd adds the error of a context to its cause, if a program has given it one. Programs look for [context.Canceled].
+// withEnd adds the context's error to a custom cause, because callers test for [context.Canceled].
 func withEnd(ctx context.Context, err error) error {
 	if end := ctx.Err(); end != nil && !errors.Is(err, end) && errors.Is(err, context.Cause(ctx)) {
 		return fmt.Errorf("%w: %w", err, end)
@@ -99,7 +99,7 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 		case errors.As(err, &refused):
 			return reply{err: errors.New(refused.Reason)}, nil
 		case errors.Is(err, engine.ErrAnother):
-			_ = n.engine.Join(ctx, "", m.Addr) // so that both learn who the other is
+			_ = n.engine.Join(ctx, "", m.Addr) // a push-pull tells each side which process the other is
 		case errors.Is(err, os.ErrDeadlineExceeded): // the connection has the same time limit as the request, and noticed first
 			return reply{}, fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
 		case !errors.As(err, &unsent):
@@ -158,22 +158,22 @@ func (c *cluster) goneFor(name string) time.Duration {
 	return 0
 }
 
-// askAgain is the pause before a member that is restarting is asked again.
+// askAgain is the pause between attempts to reach a member that may be restarting.
 const askAgain = 100 * time.Millisecond
 
-// restartTime is how long after it has failed a member may be restarting.
+// restartTime is how long Ask waits for a failed member to restart.
 const restartTime = 2 * time.Second
 
-// An AnswerError is an error that the handler of the member returned, or tells that it has no
-// handler for the topic. Then it wraps [ErrNoHandler].
+// An AnswerError is a remote error: the member's handler returned an error, or its response was too large, or the member has no
+// handler for the topic. In the last case it wraps [ErrNoHandler]. Only the text of a handler's error crosses the network.
 type AnswerError struct {
-	Member string // the name of the member that answered
-	Text   string // as the member has written it
+	Member string // the name of the member that responded
+	Text   string // the error text, exactly as the member sent it
 
 	noHandler bool
 }
 
-// Error returns the member's name and the beginning of the text, which is quoted if it has characters that are not printable.
+// Error returns the member's name and the text. A long text is truncated, and one with unprintable characters is quoted.
 func (e *AnswerError) Error() string {
 	return fmt.Sprintf("nekton: error from %s: %s", logs.Word(e.Member), logs.Sentence(e.Text))
 }
@@ -186,21 +186,21 @@ func (e *AnswerError) Unwrap() error {
 	return nil
 }
 
-// answer answers an Ask of another member. The engine calls it.
+// answer serves a request of another member. The engine calls it.
 func (n *Node) answer(from string, text []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), transport.DefaultStreamTimeout) // longer than that, nobody listens
+	ctx, cancel := context.WithTimeout(context.Background(), transport.DefaultStreamTimeout) // the caller waits no longer
 	defer cancel()
 	r, err := n.wait(ctx, from, text)
 	if err != nil {
-		return nil, net.ErrClosed // so that there is no answer
+		return nil, net.ErrClosed // the engine then sends no response
 	}
 	if r.err != nil {
-		return nil, errors.New(r.err.Error()) // which is not net.ErrClosed, whatever the handler returned
+		return nil, errors.New(r.err.Error()) // never net.ErrClosed, whatever the handler returned
 	}
 	return r.body, nil
 }
 
-// wait waits for the answer of a handler. The error says why there is none.
+// wait queues a request and waits for its handler's response. The error says why there is none.
 func (n *Node) wait(ctx context.Context, from string, text []byte) (reply, error) {
 	m, ok := unpack(from, bytes.Clone(text))
 	if !ok {

@@ -6,18 +6,18 @@ import (
 	"sync"
 )
 
-// An Answer is what one member said to [Node.AskAll].
+// An Answer is one member's response to [Node.AskAll].
 type Answer struct {
 	Member Member
 	Body   []byte
-	Err    error // as that of [Node.Ask]
+	Err    error // as returned by [Node.Ask]
 }
 
-// askedAtOnce is how many members AskAll asks at a time.
+// askedAtOnce is the number of requests that AskAll has in flight.
 const askedAtOnce = 128
 
-// AskAll is [Node.Ask] for many members at once. It yields one answer or error for each of them, as they come. A loop
-// that ends early gives up the questions that are still open.
+// AskAll sends the same request to many members concurrently, as by [Node.Ask]. It yields one response or error per member, in
+// order of arrival. Ending the loop early cancels the outstanding requests.
 //
 //	for a := range node.AskAll(ctx, node.Members(), "version", nil) {
 //		fmt.Println(a.Member.Name, string(a.Body), a.Err)

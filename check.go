@@ -24,8 +24,8 @@ const notChecked = "its first Check has not passed yet"
 
 const (
 	checkEvery = 5 * time.Second // the pause between two calls
-	checkTime  = 5 * time.Second // then a call hangs
-	maxProblem = 200             // bytes that others see of an error
+	checkTime  = 5 * time.Second // the timeout of one call
+	maxProblem = 200             // bytes of an error text that are published
 )
 
 // Problem returns why the member's [Config.Check] is failing. It is empty if the latest Check passed, or the member has no Check.
@@ -61,8 +61,7 @@ func (c *Config) initialValues() (map[string]any, error) {
 	return values, nil
 }
 
-// check calls Config.Check again and again, and publishes what it returns, or that it hangs. Nobody waits for a call that hangs, not
-// even Close.
+// check calls Config.Check periodically, and publishes its result, or that it hangs. Close does not wait for a call that hangs.
 func (n *Node) check() {
 	for {
 		ctx, cancel := context.WithTimeout(n.ctx, checkTime)
@@ -73,7 +72,7 @@ func (n *Node) check() {
 		case err = <-result:
 		case <-ctx.Done():
 			select {
-			case err = <-result: // it has noticed that its time is over
+			case err = <-result: // it honored the timeout
 			case <-n.ctx.Done():
 			case <-time.After(checkTime / 10):
 				n.publishProblem(fmt.Sprintf("its Check has not returned within %v; does the program hang?", checkTime))

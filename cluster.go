@@ -13,28 +13,28 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A cluster is a copy of what the protocol knows about the members, for the methods of [Node]. It
-// is written under the lock of the engine, and read without it.
+// A cluster is a copy of the protocol's membership list, for the methods of [Node]. It is written under the engine's lock, and read
+// without it.
 type cluster struct {
-	living   atomic.Pointer[tree.Map[*Member]] // by name; they are never written to again
-	count    atomic.Int64                      // of the living
+	living   atomic.Pointer[tree.Map[*Member]] // by name; immutable
+	count    atomic.Int64                      // of live members
 	majority atomic.Bool
 
 	mu      sync.Mutex // guards what follows; taken after the engine's lock
 	members map[string]*row
 	loops   map[*loop]struct{}
 	ended   bool
-	stats   Stats // how many have joined, failed and left
+	stats   Stats // only Joined, Failed and Left
 }
 
-// A row is a member, and how often it has joined and changed.
+// A row is a member, with counts of its joins and updates.
 type row struct {
-	*Member         // never written to again
+	*Member         // immutable
 	joined, updated int
 	last            *Member // as it was when it last failed or left
 }
 
-// set shows a member in a new state.
+// set records a member's current state, and notifies the event loops if it has changed.
 func (c *cluster) set(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,9 +47,9 @@ func (c *cluster) set(m Member) {
 	if m.State == r.State {
 		m.Since = r.Since
 		if r.Why != nil && len(r.Why.Accusers) >= len(m.Why.Accusers) {
-			m.Why = r.Why // how well this node was when it got no answer
+			m.Why = r.Why // keeps this node's health score from the time of the failed probe
 		} else if same && m.Why != nil {
-			c.replace(r, m) // another accuser is no event
+			c.replace(r, m) // another confirmation causes no event
 		}
 	}
 	if same {
@@ -71,7 +71,7 @@ func (c *cluster) set(m Member) {
 	c.tell(m.Name)
 }
 
-// setMissed shows a member that failed or left without this node seeing it. That causes no event and is not counted.
+// setMissed records a departure that this node did not see itself. It causes no event and is not counted.
 func (c *cluster) setMissed(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *cluster) setMissed(m Member) {
 	}
 }
 
-// isSame reports whether a member has not changed in a way that is worth an event.
+// isSame reports whether a and b are equal in all that causes an event.
 func isSame(a, b *Member) bool {
 	for range a.values.Changed(b.values) {
 		return false
@@ -106,7 +106,7 @@ func (c *cluster) replace(r *row, m Member) {
 	c.living.Store(&list)
 }
 
-// restarted notes that another process has the name of a living member. The one before has left or failed.
+// restarted records that a new process has replaced a live member. The old process counts as left or failed.
 func (c *cluster) restarted(name string, left bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +127,7 @@ func (c *cluster) restarted(name string, left bool) {
 	}
 }
 
-// setMajority shows whether the node is in the majority.
+// setMajority records whether the node has quorum.
 func (c *cluster) setMajority(is bool) {
 	if c.majority.Swap(is) != is {
 		c.mu.Lock()
@@ -136,10 +136,10 @@ func (c *cluster) setMajority(is bool) {
 	}
 }
 
-// rememberGone is how long members that failed or left are shown.
+// rememberGone is how long members that failed or left are listed.
 const rememberGone = 24 * time.Hour
 
-// maxGone is how many of them are shown. The protocol remembers as many.
+// maxGone is how many of them are listed. The protocol remembers as many.
 const maxGone = 1 << 14
 
 // gone returns the members that failed or left.
@@ -165,7 +165,7 @@ func (c *cluster) gone() []Member {
 	return gone
 }
 
-// failedLately reports whether a member has failed just now, so that it may be restarting.
+// failedLately reports whether a member failed so recently that it may be restarting.
 func (c *cluster) failedLately(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,7 +173,8 @@ func (c *cluster) failedLately(name string) bool {
 	return r != nil && r.State == Failed && time.Since(r.Since) < restartTime
 }
 
-// forget forgets the members that failed or left long ago. It is called now and then, since few programs ask who is gone.
+// forget drops the members that have been gone for longer than rememberGone. It is called periodically, since few applications call
+// Gone.
 func (c *cluster) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,7 +183,7 @@ func (c *cluster) forget() {
 	})
 }
 
-// isAwaited reports whether a loop has still to tell that a member is gone. It is called with the lock held.
+// isAwaited reports whether an event loop has yet to deliver the member's Gone event. It is called with the lock held.
 func (c *cluster) isAwaited(name string) bool {
 	for l := range c.loops {
 		if _, told := l.told[name]; told {
@@ -194,7 +195,7 @@ func (c *cluster) isAwaited(name string) bool {
 
 func living(m Member) bool { return m.State == Alive || m.State == Suspect }
 
-// list returns the living members, sorted by name.
+// list returns the live members, sorted by name.
 func (c *cluster) list() (list tree.Map[*Member]) {
 	if living := c.living.Load(); living != nil {
 		list = *living
@@ -202,17 +203,17 @@ func (c *cluster) list() (list tree.Map[*Member]) {
 	return list
 }
 
-// A loop is one range over Node.Events. It keeps what it has told, and the names of the members
-// that have changed since. So at most two events wait for each member: Gone, and then Joined.
+// A loop is one iteration over Node.Events. It keeps the state that it has delivered, and the names of the members that have
+// changed since. So at most two events are pending per member: Gone, and then Joined.
 type loop struct {
-	waiting []string // "" is the majority
+	waiting []string // "" stands for a change of quorum
 	waits   map[string]bool
 	told    map[string]row
 	inMajor bool
-	wake    chan struct{} // has room for one
+	wake    chan struct{} // capacity 1
 }
 
-// tell wakes all loops. It is called with the lock held.
+// tell marks a member as changed in all loops, and wakes them. It is called with the lock held.
 func (c *cluster) tell(name string) {
 	for l := range c.loops {
 		l.add(name)
@@ -236,7 +237,7 @@ func (l *loop) done() {
 	l.waiting = l.waiting[1:]
 }
 
-// events is Node.Events.
+// events implements Node.Events.
 func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
 		l := c.enter()
@@ -259,7 +260,7 @@ func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
 	}
 }
 
-// enter begins a loop. Its first events are those of the members that are there.
+// enter registers a loop. Its first events are Joined for the current members.
 func (c *cluster) enter() *loop {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -287,14 +288,14 @@ func (c *cluster) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
-	c.majority.Store(false) // it counts no votes any more
+	c.majority.Store(false) // a closed node has no quorum
 	for l := range c.loops {
 		close(l.wake)
 		delete(c.loops, l)
 	}
 }
 
-// next returns the next event of a loop: the difference between what it has told and the present state.
+// next returns a loop's next event: the difference between the state that it has delivered and the current one.
 func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -312,12 +313,12 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 			}
 			continue
 		}
-		told, known := l.told[name] // only living ones
+		told, known := l.told[name] // has only live members
 		r := c.members[name]
 		switch {
 		case r == nil || told.updated == r.updated:
 			l.done()
-		case known && (told.joined != r.joined || !living(*r.Member)): // it went, and may be back
+		case known && (told.joined != r.joined || !living(*r.Member)): // it failed or left, and may have rejoined
 			delete(l.told, name)
 			return Event{Kind: Gone, Member: *r.last, Time: r.last.Since}, true
 		case living(*r.Member):
@@ -325,18 +326,18 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 			if !known {
 				return Event{Kind: Joined, Member: *r.Member, Time: time.Now()}, true
 			}
-			if isSame(told.Member, r.Member) { // it was Suspect in the meantime, say
+			if isSame(told.Member, r.Member) { // for example, it was Suspect in between
 				continue
 			}
 			return Event{Kind: Updated, Member: *r.Member, Time: time.Now(), Was: *told.Member}, true
 		default:
-			l.done() // it joined and went unseen, or the loop has told that it is gone
+			l.done() // it joined and went between two events, or Gone was delivered already
 		}
 	}
 	return Event{}, false
 }
 
-// stateOf translates the state of a member.
+// stateOf converts a state of the protocol core.
 func stateOf(s member.State) State {
 	return map[member.State]State{member.Alive: Alive, member.Suspect: Suspect, member.Dead: Failed, member.Left: Left}[s]
 }

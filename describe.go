@@ -15,7 +15,7 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-// describe adds to a report what the engine does not know.
+// describe completes a report with the facts that the engine does not have.
 func (n *Node) describe(a *report.Answer, q report.Question) {
 	a.Settings["Cluster"], a.Keys = n.config.Cluster, n.fingerprints()
 	n.engine.Do(func(_ time.Duration, node *node.Node) { a.Joined = n.joined(node) })
@@ -77,7 +77,7 @@ func stringPrefix(b []byte) (text string, ok bool) {
 	return fmt.Sprintf("%s… (%d bytes)", bytes.ToValidUTF8(content[:most], nil), size), true
 }
 
-// fingerprints name the keys without telling them. Keys are random, so nobody can guess one.
+// fingerprints identifies the keys without revealing them. Keys are random, so a short hash does not help to guess one.
 func (n *Node) fingerprints() (words []string) {
 	for _, key := range n.keys.Keys() {
 		sum := sha256.Sum256(append([]byte("nekton key "), key...))

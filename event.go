@@ -9,16 +9,16 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// An Event is something that happened in the cluster.
+// An Event is a change of membership, metadata or quorum.
 type Event struct {
 	Kind   EventKind
-	Member Member    // as it is after the event; this node for MajorityGained and MajorityLost
-	Time   time.Time // when this node learned of it
-	Was    Member    `json:"-"` // what the loop was told of the member before, if this is Updated: it shows what has changed
+	Member Member    // the member after the event; this node for MajorityGained and MajorityLost
+	Time   time.Time // when this node learned of the change
+	Was    Member    `json:"-"` // for Updated, the member as this loop last saw it
 }
 
-// String returns "web-2 joined", or "web-2 gone: failed" with the state of a member that is not Alive. Of one that is updated,
-// it names what is new: "web-2 updated: alive", with its state, its address or the keys of values. A name with spaces is quoted.
+// String returns a line such as "web-2 joined". If the member is not Alive, its state follows, as in "web-2 gone: failed". An
+// update lists what changed (state, address, version or metadata keys), as in "web-2 updated: alive". A name with spaces is quoted.
 func (e Event) String() string {
 	text := fmt.Sprintf("%s %v", logs.Word(e.Member.Name), e.Kind)
 	if e.Member.State != Alive {
@@ -30,10 +30,10 @@ func (e Event) String() string {
 	return text
 }
 
-// maxNews is how long the text of an event may be. Bytes.
+// maxNews is the longest text of an event, in bytes.
 const maxNews = 1 << 10
 
-// news lists what is new about a member that is updated.
+// news lists what an Updated event has changed.
 func (e Event) news() (list []string) {
 	if e.Kind != Updated || e.Was.Name == "" {
 		return nil
@@ -63,15 +63,15 @@ func (e Event) news() (list []string) {
 	return append(list, keys...)
 }
 
-// An EventKind says what happened.
+// An EventKind is the type of an [Event].
 type EventKind int
 
 const (
-	Joined         EventKind = iota + 1 // a member is there, and its values, unless these do not get through for five seconds
-	Updated                             // it has other values, another address or release, became Suspect, or is Alive again
+	Joined         EventKind = iota + 1 // a member joined; its metadata is present unless that takes over five seconds to arrive
+	Updated                             // its metadata, address or version changed, or it became Suspect or Alive again
 	Gone                                // it failed or left; Member.State says which
-	MajorityGained                      // this node is in the majority now
-	MajorityLost                        // this node is not in the majority any more
+	MajorityGained                      // this node gained quorum
+	MajorityLost                        // this node lost quorum
 )
 
 // String returns the name of the kind in lower case.

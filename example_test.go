@@ -9,7 +9,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// pair starts two nodes on this machine that know each other.
+// pair starts a cluster of two nodes on this machine.
 func pair(ctx context.Context) (first, second *nekton.Node) {
 	first, err := nekton.Start(nekton.Config{Name: "first", Listen: "localhost:0"})
 	if err != nil {
@@ -28,7 +28,7 @@ func pair(ctx context.Context) (first, second *nekton.Node) {
 	return first, second
 }
 
-// The first events are those of the members that are there, so most programs need only one loop.
+// Events starts with the current members, so most applications need only one loop.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

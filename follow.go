@@ -58,7 +58,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 	}
 }
 
-// show copies the present state of a member to n.cluster.
+// show copies a member's current state to n.cluster.
 func (n *Node) show(us *node.Node, name string) {
 	m := us.Core().View().Get(name)
 	if m.State == member.Unknown {

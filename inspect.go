@@ -21,15 +21,16 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// Report returns all that this node knows: who is there, why a member is not, and what has happened. Every node answers the
-// same question at its port, so that the commands nekton members, why and doctor work with any program.
+// Report returns this node's view of the cluster: the members, the reasons for failures, and recent events. Every node serves the
+// same report on its port, which is how the commands nekton members, why and doctor work with any application.
 func (n *Node) Report() report.Answer { return n.engine.Report(report.Question{}) }
 
-// Inspect asks another node what it knows. The address is "host:port" or "host"; if it is empty, this node answers, unless it is
-// closed. The errors of package report say why there is no answer. To find that out, Inspect may take a second longer than the deadline
-// of ctx. See [report.AskAll] to ask all members.
+// Inspect queries the node at address, "host:port" or "host", for its view of the cluster. An empty address queries this node,
+// unless it is closed. The errors of package report say why a node did not answer. To diagnose that, Inspect may run up to a second
+// past the deadline of ctx. Use [report.AskAll] to query all members.
 //
-// Inspect dials no address outside [Config.Networks]. If q.Referred is set, it dials only members of this node's list that have not left.
+// Inspect dials no address outside [Config.Networks]. If q.Referred is set, it dials only members in this node's list that have not
+// left.
 func (n *Node) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
 	if address == "" {
 		if err := n.closed(); err != nil {
@@ -64,11 +65,11 @@ func (n *Node) queryTarget(ctx context.Context, address string, referred bool) (
 	return withPort(address, defaultPort), nil
 }
 
-// Inspect asks a running node what it knows, and makes this process no member. The address is "host:port" or "host"; if it is
-// empty, those of Join are tried until one answers. Besides Join, only Keys and Network count. A key may be one for readers, see
-// [ReaderKeys]. For its errors and its time, see [Node.Inspect].
+// Inspect queries a running node for its view of the cluster, without joining. The address is "host:port" or "host"; if it is
+// empty, the seeds in Join are tried until one answers. Apart from Join, only Keys and Network matter. The keys may be read-only:
+// see [ReaderKeys]. Errors and timing are as for [Node.Inspect].
 //
-// If q.Referred is set, Networks counts too, and a loopback or link-local address is dialed only if Join has one.
+// If q.Referred is set, Networks applies too, and a loopback or link-local address is dialed only if Join has one.
 func (c Config) Inspect(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
 	var keys seal.Keyring
 	if err := setKeys(&keys, c.Keys); err != nil {
@@ -105,10 +106,11 @@ func (c *Config) followsReferral(address string) bool {
 	})
 }
 
-// nextAfter is how long an address may be silent until the next one is asked, too. Its host may be down.
+// nextAfter is how long firstAnswer waits for one address before it also tries the next, in case a host is down.
 const nextAfter = 250 * time.Millisecond
 
-// firstAnswer asks one address after the other, and returns the first answer. The error has those of all.
+// firstAnswer queries the addresses with staggered starts, and returns the first answer. If all fail, the error wraps all their
+// errors.
 func firstAnswer(ctx context.Context, addresses []string, ask func(context.Context, string) (report.Answer, error)) (report.Answer, error) {
 	type outcome struct {
 		answer report.Answer
@@ -146,8 +148,9 @@ func firstAnswer(ctx context.Context, addresses []string, ask func(context.Conte
 	return report.Answer{}, errs
 }
 
-// ReaderKeys derives from the keys of a cluster those for readers. With one of them, [Config.Inspect] and the commands nekton
-// members, why and doctor can ask every node what it knows, and nobody can do anything else. So it may lie on a laptop.
+// ReaderKeys derives a read-only key from each cluster key. With a read-only key, [Config.Inspect] and the commands nekton members,
+// why and doctor can query every node, but its holder cannot join or change anything. Use them on workstations and in monitoring
+// tools.
 func ReaderKeys(keys ...[]byte) (readers [][]byte) {
 	for _, key := range keys {
 		if len(key) > 0 {
@@ -157,7 +160,7 @@ func ReaderKeys(keys ...[]byte) (readers [][]byte) {
 	return readers
 }
 
-// A visitor asks nodes, and is no member.
+// A visitor queries nodes without being a member.
 type visitor struct {
 	network Network
 	layer   seal.Layer
@@ -179,9 +182,9 @@ func inspect(target string, q report.Question, ask func(report.Question) (report
 	return a, nil
 }
 
-// ask sends a question, and returns the answer.
+// ask sends a query, and returns the answer.
 func (v *visitor) ask(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
-	// No member can have this name, and nobody lists somebody new who says that he has left.
+	// No member can have this name, and a node never lists an unknown peer that claims to have left.
 	question := swim.Frame{Kind: swim.FramePing, State: engine.AppendQuestion(nil, q)}
 	question.From.Claim = member.Claim{Name: "\x00", State: member.Left, Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), 0)}
 	var answer swim.Frame
@@ -203,18 +206,18 @@ func (v *visitor) ask(ctx context.Context, address string, q report.Question) (a
 	if answer.Kind != swim.FrameRefusal {
 		return engine.AnswerIn(answer.State)
 	}
-	if answer.Foreign && answer.Refusal == wirev2.ErrCluster.Error() { // nodes of later releases answer whatever the cluster
+	if answer.Foreign && answer.Refusal == wirev2.ErrCluster.Error() { // later versions answer for any cluster name
 		return a, report.ErrSilent
 	}
 	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost, report.ErrTooLarge} {
-		if answer.Refusal == known.Error() { // it has passed the question on
+		if answer.Refusal == known.Error() { // the node forwarded the query, and this was the result
 			return a, known
 		}
 	}
 	return a, fmt.Errorf("%w: %s", ErrRefused, logs.Sentence(answer.Refusal))
 }
 
-// exchange sends a frame, and returns the one that comes back.
+// exchange sends a frame, and returns the response frame.
 func (v *visitor) exchange(ctx context.Context, address string, frame []byte) ([]byte, error) {
 	dial := new(net.Dialer).DialContext
 	if v.network != nil {
@@ -232,7 +235,7 @@ func (v *visitor) exchange(ctx context.Context, address string, frame []byte) ([
 	}
 	var rejected *seal.RejectedError
 	switch {
-	case errors.As(err, &rejected) && rejected.ByUs: // it begins as no node on this wire does
+	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in nekton's wire protocol
 		return nil, report.ErrOther
 	case errors.As(err, &rejected):
 		return nil, fmt.Errorf("%w: %v", ErrRefused, rejected.Reason)

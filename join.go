@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	soon  = time.Second      // pause between two searches while the node knows no other
-	later = 30 * time.Second // … and afterwards
+	soon  = time.Second      // between join attempts while the node is alone
+	later = 30 * time.Second // between join attempts once it has peers
 )
 
-// look looks for others again and again, because the addresses of host names may change.
+// look resolves the seeds and passes them to the protocol. It repeats until the node closes, because DNS records may change.
 func (n *Node) look() {
 	defer n.seeds.Wait()
 	for {
@@ -48,7 +48,7 @@ func (n *Node) names(ctx context.Context) (names []string, err error) {
 	return slices.DeleteFunc(slices.Concat(n.config.Join, names), func(name string) bool { return name == "" }), err
 }
 
-// haveTried records whether another node was found at an address.
+// haveTried records the result of a join attempt at addr.
 func (n *Node) haveTried(addr netip.AddrPort, err error) {
 	var refused *engine.RefusedError
 	if errors.As(err, &refused) {
@@ -69,7 +69,7 @@ func (n *Node) expectsOthers() bool {
 	return found.Open || found.Err != nil || found.Others
 }
 
-// whyAlone says why nobody was found.
+// whyAlone explains why the node has no peer.
 func (n *Node) whyAlone() error {
 	if found := n.seeds.Outcome(); found.Err != nil || !found.Others {
 		return found.Err

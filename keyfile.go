@@ -9,13 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// ParseKeys reads the text of a key file, for [Config.Keys] and [Node.SetKeys]. It has one key a line, in
-// base64, also in the URL-safe one or without padding. What follows # is a comment. The word none stands for no
-// encryption, and becomes an empty key beside others; alone, it means that there are no keys. The command nekton agent
-// reads its file in the same way.
+// ParseKeys parses a key file for [Config.Keys] and [Node.SetKeys]. The file has one key per line, in standard or URL-safe base64,
+// with or without padding. A # starts a comment. The word none stands for plaintext: beside other keys it becomes an empty key, and
+// on its own it yields an empty list. The command nekton agent uses the same format.
 //
-// The error names the line, and never shows a key. If a key can be used and is odd, the log of the node that gets
-// it says so.
+// An error names the line, and never includes a key. Keys that are valid but weak are accepted, and the node that uses them logs a
+// warning.
 func ParseKeys(text []byte) (keys [][]byte, err error) {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
@@ -40,10 +39,10 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// hexDigits are those of keys in hex, with what may be between them.
+// hexDigits are the characters of a key written in hex, including prefixes and separators.
 const hexDigits = "0123456789abcdefABCDEFx: "
 
-// parseKey reads one key. The error goes on after "line 1".
+// parseKey parses one key. The error text continues a sentence that starts with "line N".
 func parseKey(line string) ([]byte, error) {
 	if strings.EqualFold(line, "none") {
 		return nil, nil
@@ -79,7 +78,7 @@ var errLineEnds = errors.New("contains carriage returns; save the file with LF o
 
 func validLength(key []byte) bool { return len(key) == 16 || len(key) == 24 || len(key) == 32 }
 
-// isUTF16 reports whether a line begins with a mark of UTF-16, or is text between zeros.
+// isUTF16 reports whether a line starts with a UTF-16 byte order mark, or is text interleaved with zero bytes.
 func isUTF16(s string) bool {
 	return strings.HasPrefix(s, "\xff\xfe") || strings.HasPrefix(s, "\xfe\xff") || !isText(s) && isText(strings.ReplaceAll(s, "\x00", ""))
 }

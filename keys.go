@@ -12,10 +12,9 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 )
 
-// SetKeys replaces [Config.Keys]. To change a key in a running cluster, go through all
-// nodes three times, with the keys (old, new), (new, old) and (new). To switch encryption on, use
-// an empty old key, which stands for no encryption. The log warns if the node takes clear traffic from now on, or
-// sends it.
+// SetKeys replaces [Config.Keys] on this node. To rotate a key in a running cluster, apply three lists in turn, each on all nodes
+// before the next: (old, new), (new, old) and (new). To enable encryption, do the same with an empty old key, which stands for
+// plaintext. The node logs a warning if the new list makes it accept or send unencrypted traffic.
 func (n *Node) SetKeys(keys ...[]byte) error {
 	if err := setKeys(&n.keys, keys); err != nil {
 		return fmt.Errorf("nekton: set keys: %w", err)
@@ -24,13 +23,13 @@ func (n *Node) SetKeys(keys ...[]byte) error {
 	return nil
 }
 
-// setKeys replaces the keys of a keyring. An empty one stands for no encryption.
+// setKeys replaces the keys of a keyring. An empty key stands for plaintext.
 func setKeys(ring *seal.Keyring, keys [][]byte) error {
 	secrets := slices.DeleteFunc(slices.Clone(keys), func(k []byte) bool { return len(k) == 0 })
 	switch {
 	case len(secrets) == len(keys):
 		return ring.Replace(seal.Required, secrets...)
-	case len(secrets) == 0: // it may be from a variable that is not set
+	case len(secrets) == 0: // probably from an unset variable
 		return errors.New("the only key is empty; check for an unset variable, or pass no keys to disable encryption")
 	case len(keys[0]) == 0:
 		return ring.Replace(seal.Accepted, secrets...)
@@ -38,7 +37,7 @@ func setKeys(ring *seal.Keyring, keys [][]byte) error {
 	return ring.Replace(seal.Preferred, secrets...)
 }
 
-// warnOfKeys logs what is odd about keys, unless the node had the same before.
+// warnOfKeys logs the weaknesses of a key list, unless it equals the previous one.
 func (n *Node) warnOfKeys(keys [][]byte) {
 	hash := sha256.Sum256(fmt.Appendf(nil, "%q", keys))
 	n.mu.Lock()
@@ -53,7 +52,7 @@ func (n *Node) warnOfKeys(keys [][]byte) {
 	}
 }
 
-// oddKeys returns what an operator should know about keys that can be used.
+// oddKeys returns warnings about keys that are valid but unsafe.
 func oddKeys(keys [][]byte) (list []warning) {
 	if len(keys) == 0 {
 		return []warning{{"encryption is disabled: the key list is empty or contains only none", nil}}

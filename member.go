@@ -20,28 +20,29 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Member is what this node knew of one member at one moment. It does not change
-// afterwards; ask again for news.
+// A Member is an immutable snapshot of one member, as this node saw it. Call [Node.Member] again for the current state.
 type Member struct {
 	Name  string
-	Addr  netip.AddrPort // where this node reaches it, and others reach this node
+	Addr  netip.AddrPort // where this node reaches the member; for this node, where peers reach it
 	State State
-	Since time.Time // when this node learned of that state; for a departure that it missed, when the member that saw it did
+	Since time.Time // when this node learned of the state; for a departure that it missed, when a peer saw it
 
-	// Release is the release of nekton that the member runs, such as "v0.2.0", or "(devel)" if nekton was built from a folder.
-	// It is empty if that release does not tell it yet.
+	// Release is the version of nekton that the member runs, such as "v0.2.0", or "(devel)" for a build from a local directory.
+	// It is empty if the member's version is too old to report it.
 	Release string
 
-	// Why says why the member is Suspect or Failed, in facts and as a text. It is nil if the member is neither. Do not change it,
-	// since other copies of this Member have the same.
+	// Why is the reason why the member is Suspect or Failed, and nil in other states. Its String method gives a summary.
+	// Do not modify it: copies of this Member share it.
 	Why *report.Why
 
 	values store.Map // encoded
 }
 
-// Get returns what a member publishes under a key, see [Node.Set]. The error wraps [ErrNoValue],
-// or says why the value is not a T, or is [ErrTooLarge] if it would take more than 32 MiB of memory. Types of numbers need
-// not be the same, as long as the integer has room: 300 is no uint8.
+// Get decodes the member's metadata value for a key: see [Node.Set]. Numeric types need not match as long as the integer fits, so
+// reading 300 as a uint8 is an error.
+//
+// The error wraps [ErrNoValue] if the member has no such key, and [ErrTooLarge] if the decoded value would take more than 32 MiB of
+// memory. Any other error says why the value cannot be decoded as a T.
 func Get[T any](m Member, key string) (value T, err error) {
 	b, ok := m.values.Get(types.StoreKey(key))
 	if !ok {
@@ -60,7 +61,8 @@ func Get[T any](m Member, key string) (value T, err error) {
 	return value, nil
 }
 
-// A noValue is ErrNoValue with its facts. Programs look for keys that few members have, so its text is made when somebody reads it.
+// A noValue is ErrNoValue with the key and the member. It formats its text lazily, because applications often look up keys that few
+// members have.
 type noValue struct{ key, member string }
 
 func (e *noValue) Error() string {
@@ -68,8 +70,8 @@ func (e *noValue) Error() string {
 }
 func (e *noValue) Unwrap() error { return ErrNoValue }
 
-// unmarshal returns an error where msgpack panics: a list or a []byte cannot be a key of a map[any]any. It also does so if
-// bytes are left. A program may have published text that is not encoded, whose first letter would pass for a number.
+// unmarshal decodes b into value. It turns panics of msgpack into errors: for example, an array or a []byte cannot be a key of a
+// map[any]any. It also rejects trailing bytes, because the first letter of unencoded text would pass for a number.
 func unmarshal(b []byte, value any) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -93,9 +95,9 @@ func atEnd(r *bytes.Reader) error {
 
 var errMore = errors.New("trailing data after the value; it may be plain text instead of msgpack")
 
-// Values returns all that the member publishes, by key, for status pages and the like. Structs
-// become maps, and the keys of maps become strings. Programs that know the types use [Get]. A value that cannot be
-// decoded, or would take more than 32 MiB of memory, stays encoded, as a []byte.
+// Values returns all of the member's metadata by key, for status pages and similar uses. Structs become maps, and map keys become
+// strings. Use [Get] if you know the type. A value that cannot be decoded, or would take more than 32 MiB of memory, is returned in
+// its encoded form as a []byte.
 func (m Member) Values() map[string]any {
 	values := map[string]any{}
 	for key, b := range m.values.All() {
@@ -104,14 +106,14 @@ func (m Member) Values() map[string]any {
 		}
 		value, err := decode(b, "%v")
 		if err != nil {
-			value = bytes.Clone(b) // of the node
+			value = bytes.Clone(b) // b belongs to the node
 		}
 		values[string(key)] = value
 	}
 	return values
 }
 
-// decode decodes a value of any type. Keys of maps become strings, by a format of package fmt.
+// decode decodes a value of any type. It converts map keys to strings with the given fmt format.
 func decode(b []byte, format string) (any, error) {
 	b, err := tame(b)
 	if err == nil {
@@ -137,7 +139,7 @@ func decode(b []byte, format string) (any, error) {
 	return value, cmp.Or(err, atEnd(r))
 }
 
-// equal reports whether two encoded values are the same. Equal maps may be encoded in another order. The keys 1 and "1" differ.
+// equal reports whether two encoded values are equal, ignoring the order of map entries. The keys 1 and "1" differ.
 func equal(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -147,7 +149,7 @@ func equal(a, b []byte) bool {
 	return err == nil && err2 == nil && reflect.DeepEqual(x, y)
 }
 
-// encode encodes a value that others can decode. It returns an error where msgpack panics, as at a uintptr.
+// encode encodes a value, and checks that peers can decode it. It turns panics of msgpack, for example on a uintptr, into errors.
 func encode(value any) (b []byte, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -161,9 +163,8 @@ func encode(value any) (b []byte, err error) {
 	return b, err
 }
 
-// tame encodes a value from elsewhere again, so that msgpack can decode it safely. msgpack
-// allocates the length that a value announces before it reads the content, and needs stack for
-// each list or map inside another. Types of programs may write several values for one.
+// tame re-encodes an untrusted value so that msgpack can decode it safely. msgpack allocates the announced length before it reads
+// the content, and recurses for each nested array or map. A custom encoder may write several values for one.
 func tame(b []byte) (tamed []byte, err error) {
 	r := bytes.NewReader(b)
 	for d := msgpack.NewDecoder(r); err == nil && (len(tamed) == 0 || r.Len() > 0); {
@@ -172,7 +173,7 @@ func tame(b []byte) (tamed []byte, err error) {
 	return tamed, err
 }
 
-// deepest is how many lists and maps of a value may be inside each other. Programs have a few.
+// deepest is the maximum nesting depth of arrays and maps in a value.
 const deepest = 1000
 
 func appendTame(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
@@ -192,7 +193,7 @@ func appendTame(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 		parts, err = d.DecodeMapLen()
 		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Map32), uint32(parts))
 		parts *= 2
-	case msgpcode.IsExt(code): // a time: where msgpack expects a map, it may read a time as one, but not in this form
+	case msgpcode.IsExt(code): // a time; msgpack can mistake other forms of it for a map
 		at, err := d.DecodeTime()
 		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Ext8, 12, 0xff), uint32(at.Nanosecond()))
 		return binary.BigEndian.AppendUint64(b, uint64(at.Unix())), err
@@ -217,7 +218,7 @@ func (m Member) shown() map[string]any {
 	return values
 }
 
-// MarshalJSON encodes the member, with its values. One that JSON cannot express, such as NaN, becomes a string.
+// MarshalJSON encodes the member with its metadata. A value that JSON cannot represent, such as NaN, becomes a string.
 func (m Member) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		Name    string         `json:"name"`
@@ -231,19 +232,19 @@ func (m Member) MarshalJSON() ([]byte, error) {
 	}{m.Name, m.Addr, m.State.String(), m.Since, m.Release, m.Why, m.Problem(), m.shown()})
 }
 
-// String returns "web-2 at 10.0.0.7:7946, alive". A name with spaces is quoted.
+// String returns a text such as "web-2 at 10.0.0.7:7946, alive". A name with spaces is quoted.
 func (m Member) String() string {
 	return fmt.Sprintf("%s at %v, %v", logs.Word(m.Name), m.Addr, m.State)
 }
 
-// A State says how a member is.
+// A State is the failure detector's view of a member. Alive and Suspect members are live.
 type State int
 
 const (
-	Alive   State = iota + 1
-	Suspect       // does not answer at the moment; still counts as living
-	Failed        // did not answer for too long
-	Left          // said that it leaves
+	Alive   State = iota + 1 // responds to probes
+	Suspect                  // missed a probe, and can still refute the suspicion
+	Failed                   // did not refute in time, and was declared failed
+	Left                     // left gracefully
 )
 
 // String returns the name of the state in lower case.

@@ -7,23 +7,21 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// Owners chooses who keeps a key: count of the members, or all if there are fewer. The first owns the key. The next
-// ones are for copies, and take over in this order when it goes. Only names count, so all nodes with the same list
-// choose alike, also those of other releases. Shares are even, and when a member comes or goes, only its own keys
-// move.
+// Owners assigns a key to count members, or to all if there are fewer, by rendezvous hashing (highest random weight), a form of
+// consistent hashing. The first member is the key's owner. The others hold replicas, and take over in that order. The result
+// depends only on the key and the members' names, so all nodes with the same list agree, whatever their version. Keys are spread
+// evenly, and when a member joins or leaves, only its own keys move.
 //
 //	owner := nekton.Owners(key, node.Members(), 1)[0]
 //
-// Leave out of the list who may own nothing, such as members that publish that they will stop. A name that is in it twice counts
-// once. Of an empty list there are no owners: after [Node.Close], nobody may be left.
+// Filter the list first to exclude members that must not own keys, such as those that are draining. Duplicate names count once. An
+// empty list, which [Node.Members] may return after [Node.Close], yields no owners.
 //
-// Two nodes may choose differently while their lists differ: for some milliseconds after a member has joined, left or
-// crashed, for seconds after a host has died, and as long as a network is cut. So an owner is where to look first, and no lock:
-// package lease has one.
+// Ownership is not a lock. Two nodes may choose different owners while their lists differ: briefly after a join, a leave or a
+// process crash, for seconds after a host failure, and throughout a network partition. For mutual exclusion, use package lease.
 //
-// If moving a key is expensive, wait before you move it. A process that is gone often comes back under its name within
-// a minute. If many members are gone at once, the network is the likelier cause: see [Node.InMajority]. The example shards
-// waits.
+// If rebalancing is expensive, delay it: a failed member often restarts under the same name within a minute. If many members fail
+// at once, a partition is the likelier cause; see [Node.InMajority]. The program in examples/shards shows how to wait.
 func Owners(key string, members []Member, count int) []Member {
 	type bid struct {
 		weight uint64

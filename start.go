@@ -49,10 +49,10 @@ func start(c Config) (*Node, error) {
 		doubted: make(chan struct{}, 1),
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
-	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the program may use the memory again
+	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
 	n.seeds = engine.NewSeeds(n.names, n.lookUpSeed)
-	_ = setKeys(&n.keys, c.Keys) // check has tried them
-	n.config.Keys = nil          // so that nobody prints them
+	_ = setKeys(&n.keys, c.Keys) // already validated by check
+	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
 	if err := n.run(t); err != nil {
 		n.end(err)
@@ -64,7 +64,7 @@ func start(c Config) (*Node, error) {
 	return n, nil
 }
 
-// listen opens an address for packets and streams.
+// listen binds addr for UDP and TCP.
 func listen(network Network, addr string) (transport.Transport, error) {
 	if network == nil {
 		return transport.Listen(context.Background(), nil, addr)
@@ -72,7 +72,7 @@ func listen(network Network, addr string) (transport.Transport, error) {
 	return carrier.Listen(network, addr)
 }
 
-// run starts the engine, and looks for others.
+// run starts the engine and the node's background goroutines.
 func (n *Node) run(t transport.Transport) error {
 	at := t.LocalAddr()
 	if n.name == "" {
@@ -130,7 +130,7 @@ func (n *Node) run(t transport.Transport) error {
 	return nil
 }
 
-// release is that of the code of this package.
+// release returns the version of this module in the running binary.
 func release() string {
 	const module = "github.com/nekton-go/nekton"
 	info, _ := debug.ReadBuildInfo()
@@ -149,10 +149,10 @@ func release() string {
 	return unknownRelease
 }
 
-// unknownRelease is what Go calls a module that it has built from a folder.
+// unknownRelease is the version that Go reports for a module built from a local directory.
 const unknownRelease = "(devel)"
 
-// lengthOfValue is how much msgpack writes before a string or []byte of MaxValue. Bytes.
+// lengthOfValue is the size in bytes of the msgpack header before a string or []byte of MaxValue.
 const lengthOfValue = 5
 
 // spawn runs f in a goroutine that Close waits for.

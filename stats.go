@@ -6,35 +6,35 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 )
 
-// Stats are figures for a monitoring system. Counters grow from Start on.
+// Stats holds a node's metrics. Counters start at zero when the node starts. Package metrics exports them to Prometheus.
 type Stats struct {
-	// How many members there are now, this node included.
+	// Alive, Suspect and Gone count the members by state, including this node. Gone is the length of [Node.Gone].
 	Alive, Suspect, Gone int
-	// Whether this node is in the majority.
+	// InMajority reports whether this node has quorum.
 	InMajority bool
-	// The local health score of Lifeguard: 0 is healthy. It rises up to 7 while this node
-	// gets few answers from anybody, because it is overloaded or badly connected.
+	// HealthScore is Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks from many members,
+	// because it is overloaded or poorly connected.
 	HealthScore int
 
-	// What happened to members.
+	// Joined, Failed and Left count membership changes. A restart counts as a departure and a join.
 	Joined, Failed, Left uint64
-	// Suspects that turned out to be alive.
+	// FalseAlarms counts refuted suspicions: suspects that turned out to be alive.
 	FalseAlarms uint64
 
-	// What was sent and received.
+	// These count UDP packets and their bytes. They do not include TCP connections.
 	PacketsSent, PacketsReceived, BytesSent, BytesReceived uint64
-	// Answers to probes, and how long they took together.
+	// Answers counts the acks to this node's direct probes, and AnswerTime is the sum of their round-trip times.
 	Answers    uint64
 	AnswerTime time.Duration
-	// Messages that were lost because their handler was too slow.
+	// MessagesLost counts the incoming broadcasts and requests that were dropped because a handler's queue was full.
 	MessagesLost uint64
-	// How often the first key has encrypted something.
+	// KeyUses counts this process's encryptions with the current primary key.
 	KeyUses uint64
-	// What was received and refused, by reason.
+	// Refused counts rejected traffic by reason. The reasons are listed in docs/metrics.md.
 	Refused map[string]uint64
 }
 
-// Stats returns counters and gauges for a monitoring system.
+// Stats returns the current values of the node's counters and gauges.
 func (n *Node) Stats() Stats {
 	n.cluster.mu.Lock()
 	s := n.cluster.stats

@@ -10,12 +10,13 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 )
 
-// InMajority reports whether this node has quorum: more than half of [Config.Voters] are alive, can reach this node and have the same
-// voter list. The node counts itself if it is a voter. It is false without voters, and while another voter list has a quorum too: see
-// [VoterList.Conflict]. It is cheap enough to be called with every request.
+// InMajority reports whether this node has quorum: more than half of [Config.Voters] are alive, can reach this node and have the
+// same voter list. The node counts itself if it is a voter. It is false without voters, and while another voter list has a quorum
+// too: see [VoterList.Conflict]. It is cheap enough to call for every request.
 //
-// It is not a lock. After a network partition, the minority side takes about six seconds to notice among ten members, and twelve among
-// sixty, while the majority side carries on. If what both sides do in that time cannot be repaired, use package lease.
+// It is not a lock. After a network partition, the minority side takes seconds to notice, and longer in a larger cluster, while the
+// majority side carries on; docs/benchmarks.md has the measured times. If a split brain of that length would do lasting harm, use
+// package lease.
 func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 
 // A VoterList is a node's voter list at one moment.
@@ -74,7 +75,7 @@ func (n *Node) SetVoters(names ...string) {
 // call ChangeVoters again with the same names.
 //
 // The error is [ErrVoters] if the change did not complete, and says why. That is harmless: another call continues from there. Nothing is
-// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or while members run a release
+// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or while members run a version
 // that cannot follow; the error names them.
 func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	var change *node.Change

@@ -12,7 +12,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// log writes a line. It does not wait for the log, and may be called with locks held.
+// log writes a log record. It does not block, and may be called with locks held.
 func (n *Node) log(level slog.Level, message string, facts ...any) {
 	n.config.Logger.Log(context.Background(), level, "nekton: "+message, facts...)
 }
@@ -21,12 +21,12 @@ func (n *Node) log(level slog.Level, message string, facts ...any) {
 // never blocks.
 func (n *Node) Logger() *slog.Logger { return n.config.Logger }
 
-// warnOfConfig logs what has no effect in a Config, and was probably meant to have one.
+// warnOfConfig logs settings that are accepted but have no effect, and are probably mistakes.
 func (n *Node) warnOfConfig() {
 	if nowhere, _ := n.config.nowhere(); len(nowhere) > 0 {
 		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", nowhere)
 	}
-	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // as strings.Split has it from a variable that is not set
+	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // strings.Split of an unset variable
 		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
 	}
 	n.warnOfVoters(n.config.Voters)
@@ -40,16 +40,16 @@ func (n *Node) warnOfVoters(names []string) {
 	}
 }
 
-// A warning is a sentence about something that lasts, and its facts.
+// A warning is a log message about a lasting condition, with its attributes.
 type warning struct {
 	message string
 	facts   []any
 }
 
-// warnEach is how long a node may be alone before its log says so, and how often we look for something to warn of.
+// warnEach is the interval between checks for lasting conditions, and so also how long a node is alone before it logs that.
 const warnEach = 5 * time.Second
 
-// warn logs what an operator should know, when it begins, and when its facts change.
+// warn logs each lasting condition when it begins, and when its attributes change.
 func (n *Node) warn() {
 	told, answers := map[string]string{}, new(stillness)
 	for {
@@ -73,10 +73,10 @@ func (n *Node) warn() {
 
 const (
 	settled     = 10              // protocol periods before a node warns
-	mostMembers = node.MaxMembers // that it can list
+	mostMembers = node.MaxMembers // that a node can list
 )
 
-// warnings returns what an operator should know now. answers is of the caller, and the same each time.
+// warnings returns the conditions that hold now. The caller passes the same answers each time, to track when the last ack arrived.
 func (n *Node) warnings(answers *stillness) (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
@@ -122,7 +122,7 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 	return list
 }
 
-// A stillness is how long a counter has stood still.
+// A stillness tracks how long a counter has been unchanged.
 type stillness struct {
 	count int
 	since time.Duration
@@ -135,7 +135,7 @@ func (s *stillness) last(now time.Duration, count int) time.Duration {
 	return now - s.since
 }
 
-// unseen returns the voters that nobody has ever listed here.
+// unseen returns the voters that are unknown to this node's membership list.
 func unseen(node *node.Node) (names []string) {
 	for _, name := range node.VoterList() {
 		if node.Core().View().Get(name).State == member.Unknown {
@@ -145,7 +145,7 @@ func unseen(node *node.Node) (names []string) {
 	return names
 }
 
-// otherVoters returns the lists of voters that differ from ours, each with the first member that has it.
+// otherVoters describes up to five voter lists that differ from this node's, each with the first member that has it.
 func otherVoters(now time.Duration, node *node.Node) (lists []string) {
 	has := map[string]string{}
 	for name, list := range node.OtherVoters(now) {
@@ -171,9 +171,8 @@ func (n *Node) namesOf(most int) (names []string) {
 	return names
 }
 
-// wornOut returns how often a key was used, in multiples of maxKeyUses.
+// wornOut rounds uses down to a multiple of maxKeyUses, so that the warning repeats at each multiple.
 func wornOut(uses uint64) uint64 { return uses / maxKeyUses * maxKeyUses }
 
-// maxKeyUses is how often a key may encrypt before the first warning. Its nonces last for 65,000 times
-// as many uses.
+// maxKeyUses is the number of encryptions with one key that triggers the first warning. The key's nonces last 65,000 times as long.
 const maxKeyUses = 1 << 32

@@ -8,16 +8,15 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Value is what one member publishes under the key of [Watch].
+// A Value is one member's metadata value for the key passed to [Watch].
 type Value[T any] struct {
 	Member Member
 	Value  T
-	Err    error // as that of [Get]: [ErrNoValue] if the member has deleted it or is gone
+	Err    error // as returned by [Get]; [ErrNoValue] if the member deleted the key or is gone
 }
 
-// Watch follows one key of all members. It yields the values that are there, and then each one that changes. If a
-// value changes several times while the body of the loop is busy, the body gets the last one. The loop ends with ctx,
-// or when the node is closed.
+// Watch follows one metadata key across all members. It yields the current values, and then each change. If a value changes several
+// times while the loop body is running, only the latest is delivered. The loop ends when ctx ends or the node is closed.
 //
 //	backends := map[string]string{}
 //	for v := range nekton.Watch[string](ctx, node, "http") {

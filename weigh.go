@@ -11,12 +11,11 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// maxDecoded is how much memory a value may take when it is decoded. Bytes. One byte can stand for a whole struct of
-// the reader, so a value of MaxValue could take gigabytes. Values of programs take some 10 times their length.
+// maxDecoded is the memory limit of a decoded value, in bytes. One encoded byte can expand to a whole struct of the reader, so a
+// value of MaxValue could take gigabytes. Typical values take about 10 times their encoded size.
 const maxDecoded = 32 << 20
 
-// weigh returns an error if a value takes more than maxDecoded when it is decoded as a t, or if msgpack would make another
-// number of one in it. The value comes from tame.
+// weigh returns an error if decoding b as a t would take more than maxDecoded, or would overflow an integer. b must come from tame.
 func weigh(b []byte, t reflect.Type) error {
 	s := scale{d: msgpack.NewDecoder(bytes.NewReader(b)), left: maxDecoded}
 	if s.value(t); s.left < 0 {
@@ -25,27 +24,27 @@ func weigh(b []byte, t reflect.Type) error {
 	return s.lost
 }
 
-// A scale adds up the memory that a value takes, by the types that it is read into.
+// A scale estimates the memory of a value from the types that it is decoded into.
 type scale struct {
 	d       *msgpack.Decoder
 	left    int
-	err     error // of d; the value has another type
-	lost    error // about a number that has no room in its type
+	err     error // from d: the value does not match the type
+	lost    error // an integer overflows its type
 	structs map[reflect.Type]fields
 }
 
-// fields are the types of those of a struct, by their names in msgpack, and in their order.
+// fields holds the field types of a struct, by msgpack name and in declaration order.
 type fields struct {
 	named map[string]reflect.Type
 	list  []reflect.Type
 }
 
-// take counts n parts of a size.
+// take counts n elements of the given size.
 func (s *scale) take(n int, size uintptr) { s.left -= n * int(size) }
 
 func (s *scale) done() bool { return s.left < 0 || s.err != nil || s.lost != nil }
 
-// value weighs what the next value takes beside the place where it stands. The type is nil if nobody reads it.
+// value counts the memory that the next value references, excluding its own slot. t is nil if the decoder skips the value.
 func (s *scale) value(t reflect.Type) {
 	code, err := s.d.PeekCode()
 	for err == nil && t != nil && t.Kind() == reflect.Pointer && code != msgpcode.Nil {
@@ -61,7 +60,7 @@ func (s *scale) value(t reflect.Type) {
 		s.table(t)
 	case t != nil && isInteger(code):
 		s.number(t, code == msgpcode.Uint64)
-	default: // texts are no longer than they were
+	default: // strings and bytes do not grow when decoded
 		s.err = s.d.Skip()
 	}
 }
@@ -71,7 +70,7 @@ func isInteger(code byte) bool {
 	return code >= msgpcode.Uint8 && code <= msgpcode.Int64 || code >= msgpcode.NegFixedNumLow
 }
 
-// number checks that an integer stays the same as a t. If it is unsigned, it may be too large for an int64.
+// number checks that the next integer fits a t. An unsigned one may exceed int64.
 func (s *scale) number(t reflect.Type, unsigned bool) {
 	var n int64
 	if n, s.err = s.d.DecodeInt64(); s.err != nil {
@@ -102,7 +101,7 @@ func (s *scale) list(t reflect.Type) {
 		elem = t.Elem()
 		s.take(n, elem.Size())
 	case reflect.Array:
-		elem = t.Elem() // which has its place already
+		elem = t.Elem() // the array's memory is counted already
 	case reflect.Interface:
 		s.take(n, elem.Size())
 	}
@@ -132,7 +131,7 @@ func (s *scale) table(t reflect.Type) {
 	if t.Kind() == reflect.Map {
 		key, elem = t.Key(), t.Elem()
 	}
-	const head, group = 48, 8 // bytes of an empty map, and how many entries have room at least
+	const head, group = 48, 8 // bytes of an empty map, and the least number of entries allocated
 	if s.take(1, head); n > 0 {
 		s.take(max(group, n+n/2), key.Size()+elem.Size())
 	}
@@ -142,9 +141,9 @@ func (s *scale) table(t reflect.Type) {
 	}
 }
 
-// field returns the type of the field that a struct has for a name; nil: it has none.
+// field returns the type of the struct field with the given msgpack name, or nil if there is none.
 func (s *scale) field(t reflect.Type, name string) reflect.Type {
-	if f, found := t.FieldByName(name); found && f.IsExported() && f.Tag.Get("msgpack") == "" { // which is quick, and the usual case
+	if f, found := t.FieldByName(name); found && f.IsExported() && f.Tag.Get("msgpack") == "" { // fast path for the common case
 		return f.Type
 	}
 	return s.fieldsOf(t).named[name]

@@ -16,7 +16,7 @@ import (
 // voter renews leases but grants no new ones.
 const MaxTerm = 10 * time.Second
 
-// ErrLost means that a lease ended before the function that needed it returned.
+// ErrLost means that leadership ended before the function passed to [Leases.Hold] returned.
 var ErrLost = errors.New("the lease was lost")
 
 // Leases is one node's part in leader election: it grants leases if the node is a voter, and acquires them with [Leases.Hold]. Its
@@ -30,7 +30,7 @@ type Leases struct {
 	warnAt time.Duration // the earliest time of the next warning
 }
 
-// New makes a node take part. Every voter must call it, including one that never holds a lease. Call it once, right after
+// New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it once, right after
 // [nekton.Start]: a second call forgets the node's grants and starts another quiet period.
 func New(node *nekton.Node) *Leases { return newLeases(node, systemClock()) }
 

@@ -1,21 +1,20 @@
-// Package metrics shows the figures of a node to Prometheus.
+// Package metrics exports a node's metrics to Prometheus.
 //
 //	registry := prometheus.NewRegistry()
 //	registry.MustRegister(metrics.New(node))
 //	http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 //
-// It is a module of its own, so that only programs that import it need client_golang. All
-// figures are those of [nekton.Stats], with the same words. They carry the label node, so that
-// several nodes of one process can share a registry. For other labels use
-// [prometheus.WrapRegistererWith].
+// It is a separate module, so that only applications that import it depend on client_golang. The metrics correspond to the fields
+// of [nekton.Stats], and the repository's docs/metrics.md lists them. Each has the label node, so that several nodes in one process
+// can share a registry. To add labels, use [prometheus.WrapRegistererWith].
 //
-// # What to look at first
+// # What to alert on
 //
-//	nekton_in_majority == 0                          this node must not act for the cluster
-//	nekton_health_score > 2                          this node is slow, or badly connected
-//	nekton_members{state="suspect"} > 0              somebody does not answer
-//	rate(nekton_false_alarms_total[10m]) > 0         members answer too late, again and again
-//	rate(nekton_refused_total{reason="…"}[10m]) > 0  somebody has another key, or another cluster
+//	nekton_in_majority == 0                          quorum lost: this node must not act for the cluster
+//	nekton_health_score > 2                          this node is overloaded or poorly connected
+//	nekton_members{state="suspect"} > 0              a member is not responding to probes
+//	rate(nekton_false_alarms_total[10m]) > 0         members are repeatedly slow to respond
+//	rate(nekton_refused_total{reason="…"}[10m]) > 0  a peer has a different key or cluster name
 package metrics
 
 import (
@@ -26,10 +25,10 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// New returns the metrics of a node. They can still be read after its Close.
+// New returns a collector for the node's metrics. It keeps working after the node is closed.
 func New(node *nekton.Node) prometheus.Collector { return collect(node.Name(), node.Stats) }
 
-// A collector reads the figures once for each scrape.
+// A collector reads the node's Stats once per scrape.
 type collector struct {
 	stats   func() nekton.Stats
 	metrics []metric
@@ -51,33 +50,33 @@ func one[T uint64 | int | float64](x T) samples { return samples{"": float64(x)}
 func collect(node string, stats func() nekton.Stats) *collector {
 	type stat = nekton.Stats
 	c := &collector{stats: stats, metrics: []metric{
-		{"members", "state", "Members, this node included. Those that are gone failed or left during the last day.", func(s *stat) samples {
+		{"members", "state", "Members by state, including this node. Gone members failed or left in the last 24 hours.", func(s *stat) samples {
 			return samples{"alive": float64(s.Alive), "suspect": float64(s.Suspect), "gone": float64(s.Gone)}
 		}},
-		{"in_majority", "", "1 while more than half of the voters can be reached, else 0.", func(s *stat) samples {
+		{"in_majority", "", "1 if this node has quorum, otherwise 0.", func(s *stat) samples {
 			if s.InMajority {
 				return one(1)
 			}
 			return one(0)
 		}},
-		{"health_score", "", "The local health score: 0 is healthy, more means that this node gets few answers.",
+		{"health_score", "", "Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks.",
 			func(s *stat) samples { return one(s.HealthScore) }},
-		{"joined_total", "", "Members that came, or came back.", func(s *stat) samples { return one(s.Joined) }},
-		{"failed_total", "", "Members that did not answer for too long.", func(s *stat) samples { return one(s.Failed) }},
-		{"left_total", "", "Members that said that they leave.", func(s *stat) samples { return one(s.Left) }},
-		{"false_alarms_total", "", "Suspects that turned out to be alive.", func(s *stat) samples { return one(s.FalseAlarms) }},
-		{"answers_total", "", "Answers to probes of this node.", func(s *stat) samples { return one(s.Answers) }},
-		{"answer_seconds_total", "", "How long these answers took together.", func(s *stat) samples { return one(s.AnswerTime.Seconds()) }},
-		{"packets_total", "direction", "Packets (UDP).", func(s *stat) samples {
+		{"joined_total", "", "Members that joined, rejoined or restarted.", func(s *stat) samples { return one(s.Joined) }},
+		{"failed_total", "", "Members that were declared failed.", func(s *stat) samples { return one(s.Failed) }},
+		{"left_total", "", "Members that left gracefully.", func(s *stat) samples { return one(s.Left) }},
+		{"false_alarms_total", "", "Suspicions that the suspect refuted.", func(s *stat) samples { return one(s.FalseAlarms) }},
+		{"answers_total", "", "Acks to this node's direct probes.", func(s *stat) samples { return one(s.Answers) }},
+		{"answer_seconds_total", "", "Total round-trip time of probe acks.", func(s *stat) samples { return one(s.AnswerTime.Seconds()) }},
+		{"packets_total", "direction", "UDP packets.", func(s *stat) samples {
 			return samples{"sent": float64(s.PacketsSent), "received": float64(s.PacketsReceived)}
 		}},
-		{"packet_bytes_total", "direction", "Bytes of these packets.", func(s *stat) samples {
+		{"packet_bytes_total", "direction", "Bytes in UDP packets.", func(s *stat) samples {
 			return samples{"sent": float64(s.BytesSent), "received": float64(s.BytesReceived)}
 		}},
-		{"messages_lost_total", "", "Messages for a handler that was too slow.", func(s *stat) samples { return one(s.MessagesLost) }},
-		{"key_uses", "", "How often the present key has encrypted a packet, or a frame of a stream.",
+		{"messages_lost_total", "", "Messages dropped at a full handler queue.", func(s *stat) samples { return one(s.MessagesLost) }},
+		{"key_uses", "", "Packets and TCP frames that this process has encrypted with the current primary key.",
 			func(s *stat) samples { return one(s.KeyUses) }},
-		{"refused_total", "reason", "Packets, streams and members that were refused.", func(s *stat) samples {
+		{"refused_total", "reason", "Rejected packets, TCP connections and members, by reason.", func(s *stat) samples {
 			refused := samples{}
 			for reason, count := range s.Refused {
 				refused[reason] = float64(count)
@@ -91,14 +90,14 @@ func collect(node string, stats func() nekton.Stats) *collector {
 	return c
 }
 
-// Describe is part of prometheus.Collector.
+// Describe implements [prometheus.Collector].
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range c.descs {
 		ch <- d
 	}
 }
 
-// Collect is part of prometheus.Collector.
+// Collect implements [prometheus.Collector].
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	s := c.stats()
 	for i, m := range c.metrics {

@@ -13,20 +13,21 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// A Program is what runs on each host of a [Cluster]: a [nekton.Node], or a struct of yours that embeds one.
+// A Program is the application under test, which runs on each host of a [Cluster]: a [nekton.Node], or your own type that embeds
+// one.
 type Program interface {
 	Members() []nekton.Member
 	Close() error
 }
 
-// A Cluster runs a program on several hosts of a [Network]. It belongs to one goroutine of a test.
+// A Cluster runs an application on several hosts of a [Network]. It is not safe for concurrent use.
 type Cluster[P Program] struct {
 	Network
 	t       testing.TB
 	start   func(nekton.Config) (P, error)
 	names   []string
 	running map[string]process[P]
-	ending  sync.WaitGroup // processes that have crashed
+	ending  sync.WaitGroup // the Close calls of crashed processes
 }
 
 type process[P Program] struct {
@@ -34,9 +35,9 @@ type process[P Program] struct {
 	host    *host
 }
 
-// NewCluster starts a program on hosts of these names, and closes all when the test ends. The program gets a Config that has its
-// Name and its Network, and all hosts as Join and Voters. It adds what it needs, and starts its node. [nekton.Start] is such a program,
-// too.
+// NewCluster starts the application on each named host, and closes all instances when the test ends. It calls start with a Config
+// that has Name and Network set, all hosts in Join and Voters, and a Logger that discards its output. start adjusts the Config as
+// needed, and starts its node. [nekton.Start] itself can be passed as start.
 func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), names ...string) *Cluster[P] {
 	t.Helper()
 	c := &Cluster[P]{t: t, start: start, names: names, running: map[string]process[P]{}}
@@ -47,7 +48,8 @@ func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), n
 	return c
 }
 
-// Start starts the program on a host. It may have run there before, and crashed, or the host may be new.
+// Start starts the application on a new host, or restarts it on one where it has crashed. The test fails if it is already running
+// there.
 func (c *Cluster[P]) Start(name string) P {
 	c.t.Helper()
 	if _, runs := c.running[name]; runs {
@@ -65,8 +67,8 @@ func (c *Cluster[P]) Start(name string) P {
 	return program
 }
 
-// Crash ends the program on a host, as if it were killed: its connections break, and nothing that it still does gets out. Then
-// its Close is called, in the background, to end its goroutines.
+// Crash simulates a process crash on a host: the application's connections are closed, and nothing that it sends afterward is
+// delivered. Its Close method is then called in the background to stop its goroutines.
 func (c *Cluster[P]) Crash(name string) {
 	c.t.Helper()
 	p, runs := c.running[name]
@@ -78,11 +80,11 @@ func (c *Cluster[P]) Crash(name string) {
 	c.ending.Add(1)
 	go func() {
 		defer c.ending.Done()
-		_ = p.program.Close() // nobody hears that it leaves
+		_ = p.program.Close() // its leave message is not delivered
 	}()
 }
 
-// Running returns the programs that run, by the names of their hosts.
+// Running returns the running instances of the application by host name.
 func (c *Cluster[P]) Running() map[string]P {
 	running := make(map[string]P, len(c.running))
 	for name, p := range c.running {
@@ -91,8 +93,8 @@ func (c *Cluster[P]) Running() map[string]P {
 	return running
 }
 
-// Connected returns the hosts whose programs run and reach each other at the moment. If a cut makes several groups, these are the
-// largest. So a law can say what has to work while there are enough of them.
+// Connected returns the largest group of hosts that are running, are not paused, and can reach each other. An invariant can use it
+// to require availability while enough hosts are connected.
 func (c *Cluster[P]) Connected() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -109,7 +111,8 @@ func (c *Cluster[P]) Connected() []string {
 	return largest
 }
 
-// WaitAgreed waits until each program lists all that run, and nobody else. The test fails if that takes more than five minutes.
+// WaitAgreed waits until membership has converged: every instance lists exactly the running hosts. The test fails if that takes
+// more than five minutes.
 func (c *Cluster[P]) WaitAgreed() {
 	c.t.Helper()
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
@@ -123,7 +126,7 @@ func (c *Cluster[P]) WaitAgreed() {
 	}
 }
 
-// differs names a program whose list is wrong.
+// differs describes an instance whose membership list is wrong, or returns "" if there is none.
 func (c *Cluster[P]) differs() string {
 	want := slices.Sorted(maps.Keys(c.running))
 	for _, name := range want {
@@ -138,7 +141,7 @@ func (c *Cluster[P]) differs() string {
 	return ""
 }
 
-// end closes everything.
+// end heals the network, and closes all instances.
 func (c *Cluster[P]) end() {
 	c.repair()
 	for _, p := range c.running {

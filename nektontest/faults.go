@@ -12,16 +12,17 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// step is how often RandomFaults checks the law.
+// step is how often RandomFaults checks the invariant.
 const step = 100 * time.Millisecond
 
-// RandomFaults runs the programs for so long while hosts crash and start again, stand still, and the network is cut or loses
-// packets, several of that at once. Hosts without a program stay as they are. It calls law ten times a second. At the end it repairs
-// everything, waits until all agree, and calls law once more. If law returns an error, the test fails with the seed and with all that
-// has happened.
+// RandomFaults injects random, overlapping faults for the given duration: crashes and restarts, pauses, network partitions and
+// packet loss. It starts no application on hosts that were not running one.
 //
-// A seed repeats the faults: what fails, where, when and how long. It does not repeat the order in which goroutines run, nor what
-// nodes choose at random, so a bug that a seed has found may need some more runs of that seed.
+// The function law is the invariant, which is checked ten times per second. At the end RandomFaults heals all faults, waits for
+// membership to converge, and checks it once more. If it returns an error, the test fails with the seed and the history of faults.
+//
+// The seed determines the fault schedule: what fails, where, when and for how long. It does not determine goroutine scheduling or
+// the nodes' random choices, so reproducing a failure may take several runs with the same seed.
 func (c *Cluster[P]) RandomFaults(seed uint64, duration time.Duration, law func() error) {
 	c.t.Helper()
 	f := &faults{rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), hosts: slices.Sorted(maps.Keys(c.running))}
@@ -66,11 +67,11 @@ const calm = 5 * time.Minute
 
 type fault struct {
 	longest time.Duration
-	next    time.Duration // when it begins or ends
-	repair  func()        // nil: there is none at the moment
+	next    time.Duration // when the fault begins or ends
+	repair  func()        // nil while the fault is inactive
 }
 
-// faults are those of one run.
+// faults is the state of one call of RandomFaults.
 type faults struct {
 	rand  *rand.Rand
 	began time.Time
@@ -82,8 +83,8 @@ func (f *faults) now() time.Duration { return time.Since(f.began) }
 
 func (f *faults) upTo(d time.Duration) time.Duration { return time.Duration(f.rand.Int64N(int64(d))) }
 
-// mostlyShort returns as many times between 1 and 2 seconds as between 1 and 2 minutes: a supervisor starts a process again at once, and
-// few cuts last.
+// mostlyShort returns a log-uniform duration of at most longest, because supervisors restart processes quickly and most partitions
+// are brief.
 func (f *faults) mostlyShort(longest time.Duration) time.Duration {
 	return time.Duration(float64(longest) * math.Exp2(-10*f.rand.Float64()))
 }
@@ -92,7 +93,7 @@ func (f *faults) note(format string, args ...any) {
 	f.story = append(f.story, fmt.Sprintf("%10v  ", f.now())+fmt.Sprintf(format, args...))
 }
 
-// fail begins a fault, and returns what ends it.
+// fail injects a fault, and returns a function that ends it.
 func (c *Cluster[P]) fail(kind int, f *faults) (repair func()) {
 	some := slices.Clone(f.hosts)
 	f.rand.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
@@ -118,7 +119,7 @@ func (c *Cluster[P]) fail(kind int, f *faults) (repair func()) {
 		return func() { c.Split(); f.note("heal the partition") }
 	case 2:
 		share := 0.3 * f.rand.Float64()
-		c.lose(network.Fault{Lose: share}) // streams send again what is lost, and take longer
+		c.lose(network.Fault{Lose: share}) // TCP retransmits, so its data is only delayed
 		f.note("drop %.0f%% of packets", 100*share)
 		return func() { c.Lose(0); f.note("stop dropping packets") }
 	default:

@@ -25,7 +25,7 @@ type host struct {
 	open  map[io.Closer]struct{} // sockets and connections
 }
 
-// crash does what a system does when a process dies: it closes all that was open.
+// crash closes all sockets and connections of the process, as the kernel would.
 func (h *host) crash() {
 	h.mu.Lock()
 	close(h.ended)
@@ -37,7 +37,7 @@ func (h *host) crash() {
 	}
 }
 
-// keep notes what the process has opened. If the process has crashed, it closes it.
+// keep registers a socket or connection of the process. If the process has crashed, it closes c instead.
 func (h *host) keep(c io.Closer) error {
 	h.mu.Lock()
 	dead := h.open == nil
@@ -58,7 +58,7 @@ func (h *host) forget(c io.Closer) {
 	delete(h.open, c)
 }
 
-// wait waits while the host stands still, unless something is closed.
+// wait blocks while the host is paused, or until closed is closed or the process crashes.
 func (h *host) wait(closed <-chan struct{}) {
 	for resumed := h.network.pause(h.name); resumed != nil; resumed = h.network.pause(h.name) {
 		select {
@@ -71,7 +71,7 @@ func (h *host) wait(closed <-chan struct{}) {
 	}
 }
 
-// LookupNetIP lets hosts find each other by name.
+// LookupNetIP resolves the names of the network's hosts.
 func (h *host) LookupNetIP(_ context.Context, _, name string) ([]netip.Addr, error) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
@@ -81,7 +81,7 @@ func (h *host) LookupNetIP(_ context.Context, _, name string) ([]netip.Addr, err
 	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 }
 
-// Listen is part of nekton.Network.
+// Listen implements [nekton.Network].
 func (h *host) Listen(_, address string) (net.Listener, error) {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -101,7 +101,7 @@ func (h *host) Listen(_, address string) (net.Listener, error) {
 	return &listener{s}, nil
 }
 
-// ListenPacket is part of nekton.Network. It takes the address of a listener.
+// ListenPacket implements [nekton.Network]. The address must be that of a listener.
 func (h *host) ListenPacket(_, address string) (net.PacketConn, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -111,7 +111,7 @@ func (h *host) ListenPacket(_, address string) (net.PacketConn, error) {
 	return nil, &net.AddrError{Err: "nektontest: no listener at this address", Addr: address}
 }
 
-// Dial is part of nekton.Network.
+// Dial implements [nekton.Network].
 func (h *host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	h.wait(ctx.Done())
 	select {
@@ -141,7 +141,7 @@ func (h *host) connect(c net.Conn) (net.Conn, error) {
 	return conn, nil
 }
 
-// A socket is a port on which the process listens, for packets and streams.
+// A socket is a port on which the process listens for UDP and TCP.
 type socket struct {
 	transport.Transport
 	host   *host
@@ -175,7 +175,7 @@ func (p *packets) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, net.UDPAddrFromAddrPort(from), err
 }
 
-// WriteTo sends nothing while the host stands still, since a process that is stopped sends nothing.
+// WriteTo drops the packet while the host is paused, since a stopped process sends nothing.
 func (p *packets) WriteTo(b []byte, to net.Addr) (int, error) {
 	if p.host.network.pause(p.host.name) != nil {
 		return len(b), nil
@@ -188,7 +188,7 @@ func (p *packets) SetDeadline(time.Time) error      { return errors.ErrUnsupport
 func (p *packets) SetReadDeadline(time.Time) error  { return errors.ErrUnsupported }
 func (p *packets) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }
 
-// A connection is a stream of the process.
+// A connection is a TCP connection of the process.
 type connection struct {
 	net.Conn
 	host   *host

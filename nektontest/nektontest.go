@@ -1,20 +1,20 @@
-// Package nektontest runs programs that use nekton on a network in memory. It works within testing/synctest, where hours
-// pass in no time:
+// Package nektontest tests applications that use nekton on an in-memory network, with fault injection: crashes, network partitions,
+// packet loss and paused processes. It works with testing/synctest, so hours of virtual time pass in seconds:
 //
 //	synctest.Test(t, func(t *testing.T) {
-//		c := nektontest.NewCluster(t, newServer, "a", "b", "c") // newServer(nekton.Config) (*server, error) is yours
+//		c := nektontest.NewCluster(t, newServer, "a", "b", "c") // you supply newServer(nekton.Config) (*server, error)
 //		c.WaitAgreed()
-//		c.Split([]string{"a"}) // from all others
+//		c.Split([]string{"a"}) // partition a from the rest
 //		time.Sleep(time.Minute)
 //		if c.Running()["a"].mayWrite() {
-//			t.Error("a is alone, and writes")
+//			t.Error("a accepts writes without quorum")
 //		}
 //	})
 //
-// [Cluster.RandomFaults] breaks things for you, and checks what you say must always hold. A test that starts its nodes
-// itself needs only the [Network].
+// [Cluster.RandomFaults] injects random faults while it checks an invariant of yours. A test that starts its own nodes needs only a
+// [Network].
 //
-// The folder examples/testing has whole tests.
+// See examples/testing in the repository for complete tests.
 package nektontest
 
 import (
@@ -29,19 +29,18 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A Network connects hosts in memory. The zero value is ready for use.
+// A Network is an in-memory network of named hosts. The zero value is ready to use.
 type Network struct {
 	mu     sync.Mutex // guards what follows
 	links  *transport.Network
-	hosts  map[string]transport.Transport // they dial for their nodes
-	mend   func()                         // ends the cuts
-	found  func()                         // ends the losses
-	group  map[string]int                 // on which side of the cuts a host is; zero: with those that Split did not name
-	paused map[string]chan struct{}       // hosts that stand still; closed when they go on
+	hosts  map[string]transport.Transport // each host's transport for outbound connections
+	mend   func()                         // heals the current partition
+	found  func()                         // ends the current packet loss
+	group  map[string]int                 // each host's side of the partition; zero if Split did not name it
+	paused map[string]chan struct{}       // by host; closed when the host resumes
 }
 
-// Host returns the network as seen from one host, for [nekton.Config.Network]. Other hosts
-// reach it by its name.
+// Host returns the named host's view of the network, for [nekton.Config.Network]. Other hosts can use the name as its hostname.
 func (n *Network) Host(name string) nekton.Network {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -65,8 +64,8 @@ func (n *Network) addr(name string) netip.Addr {
 	return n.hosts[name].LocalAddr().Addr()
 }
 
-// Split cuts the network into groups of hosts that reach each other and nobody else. Hosts
-// that are in no group form one together. Without groups, all is mended.
+// Split partitions the network into groups of hosts that can reach only each other. Hosts that are in no group form one more group.
+// Each call replaces the previous partition, so Split without arguments heals the network.
 func (n *Network) Split(groups ...[]string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -82,8 +81,7 @@ func (n *Network) Split(groups ...[]string) {
 	n.mend = n.links.Cut(func(from, to netip.AddrPort) bool { return group[from.Addr()] != group[to.Addr()] })
 }
 
-// Lose loses that share of all packets from now on, between 0 and 1. What is sent by TCP still
-// arrives.
+// Lose sets the rate of UDP packet loss, from 0 to 1. TCP is not affected.
 func (n *Network) Lose(share float64) { n.lose(network.Fault{Only: network.Packets, Lose: share}) }
 
 func (n *Network) lose(f network.Fault) {
@@ -94,8 +92,9 @@ func (n *Network) lose(f network.Fault) {
 	n.found = n.links.Break(f)
 }
 
-// Pause lets hosts stand still, and all others go on. What arrives waits. To the others it looks as if the processes there
-// were stopped, or their machines swapped. But nothing can stop a goroutine: what runs there sees a network that is silent.
+// Pause pauses the named hosts, and resumes all others. Inbound traffic for a paused host is held until it resumes. To its peers
+// this looks like SIGSTOP or a frozen VM. Goroutines cannot be stopped, however, so the application on that host keeps running and
+// sees a silent network.
 func (n *Network) Pause(names ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -115,7 +114,7 @@ func (n *Network) Pause(names ...string) {
 	}
 }
 
-// pause returns nil, or what is closed when the host goes on.
+// pause returns a channel that is closed when the host resumes, or nil if it is not paused.
 func (n *Network) pause(name string) chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
