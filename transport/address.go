@@ -9,23 +9,24 @@ import (
 	"strings"
 )
 
-// An AddrError is about an address that cannot be used. Nothing was bound or sent.
+// An AddrError reports an address that cannot be used. Nothing was bound or sent.
 type AddrError struct {
-	Addr    string // as it was given
-	Problem string
-	Err     error // the cause, or nil
+	Addr    string // the address as given
+	Problem string // what is wrong with it
+	Err     error  // the underlying error, or nil
 }
 
 const (
-	notHostPort  = `write "host:port", and "[host]:port" for IPv6`
-	badPort      = "the port is no number in the range of ports"
-	noHost       = "the host is missing"
-	badIP        = "the host is not an IP address"
-	unknownHost  = "the host is no IP address, and the name cannot be resolved"
-	unspecified  = "it stands for all addresses, name one"
-	cannotListen = "cannot listen there"
+	notHostPort  = `want "host:port", or "[host]:port" for IPv6`
+	badPort      = "invalid port"
+	noHost       = "missing host"
+	badIP        = "invalid IP address"
+	unknownHost  = "cannot resolve host name"
+	unspecified  = "want a specific IP address, not a wildcard"
+	cannotListen = "cannot listen"
 )
 
+// Error returns a message with the address, the problem and the underlying error.
 func (e *AddrError) Error() string {
 	if e.Err != nil {
 		return fmt.Sprintf("transport: address %q: %s: %v", e.Addr, e.Problem, e.Err)
@@ -33,20 +34,20 @@ func (e *AddrError) Error() string {
 	return fmt.Sprintf("transport: address %q: %s", e.Addr, e.Problem)
 }
 
-// Unwrap is the cause, so that errors.Is finds for example syscall.EADDRINUSE
-// (on Windows, sockets have error numbers of their own).
+// Unwrap returns the underlying error, so that errors.Is can match, for example, syscall.EADDRINUSE. On Windows,
+// sockets use different error numbers.
 func (e *AddrError) Unwrap() error { return e.Err }
 
-// A Resolver turns a host name into addresses. [net.Resolver] is one.
+// A Resolver resolves host names. [net.Resolver] implements it.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// ParseAddr reads "host:port". The host is an IP address (IPv6 in brackets, a
-// zone is kept) or a name, which r looks up within ctx; of several addresses the
-// resolver's first is taken. The port is a number, 0 included. A nil r is
-// [net.DefaultResolver]. Errors are *[AddrError]. An address that needs no
-// look-up never blocks.
+// ParseAddr parses "host:port". The host is an IP address or a name. IPv6 addresses are written in brackets, and keep
+// their zone. A name is resolved with r within ctx, and its first address is used; a nil r means [net.DefaultResolver].
+// The port is a number, and may be 0.
+//
+// Errors are of type *[AddrError]. ParseAddr never blocks for an IP address.
 func ParseAddr(ctx context.Context, r Resolver, s string) (netip.AddrPort, error) {
 	addrs, err := parseAddrs(ctx, r, s)
 	if err != nil {
@@ -55,9 +56,8 @@ func ParseAddr(ctx context.Context, r Resolver, s string) (netip.AddrPort, error
 	return addrs[0], nil
 }
 
-// Resolve reads the address of a peer as [ParseAddr] does, and returns every
-// address that the name has, in the resolver's order and each once. Port 0 is an
-// error, because nobody can be reached there.
+// Resolve parses a peer's address like [ParseAddr], but returns all addresses of the name, in the resolver's order and
+// without duplicates. Port 0 is an error, because it cannot be dialed.
 func Resolve(ctx context.Context, r Resolver, s string) ([]netip.AddrPort, error) {
 	addrs, err := parseAddrs(ctx, r, s)
 	if err != nil {
@@ -89,8 +89,7 @@ func parseAddrs(ctx context.Context, r Resolver, s string) ([]netip.AddrPort, er
 	return addrs, nil
 }
 
-// parseListenAddr reads an address to listen on: as [ParseAddr], but there need be no
-// host, and then there is no IP address in what it returns.
+// parseListenAddr is like [ParseAddr], but allows an empty host, for which it returns the zero IP address.
 func parseListenAddr(ctx context.Context, r Resolver, s string) (netip.AddrPort, error) {
 	if host, port, err := splitHostPort(s); err == nil && host == "" {
 		return netip.AddrPortFrom(netip.Addr{}, port), nil
@@ -98,7 +97,7 @@ func parseListenAddr(ctx context.Context, r Resolver, s string) (netip.AddrPort,
 	return ParseAddr(ctx, r, s)
 }
 
-// splitHostPort cuts s and checks the port. The host may come out empty.
+// splitHostPort splits s and validates the port. The host may be empty.
 func splitHostPort(s string) (host string, port uint16, err error) {
 	host, digits, err := net.SplitHostPort(s)
 	if err != nil {
@@ -111,14 +110,12 @@ func splitHostPort(s string) (host string, port uint16, err error) {
 	return host, uint16(n), nil
 }
 
-// lookUp returns the addresses of host, each once and never IPv4-mapped. s is
-// the whole address, for the error.
+// lookUp returns the distinct addresses of host, never IPv4-mapped. s is the full address, for error messages.
 func lookUp(ctx context.Context, r Resolver, s, host string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
 	}
-	// A mistyped address such as 10.0.0.256 must not be looked up, because a name server may take
-	// long to say that it does not know it.
+	// Do not resolve a mistyped address such as 10.0.0.256: a name server may be slow to reject it.
 	if looksLikeIP(host) {
 		return nil, &AddrError{Addr: s, Problem: badIP}
 	}

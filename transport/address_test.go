@@ -124,7 +124,7 @@ func TestNamesAreResolvedToEachOfTheirAddressesOnce(t *testing.T) {
 
 func TestAnAddrErrorSaysWhatAndWhyAndKeepsTheCause(t *testing.T) {
 	_, err := ParseAddr(within(t), names{}, "unknown.example:7000")
-	const want = `transport: address "unknown.example:7000": the host is no IP address, and the name cannot be resolved: ` +
+	const want = `transport: address "unknown.example:7000": cannot resolve host name: ` +
 		`lookup unknown.example: no such host`
 	if err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
@@ -134,7 +134,7 @@ func TestAnAddrErrorSaysWhatAndWhyAndKeepsTheCause(t *testing.T) {
 		t.Errorf("%v does not wrap the resolver's error", err)
 	}
 	_, err = ParseAddr(within(t), nil, "")
-	if want := `transport: address "": write "host:port", and "[host]:port" for IPv6`; err == nil || err.Error() != want {
+	if want := `transport: address "": want "host:port", or "[host]:port" for IPv6`; err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
 }

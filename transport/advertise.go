@@ -7,28 +7,23 @@ import (
 	"slices"
 )
 
-// Advertise decides which address other nodes are told for a node that is bound
-// to bound. In this order:
+// Advertise returns the address to advertise to peers for a node that listens on bound. It uses the first of these that
+// applies:
 //
-//   - explicit, if it is not empty: "host:port", with port 0 for the bound
-//     port. A name is looked up with r within ctx; see [ParseAddr]. It is
-//     not checked, because behind NAT or a port map it need not be an address of
-//     ours. It may not be unspecified.
-//   - bound itself, if it names one address.
-//   - the address from which the system sends to peers, which are others that the node
-//     will talk to. It is of the family that the network carries.
-//   - the first usable address of an interface, in the system's order, of the family of
-//     the peers; without them IPv4 first.
-//   - the loopback address.
+//   - explicit, if it is not empty. It has the form "host:port", where port 0 means the bound port. A name is resolved
+//     with r within ctx; see [ParseAddr]. It must not be a wildcard address, but need not be local, since the node may
+//     be behind NAT or a port mapping.
+//   - bound, if it is a specific address.
+//   - The source address that the OS uses to reach peers, which is of an address family that the network routes.
+//   - The first usable interface address of the peers' family, in the order that the OS reports. Without peers, IPv4 is
+//     preferred.
+//   - The loopback address.
 //
-// A socket that is bound to 0.0.0.0 has IPv4 only, one that is bound to [::] has both.
-// An interface is usable if it is up, running and no loopback; an address if it
-// is global unicast, which private addresses are and link-local ones are not: a
-// link-local address means nothing without the zone, whose name is each host's
-// own.
+// A socket bound to 0.0.0.0 supports only IPv4, and one bound to [::] supports both families. An interface is usable if
+// it is up, running and not a loopback. An address is usable if it is global unicast. That includes private addresses
+// but not link-local ones, which are meaningless without a zone name that differs from host to host.
 //
-// Errors are *[AddrError] for explicit, and the system's if it cannot list its
-// interfaces.
+// The error is an *[AddrError] if explicit is invalid, or the OS error if the interfaces cannot be listed.
 func Advertise(ctx context.Context, r Resolver, bound netip.AddrPort, explicit string, peers ...netip.AddrPort) (netip.AddrPort, error) {
 	if explicit != "" {
 		return advertiseExplicit(ctx, r, bound, explicit)
@@ -54,8 +49,8 @@ func advertiseExplicit(ctx context.Context, r Resolver, bound netip.AddrPort, ex
 	return at, err
 }
 
-// sourcesToward lists from which addresses of this machine the system sends to peers, as
-// far as a socket that is bound to bound can reach them. Nothing is sent.
+// sourcesToward returns the local addresses that the OS uses to reach those peers that a socket on bound can reach. It
+// sends nothing.
 func sourcesToward(bound netip.AddrPort, peers []netip.AddrPort) (sources []netip.Addr) {
 	for _, peer := range peers {
 		if bound.Addr().Is4() && !unmapped(peer).Addr().Is4() {
@@ -63,7 +58,7 @@ func sourcesToward(bound netip.AddrPort, peers []netip.AddrPort) (sources []neti
 		}
 		conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(peer))
 		if err != nil {
-			continue // there is no way there
+			continue // no route
 		}
 		sources = append(sources, AddrOf(conn.LocalAddr()).Addr())
 		_ = conn.Close()
@@ -71,8 +66,8 @@ func sourcesToward(bound netip.AddrPort, peers []netip.AddrPort) (sources []neti
 	return sources
 }
 
-// chooseAdvertised is the rule of [Advertise] for an unspecified bound address, given the
-// addresses from which peers are reached and all of this machine, in the system's order.
+// chooseAdvertised implements [Advertise] for a wildcard bound address, given the source addresses toward peers and all
+// local addresses in OS order.
 func chooseAdvertised(bound netip.AddrPort, sources, local []netip.Addr) netip.AddrPort {
 	families, loopback := []func(netip.Addr) bool{netip.Addr.Is4, netip.Addr.Is6}, netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	switch {
@@ -92,8 +87,8 @@ func chooseAdvertised(bound netip.AddrPort, sources, local []netip.Addr) netip.A
 	return netip.AddrPortFrom(loopback, bound.Port())
 }
 
-// HostAddrs lists the addresses of all interfaces that are up, running and
-// no loopback, in the system's order, without IPv4-mapped forms.
+// HostAddrs returns the addresses of all interfaces that are up, running and not a loopback, in the order that the OS
+// reports. No address is IPv4-mapped.
 func HostAddrs() ([]netip.Addr, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {

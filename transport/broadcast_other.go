@@ -4,5 +4,5 @@ package transport
 
 import "net"
 
-// sendToOne does nothing here: this system has another way to say it.
+// sendToOne does nothing on systems other than Unix, which set socket options differently.
 func sendToOne(*net.UDPConn) {}

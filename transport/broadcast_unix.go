@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// sendToOne lets the system refuse packets to all hosts of a network, which package net allows. Otherwise somebody could name
-// such an address as that of a member, and one packet would reach them all.
+// sendToOne clears SO_BROADCAST, which package net sets. Otherwise a peer could announce a broadcast address as a
+// member's, and each packet for that member would reach the whole subnet.
 func sendToOne(conn *net.UDPConn) {
 	if raw, err := conn.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_BROADCAST, 0) })

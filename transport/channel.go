@@ -22,62 +22,61 @@ import (
 )
 
 const (
-	maxText     = 16 << 20         // bytes of JSON in one message; released programs may send as much
-	maxPeers    = 256              // that a channel serves at a time
-	callTimeout = 10 * time.Second // for each send and receive of the side that dials
-	idleTimeout = 5 * time.Minute  // the same for the side that listens, unless RunOnRcvData is given another
+	maxText     = 16 << 20         // bytes of JSON per message; existing applications may send this much
+	maxPeers    = 256              // concurrent connections of a listening channel
+	callTimeout = 10 * time.Second // for each send and receive of a dialing channel
+	idleTimeout = 5 * time.Minute  // the same for a listening channel, unless RunOnRcvData overrides it
 )
 
-// ErrMessageTooLarge means that a message has more than 16 MiB of JSON. If it was ours, nothing was
-// sent.
+// ErrMessageTooLarge is returned for a message with more than 16 MiB of JSON. If SendData returns it, nothing was sent.
 var ErrMessageTooLarge = errors.New("transport: message too large")
 
-// ErrNoPeer means that a channel listens, and so has many peers: its handler gets a channel to each.
-var ErrNoPeer = errors.New("transport: a channel that listens cannot send and receive")
+// ErrNoPeer is returned by SendData and RcvData on a listening channel, which has no single peer. Use the channel that
+// is passed to the handler.
+var ErrNoPeer = errors.New("transport: cannot send or receive on a listening channel; use the handler's channel")
 
-// NewMessageChannel makes a channel to the program that listens at addr, "host:port". The first
-// message opens the connection, and the next one after an error opens another. Messages are
-// neither repeated nor kept. Each send and receive may take ten seconds.
+// NewMessageChannel returns a channel to the application that listens at addr, given as "host:port". It connects on
+// first use, and reconnects on the next use after a connection error. Messages are neither retried nor queued. Each
+// send and receive times out after ten seconds.
 func NewMessageChannel(addr string) types.MessageChannel {
 	c := &channel{addr: addr, timeout: callTimeout}
 	c.life, c.end = context.WithCancel(context.Background())
 	return c
 }
 
-// NewRunnableMessageChannel makes a channel that listens at addr, "host:port", when RunOnRcvData is
-// called. That runs the handler for each peer in a goroutine of its own, and returns when the
-// channel is closed and all handlers have returned. If it cannot listen, it says so in the log
-// ([slog.Default]), and returns.
+// NewRunnableMessageChannel returns a channel that listens at addr, given as "host:port", once RunOnRcvData is called.
+// RunOnRcvData runs handler in a new goroutine for each connection, and returns when the channel is closed and all
+// handlers have returned. If it cannot listen, it logs the error to [slog.Default] and returns.
 //
-// There are no keys: everybody who reaches the port can send, up to 16 MiB at a time. Receive into a type of your own,
-// since in an any, JSON can take 20 times its length.
+// There is no authentication or encryption: any host that reaches the port can send messages of up to 16 MiB. Decode
+// into a concrete type, because JSON decoded into an interface value can take 20 times its size in memory.
 //
-// It serves 256 peers at a time. When more come, it ends the connection to the peer for which a handler has
-// waited for longest, if that is more than a second.
+// The channel serves up to 256 connections at a time. When another arrives, it closes the one that has been idle
+// longest, provided that it has been idle for more than a second.
 func NewRunnableMessageChannel(addr string, handler types.OnMessageRcv) types.MessageChannel {
 	l := &listening{addr: addr, handler: handler, peers: map[*streamConn]struct{}{}}
 	l.life, l.end = context.WithCancel(context.Background())
 	return l
 }
 
-// A channel sends to one peer, and receives from it.
+// A channel exchanges messages with one peer.
 type channel struct {
-	addr    string // to dial; empty: the peer has dialled us
+	addr    string // address to dial; empty if the peer has dialed
 	timeout time.Duration
 	life    context.Context // ends with Close
 	end     context.CancelFunc
 
 	mu   sync.Mutex // guards what follows
 	conn *messages
-	used time.Time // when conn was last needed
+	used time.Time // when conn was last used
 }
 
-// messages are those of one connection. A message is a JSON text after its length, 4 bytes.
+// messages is one connection. Each message is JSON, prefixed with its length in 4 bytes.
 type messages struct {
 	net.Conn
 	in                 *bufio.Reader
 	sending, receiving sync.Mutex
-	release            func() bool // from the channel, whose end would close the connection
+	release            func() bool // stops the channel's Close from closing the connection
 }
 
 func (c *channel) SendData(obj any) error {
@@ -104,7 +103,7 @@ func (c *channel) RcvData(obj any) error {
 		defer m.receiving.Unlock()
 		_ = m.SetReadDeadline(time.Now().Add(c.timeout))
 		if _, err := m.in.Peek(1); err != nil {
-			return !errors.Is(err, os.ErrDeadlineExceeded), err // it may still come
+			return !errors.Is(err, os.ErrDeadlineExceeded), err // a timeout leaves the connection usable
 		}
 		text, err := m.read()
 		if err != nil {
@@ -114,7 +113,7 @@ func (c *channel) RcvData(obj any) error {
 	})
 }
 
-// read reads one text. Memory grows with the bytes that arrive, whatever length they announce.
+// read reads one message. Memory is allocated as bytes arrive, not according to the declared length.
 func (m *messages) read() ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(m.in, length[:]); err != nil {
@@ -131,7 +130,7 @@ func (m *messages) read() ([]byte, error) {
 	return text.Bytes(), nil
 }
 
-// do runs one send or receive, and gives the connection up if that broke it.
+// do runs one send or receive, and discards the connection if that broke it.
 func (c *channel) do(f func(*messages) (broken bool, err error)) error {
 	m, err := c.connection()
 	if err == nil {
@@ -172,8 +171,8 @@ func (c *channel) connection() (*messages, error) {
 	return c.conn, err
 }
 
-// renew gives up a connection that the other side has ended while nobody needed it. A message would get lost there, without
-// an error.
+// renew discards a connection that the peer closed while it was idle. A message written to it would be lost without an
+// error.
 func (c *channel) renew() {
 	c.mu.Lock()
 	m, idle := c.conn, time.Since(c.used) > silence
@@ -183,10 +182,10 @@ func (c *channel) renew() {
 	}
 }
 
-// ended reports whether the other side has ended the connection. Nothing is lost that it has sent before.
+// ended reports whether the peer has closed the connection. It consumes no pending data.
 func (m *messages) ended() bool {
 	if !m.receiving.TryLock() {
-		return false // who receives notices it
+		return false // the receiver in progress will notice
 	}
 	defer m.receiving.Unlock()
 	_ = m.SetReadDeadline(time.Now().Add(time.Millisecond))
@@ -194,12 +193,12 @@ func (m *messages) ended() bool {
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// use takes a new connection, which is closed with the channel.
+// use adopts a new connection, which is closed with the channel.
 func (c *channel) use(conn net.Conn) {
 	c.conn = &messages{Conn: conn, in: bufio.NewReader(conn), release: context.AfterFunc(c.life, func() { _ = conn.Close() })}
 }
 
-// drop ends a connection. Another call may have done so, and opened the next one.
+// drop closes a connection. A concurrent call may already have replaced it.
 func (c *channel) drop(m *messages) {
 	m.release()
 	_ = m.Close()
@@ -212,20 +211,20 @@ func (c *channel) drop(m *messages) {
 
 func (c *channel) RunOnRcvData(time.Duration) {
 	if c.addr != "" {
-		slog.Warn("transport: a message channel that dials does not listen; see NewRunnableMessageChannel", "addr", c.addr)
+		slog.Warn("transport: RunOnRcvData has no effect on a dialing channel; use NewRunnableMessageChannel", "addr", c.addr)
 	}
 }
 
 func (c *channel) Close() { c.end() }
 
-// listening is a channel that others call.
+// listening is a channel that accepts connections.
 type listening struct {
 	addr    string
 	handler types.OnMessageRcv
 	life    context.Context // ends with Close
 	end     context.CancelFunc
 
-	complained time.Time // when the log last told that there are no connections; of the goroutine that serves
+	complained time.Time // when an accept error was last logged; used only by serve
 
 	mu    sync.Mutex // guards what follows
 	peers map[*streamConn]struct{}
@@ -240,7 +239,7 @@ func (l *listening) RunOnRcvData(ioDeadline time.Duration) {
 	listener, err := config.Listen(l.life, "tcp", l.addr)
 	if err != nil {
 		if l.life.Err() == nil {
-			slog.Error("transport: a message channel cannot listen", "addr", l.addr, "error", err)
+			slog.Error("transport: message channel cannot listen", "addr", l.addr, "error", err)
 		}
 		return
 	}
@@ -263,7 +262,7 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 		}
 		peer := &streamConn{Conn: conn}
 		for !l.enter(peer) {
-			time.Sleep(time.Millisecond) // a handler ends soon, or its peer gets silent
+			time.Sleep(time.Millisecond) // soon a handler returns or its connection becomes idle
 		}
 		handlers.Add(1)
 		go func() {
@@ -278,16 +277,16 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 	}
 }
 
-// complain logs that the system gives us no connections, once a minute at most.
+// complain logs an accept error, at most once a minute.
 func (l *listening) complain(err error) {
 	if l.complained.IsZero() || time.Since(l.complained) >= time.Minute {
 		l.complained = time.Now()
-		slog.Error("transport: a message channel cannot accept connections", "addr", l.addr, "error", err)
+		slog.Error("transport: message channel cannot accept connections", "addr", l.addr, "error", err)
 	}
 }
 
-// enter reports whether there is a place for another peer. If all are taken, the one that has been silent for
-// longest makes room, unless that is short.
+// enter admits a connection, and reports whether there was a slot. If all slots are in use, it evicts the connection
+// that has been idle longest, unless that one was active recently.
 func (l *listening) enter(peer *streamConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

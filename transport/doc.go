@@ -1,7 +1,7 @@
-// Package transport moves the bytes of a node: packets and streams, over UDP and TCP or in memory. It
-// does not know what they mean.
+// Package transport carries a node's traffic over UDP and TCP, or over an in-memory network. It does not interpret the
+// bytes. In its identifiers, a packet is a UDP datagram and a stream is a TCP connection.
 //
-// Programs need it only for the JSON channels of libopenstorage/gossip:
+// Applications need this package only for the JSON message channels of libopenstorage/gossip:
 //
 //	server := transport.NewRunnableMessageChannel(":9003", handle)
 //	go server.RunOnRcvData(time.Minute)
@@ -9,14 +9,14 @@
 //	client := transport.NewMessageChannel("10.0.0.7:9003")
 //	err := client.SendData("hello")
 //
-// For the node itself, a [Transport] is one address that sends and receives. [Listen] opens UDP and TCP on
-// one port, and [Network.Listen] adds a node to a network in memory, which can lose, delay and cut.
-// [Streams] runs the streams of a node, and limits what strangers can take of it.
+// A node uses a [Transport], which sends and receives at one address. [Listen] opens UDP and TCP on one port, and
+// [Network.Listen] adds a node to an in-memory network that can inject loss, delay and partitions. [Streams] manages a
+// node's TCP connections, and limits the resources that unauthenticated peers can use.
 //
-// Four types are called Network:
+// Four types in nekton are named Network:
 //
-//	nekton.Network      a program implements it, to carry what its node sends
-//	nektontest.Network  for tests of programs: nodes in memory, with faults
-//	transport.Network   the same below it, for whole nodes on the real clock
-//	network.Network     the rules of delay, loss and cuts, without a clock of its own
+//	nekton.Network      an interface through which an application carries its node's traffic
+//	nektontest.Network  an in-memory network with fault injection, for application tests
+//	transport.Network   the layer below that, which runs whole nodes on the system clock
+//	network.Network     the model of delay, loss and partitions, with a pluggable clock
 package transport

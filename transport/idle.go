@@ -18,6 +18,6 @@ func (s *Stream) Wait() error {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interval: 15 * time.Second, Count: 4})
 	}
 	_ = s.conn.Conn.SetDeadline(time.Time{})
-	_, err := s.conn.Conn.Read(make([]byte, 1)) // not by s.conn, since a stream that waits there may have to make room
+	_, err := s.conn.Conn.Read(make([]byte, 1)) // bypass s.conn, where an idle connection could be evicted
 	return err
 }

@@ -10,22 +10,21 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A Network is a network in memory, for tests: its nodes are [Transport]s that reach each
-// other and nothing else. It behaves as hosts and TCP do, see package [network], and takes no
-// time unless a fault says so. It starts no goroutine and waits on channels and conditions only,
-// so that it can be used inside a testing/synctest bubble.
+// A Network is an in-memory network for tests. Its nodes are [Transport]s that can reach only each other. It models
+// hosts and TCP as package [network] describes, and adds no latency unless a fault does. It starts no goroutine and
+// blocks only on channels and condition variables, so it works inside a testing/synctest bubble.
 //
-// All methods may be called concurrently.
+// All methods are safe for concurrent use.
 type Network struct {
 	began time.Time
 
-	changed  sync.Cond  // on mu; signalled whenever something about a connection changes
+	changed  sync.Cond  // on mu; signaled whenever a connection's state changes
 	mu       sync.Mutex // guards what follows, and all connections
 	net      *network.Network
 	nextPort uint16
 }
 
-// NewNetwork makes a network without nodes.
+// NewNetwork returns an empty network.
 func NewNetwork() *Network {
 	n := &Network{began: time.Now(), nextPort: firstPort}
 	n.changed.L = &n.mu
@@ -33,18 +32,17 @@ func NewNetwork() *Network {
 	return n
 }
 
-// wake lets all calls that wait check again.
+// wake makes all blocked calls recheck their condition.
 func (n *Network) wake() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changed.Broadcast()
 }
 
-// firstPort is where ports are counted from when a node asks for port 0.
+// firstPort is the first port assigned to a node that asks for port 0.
 const firstPort = 20000
 
-// systemClock is the clock of the system. After is called with mu held, and so is the function
-// that it is given.
+// systemClock is a network.Clock on real time. Both After and its callback run with mu held.
 type systemClock struct{ n *Network }
 
 func (c systemClock) Now() time.Duration { return time.Since(c.n.began) }
@@ -61,8 +59,8 @@ func (c systemClock) After(d time.Duration, do func()) {
 	})
 }
 
-// Break makes the network worse by a fault, until mend is called. The names of hosts are their
-// addresses. Fault.Between is called with the network locked, so it must not call the network.
+// Break injects a fault, which lasts until mend is called. Each host is named after its address. Fault.Between is
+// called with the network locked, so it must not call the network.
 //
 //	mend := wire.Break(network.Fault{Lose: 0.2})
 func (n *Network) Break(f network.Fault) (mend func()) {
@@ -76,15 +74,15 @@ func (n *Network) Break(f network.Fault) (mend func()) {
 	}
 }
 
-// Cut lets nothing through where a rule says so, until mend is called. A stream needs both
-// directions. The rule is that of a fault, see [Network.Break].
+// Cut partitions the network: until mend is called, it drops all traffic for which rule returns true. A connection
+// needs both directions to work. Like Fault.Between in [Network.Break], rule must not call the network.
 func (n *Network) Cut(rule func(from, to netip.AddrPort) bool) (mend func()) {
 	return n.Break(network.Fault{Lose: 1, Between: func(a, b *network.Host) bool { return rule(a.Addr, b.Addr) }})
 }
 
-// Listen adds a node at "ip:port". Any specific IP address will do, it need not
-// exist on this machine; port 0 means a free port. Errors are *[AddrError]; an
-// address that is taken wraps syscall.EADDRINUSE.
+// Listen adds a node at addr, given as "ip:port". The IP address can be anything but a wildcard, and need not exist on
+// this machine. Port 0 selects a free port. Errors are of type *[AddrError], and wrap syscall.EADDRINUSE if the address
+// is in use.
 func (n *Network) Listen(addr string) (Transport, error) {
 	host, port, err := splitHostPort(addr)
 	if err != nil {

@@ -15,11 +15,10 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// pipeBuffer is how many bytes wait for the reader of an in-memory stream before
-// the writer has to wait, about what a TCP connection has under way.
+// pipeBuffer is how many unread bytes an in-memory connection holds before Write blocks. It approximates a TCP window.
 const pipeBuffer = 64 << 10
 
-// A memConn is one end of a stream in a [Network], whose mu guards it.
+// A memConn is one end of a connection in a [Network], whose mu guards it.
 type memConn struct {
 	*Network
 	node   *memNode
@@ -27,10 +26,10 @@ type memConn struct {
 	stream *network.Stream
 
 	open   bool
-	closed bool         // by us
-	ended  error        // why nothing more comes; Read returns it when in is empty
+	closed bool         // closed locally
+	ended  error        // why no more data will arrive; Read returns it once in is empty
 	in     bytes.Buffer // arrived and not read yet
-	out    int          // bytes that are on their way
+	out    int          // bytes in flight
 
 	readDeadline, writeDeadline memDeadline
 }
@@ -41,7 +40,7 @@ func newMemConn(m *memNode, remote netip.AddrPort) *memConn {
 	return &memConn{Network: m.network, node: m, remote: remote}
 }
 
-// dial opens the stream.
+// dial establishes the connection.
 func (c *memConn) dial(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,20 +59,20 @@ func (c *memConn) dial(ctx context.Context) error {
 	return errors.Join(c.ended, ctx.Err())
 }
 
-// Opened is part of [network.Handler].
+// Opened implements [network.Handler].
 func (c *memConn) Opened() {
 	c.open = true
 	c.changed.Broadcast()
 }
 
-// Received is part of [network.Handler].
+// Received implements [network.Handler].
 func (c *memConn) Received(b []byte) {
 	c.in.Write(b)
 	c.peer().out -= len(b)
 	c.changed.Broadcast()
 }
 
-// Ended is part of [network.Handler].
+// Ended implements [network.Handler].
 func (c *memConn) Ended(err error) {
 	if c.ended = err; err != io.EOF {
 		c.in.Reset()
@@ -137,8 +136,7 @@ func (c *memConn) failed(doing string, err error) error {
 	return fmt.Errorf("transport: %s %v: %w", doing, c.remote, err)
 }
 
-// Close ends both directions. What was written before can still be read at the
-// other end.
+// Close closes both directions. The peer can still read the data that was written before.
 func (c *memConn) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -172,7 +170,7 @@ func (c *memConn) set(d *memDeadline, at time.Time) error {
 	return nil
 }
 
-// A memDeadline wakes the calls that wait when it passes.
+// A memDeadline wakes blocked calls when it expires.
 type memDeadline struct {
 	at    time.Time // zero: none
 	timer *time.Timer

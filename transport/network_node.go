@@ -11,9 +11,8 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// networkQueue is how many packets wait at an in-memory node before further ones are
-// dropped, as a socket buffer would; and how many streams. It holds what a few hundred
-// nodes send at once.
+// networkQueue is the capacity of an in-memory node's packet buffer and accept backlog. Further packets are dropped,
+// and further connections reset. It absorbs a burst from a few hundred nodes.
 const networkQueue = 4096
 
 // A memNode is the transport of one node of a [Network].
@@ -36,7 +35,7 @@ type packet struct {
 // arrivals is the side of a memNode that the network calls.
 type arrivals struct{ *memNode }
 
-// Packet is part of [network.Server].
+// Packet implements [network.Server].
 func (a arrivals) Packet(from *network.Host, data []byte) {
 	select {
 	case a.packets <- packet{from.Addr, data}:
@@ -45,7 +44,7 @@ func (a arrivals) Packet(from *network.Host, data []byte) {
 	}
 }
 
-// Accept is part of [network.Server].
+// Accept implements [network.Server].
 func (a arrivals) Accept(s *network.Stream) network.Handler {
 	c := newMemConn(a.memNode, s.Addr())
 	c.stream, c.open = s, true
@@ -61,7 +60,7 @@ func (m *memNode) LocalAddr() netip.AddrPort { return m.host.Addr }
 
 func (m *memNode) Stats() Stats { return m.counts.snapshot() }
 
-// isClosed is called before each select, because select takes any of the cases that are ready.
+// isClosed is checked before each select, because select chooses at random among ready cases.
 func (m *memNode) isClosed() bool {
 	select {
 	case <-m.closed:
@@ -80,7 +79,7 @@ func (m *memNode) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 		return 0, netip.AddrPort{}, net.ErrClosed
 	case p := <-m.packets:
 		n := copy(b, p.data)
-		if n == len(b) { // the contract of Transport: it may have been cut short
+		if n == len(b) { // as Transport specifies: it may have been truncated
 			m.counts.packetsDropped.Add(1)
 			return 0, netip.AddrPort{}, ErrTruncated
 		}
@@ -116,7 +115,7 @@ func (m *memNode) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 		return nil, net.ErrClosed
 	}
 	if err != nil {
-		return nil, fmt.Errorf("transport: open a stream to %v: %w", to, err)
+		return nil, fmt.Errorf("transport: connect to %v: %w", to, err)
 	}
 	m.counts.streamsDialed.Add(1)
 	return c, nil
@@ -141,7 +140,7 @@ func (m *memNode) Close() error {
 		defer m.network.mu.Unlock()
 		m.host.Close()
 		close(m.closed)
-		for len(m.accepted) > 0 { // nobody is going to accept them
+		for len(m.accepted) > 0 { // they will never be accepted
 			(<-m.accepted).stream.Reset()
 		}
 		m.network.changed.Broadcast()

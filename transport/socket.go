@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// socketBuffer is what we ask for as receive and send buffer of the UDP socket, in bytes. The system
-	// keeps packets there between two turns of a busy reader. It may give less.
+	// socketBuffer is the requested size of the UDP socket's receive and send buffers, in bytes. The receive buffer
+	// absorbs packets while the reader is busy. The OS may grant less.
 	socketBuffer = 2 << 20
 
-	// portTries is how many ports are tried until one is free for UDP and TCP alike.
+	// portTries is how many ports are tried to find one that is free for both UDP and TCP.
 	portTries = 32
 )
 
-// A Socket is the [Transport] over the operating system's UDP and TCP, both on one port.
+// A Socket is a [Transport] that uses the operating system's UDP and TCP, both on one port.
 type Socket struct {
 	udp    *net.UDPConn
 	tcp    net.Listener
@@ -28,12 +28,12 @@ type Socket struct {
 	end    context.CancelFunc
 }
 
-// Listen opens UDP and TCP on one address, "host:port", and nowhere else. The host is an address of this
-// machine, or a name for one, which r looks up within ctx. 0.0.0.0 means all IPv4 interfaces, [::] all
-// interfaces of both families, and nothing (":7000") all interfaces of the families that this machine has.
-// Port 0 means any port that is free for both. A nil r is [net.DefaultResolver].
+// Listen opens UDP and TCP sockets on addr, given as "host:port". The host is a local IP address, or a name that r
+// resolves to one within ctx; a nil r means [net.DefaultResolver]. The host 0.0.0.0 listens on all IPv4 interfaces,
+// [::] on all IPv4 and IPv6 interfaces, and an empty host (":7000") on all families that the machine supports. Port 0
+// selects a port that is free for both protocols.
 //
-// The error is an *[AddrError] if the address is wrong, not ours, or taken.
+// The error is an *[AddrError] if the address is invalid, not local or already in use.
 func Listen(ctx context.Context, r Resolver, addr string) (*Socket, error) {
 	at, err := parseListenAddr(ctx, r, addr)
 	if err != nil {
@@ -52,8 +52,7 @@ func Listen(ctx context.Context, r Resolver, addr string) (*Socket, error) {
 	return s, nil
 }
 
-// listenBoth binds TCP and UDP to the one port that at names, or to a port of
-// the system's choice.
+// listenBoth binds TCP and UDP to the port of at, or to a free port if that is 0.
 func listenBoth(ctx context.Context, at netip.AddrPort) (net.Listener, *net.UDPConn, error) {
 	tries := 1
 	if at.Port() == 0 {
@@ -72,8 +71,7 @@ func listenBoth(ctx context.Context, at netip.AddrPort) (net.Listener, *net.UDPC
 	return onOnePort(tries, tcp, udp)
 }
 
-// onOnePort binds TCP first, to a port of the system's choice perhaps, and then
-// UDP to the same. If that is taken it closes both and tries again.
+// onOnePort binds TCP, and then UDP to the same port. If the UDP port is in use, it closes the listener and retries.
 func onOnePort(
 	tries int, tcp func() (net.Listener, error), udp func(port uint16) (*net.UDPConn, error),
 ) (net.Listener, *net.UDPConn, error) {
@@ -92,12 +90,12 @@ func onOnePort(
 	return nil, nil, problem
 }
 
-// noKeepAlive keeps package net from asking the system to probe streams that are silent, which
-// takes four calls of the system at either end. A stream has a deadline that is sooner.
+// noKeepAlive disables the default TCP keep-alives of package net, which cost four system calls at each end. A
+// connection's deadline would expire before the first keep-alive.
 const noKeepAlive = -1
 
-// streamListener returns the settings to listen for streams. These are too short to use a second
-// path of the network.
+// streamListener returns the settings of the TCP listener. Multipath TCP is off, because connections are too
+// short-lived to benefit.
 func streamListener() net.ListenConfig {
 	lc := net.ListenConfig{KeepAlive: noKeepAlive}
 	lc.SetMultipathTCP(false)
@@ -108,8 +106,8 @@ func listenTCP(ctx context.Context, lc net.ListenConfig, at netip.AddrPort) (net
 	return lc.Listen(ctx, family("tcp", at.Addr()), hostPort(at))
 }
 
-// family names the family explicitly, because package net takes 0.0.0.0 without
-// one for all addresses of both families. Only [::] and no address mean that here.
+// family returns the network name with an explicit address family. Without one, package net treats 0.0.0.0 as
+// dual-stack, which here only [::] and an empty host are.
 func family(name string, ip netip.Addr) string {
 	switch {
 	case ip.Is4():
@@ -136,7 +134,7 @@ func (s *Socket) Stats() Stats { return s.counts.snapshot() }
 
 // ReadPacket implements [Transport].
 func (s *Socket) ReadPacket(b []byte) (int, netip.AddrPort, error) {
-	// It goes on after errors that do not come from Close. Some systems report here that an earlier packet of ours found nobody.
+	// Retry after any error not caused by Close. Some systems report here that an earlier packet hit a closed port.
 	for {
 		n, from, err := s.udp.ReadFromUDPAddrPort(b)
 		switch {
@@ -164,7 +162,7 @@ func (s *Socket) WritePacket(b []byte, to netip.AddrPort) error {
 	return nil
 }
 
-// Dial implements [Transport]. The stream comes from a port of the system's choice.
+// Dial implements [Transport]. The OS chooses the source port.
 func (s *Socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	to = unmapped(to)
 	ctx, cancel := context.WithCancel(ctx)
@@ -182,7 +180,7 @@ func (s *Socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 		if IsExhausted(err) {
 			s.counts.streamFailed(err)
 		}
-		return nil, fmt.Errorf("transport: open a stream to %v: %w", to, err)
+		return nil, fmt.Errorf("transport: connect to %v: %w", to, err)
 	}
 	s.counts.streamsDialed.Add(1)
 	return conn, nil
@@ -197,8 +195,8 @@ func (s *Socket) Accept() (net.Conn, error) {
 	return conn, err
 }
 
-// accept waits for a connection until life ends. Errors of the system, such as no free file
-// descriptor, do not stay for ever. It tells failed of each.
+// accept waits for a connection until life is done. It treats OS errors, such as running out of file descriptors, as
+// temporary: it passes each to failed, and retries with backoff.
 func accept(life context.Context, l net.Listener, failed func(error)) (net.Conn, error) {
 	for pause := time.Millisecond; ; pause = min(2*pause, longestPause) {
 		conn, err := l.Accept()
@@ -215,10 +213,10 @@ func accept(life context.Context, l net.Listener, failed func(error)) (net.Conn,
 	}
 }
 
-// longestPause is how long a node waits at most before it tries to accept streams again.
+// longestPause is the maximum backoff between attempts to accept.
 const longestPause = 100 * time.Millisecond
 
-// goOn waits for a moment after an error of the system, and reports false if life has ended.
+// goOn pauses after an OS error, and reports false if life is done.
 func goOn(life context.Context, pause time.Duration) bool {
 	select {
 	case <-time.After(pause):

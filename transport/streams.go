@@ -14,38 +14,37 @@ import (
 )
 
 const (
-	// DefaultMaxStream is how much one stream may bring. Bytes.
+	// DefaultMaxStream is the default limit on the bytes received over one connection.
 	DefaultMaxStream = 20 << 20
-	// DefaultStreamTimeout is how long a stream may take from being opened to its end, as with
-	// memberlist.
+	// DefaultStreamTimeout is the default limit on the lifetime of a connection. It matches memberlist's.
 	DefaultStreamTimeout = 10 * time.Second
 
-	maxIncoming = 1024 // streams of others at a time,
-	maxOutgoing = 1024 // and of our own
+	maxIncoming = 1024 // concurrent inbound connections
+	maxOutgoing = 1024 // concurrent outbound connections
 
-	strangersShare = 8           // one host without a member may take an eighth of maxIncoming
-	silence        = time.Second // a stream that has waited for the other side for so long may have to make room
-	// grace is how long a stream may wait for its peer before it has to make room when all places are taken. In a burst, most streams
-	// have only just been accepted. New connections then wait in the kernel's backlog, and no request is cut off.
+	strangersShare = 8           // a host without a member may use an eighth of maxIncoming
+	silence        = time.Second // a connection that has been idle this long may be evicted
+	// grace is how long a connection may be idle before it can be evicted when all slots are in use. In a burst, most
+	// connections have only just been accepted. New ones then wait in the kernel's backlog, and no request is cut off.
 	grace = 50 * time.Millisecond
-	// strangerBytes is what may come on any stream before something was authentic: all that a new
-	// member has to say. On memberlist's wire that is a whole table, so there is room for more, but only
-	// for strangersBytes on all streams together, or four times that on streams from the hosts of members.
+	// strangerBytes is how much any connection may deliver before it is authenticated, which is enough for a joining
+	// member. On memberlist's protocol a join carries a full membership list, so connections may exceed it, but only by
+	// strangersBytes in total, or by four times that for the hosts of members.
 	strangerBytes  = 64 << 10
 	strangersBytes = 32 << 20
 )
 
-// ErrTooManyStrangers ends a stream that brings much before anything was authentic, while other
-// streams do the same.
-var ErrTooManyStrangers = errors.New("transport: strangers send too much")
+// ErrTooManyStrangers is returned when an unauthenticated connection exceeds the memory budget that all such
+// connections share.
+var ErrTooManyStrangers = errors.New("transport: unauthenticated peers sent too much data")
 
-// Limits are those of one stream. Zero means the default.
+// Limits are the per-connection limits. A zero field means the default.
 type Limits struct {
-	Stream  int64 // how much it may bring, in bytes; [DefaultMaxStream]
-	Timeout time.Duration
+	Stream  int64         // bytes received; defaults to [DefaultMaxStream]
+	Timeout time.Duration // from open to close; defaults to [DefaultStreamTimeout]
 }
 
-// WithDefaults replaces zero fields by their defaults.
+// WithDefaults returns l with zero or negative fields replaced by their defaults.
 func (l Limits) WithDefaults() Limits {
 	if l.Stream <= 0 {
 		l.Stream = DefaultMaxStream
@@ -56,39 +55,41 @@ func (l Limits) WithDefaults() Limits {
 	return l
 }
 
-// StreamsConfig is what [Streams] work with.
+// StreamsConfig configures [Streams].
 type StreamsConfig struct {
 	Limits Limits
-	// Member says whether a member lives on a host; nil: on all. The streams of other hosts have to leave room.
+	// Member reports whether a cluster member runs on a host. Other hosts get stricter limits. If Member is nil, every
+	// host counts as a member's.
 	Member func(host netip.Addr) bool
 }
 
-// Streams are all streams of a node. Those of others and its own are counted apart, so many joiners
-// cannot keep a node from opening its own streams. Strangers cannot keep others out, either: one host
-// has a share of the places, in which silent streams make room for new ones. When all places are taken, the
-// oldest stream of a stranger makes room.
+// Streams manages all TCP connections of a node. Inbound and outbound connections have separate limits, so a burst of
+// joins cannot prevent the node from dialing.
+//
+// Non-members cannot lock peers out either. A host without a member gets only a share of the inbound slots, within
+// which new connections evict idle ones. When all slots are in use, the oldest unauthenticated connection is evicted.
 type Streams struct {
 	transport Transport
 	cfg       StreamsConfig
-	turns     *semaphore.Weighted // of our own
+	turns     *semaphore.Weighted // outbound slots
 	rejected  atomic.Uint64
 	sent      atomic.Uint64 // bytes
-	strange   atomic.Int64  // bytes that strangers have sent beyond strangerBytes, and what they expand to
+	strange   atomic.Int64  // unauthenticated bytes beyond strangerBytes, plus their decompressed size
 
-	left chan struct{}   // signals that a place has become free
+	left chan struct{}   // signals that a slot has become free
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
 	mu     sync.Mutex // guards what follows
 	closed bool
 	served map[*Stream]struct{}
-	group  sync.WaitGroup // nobody joins it after closed
+	group  sync.WaitGroup // not added to once closed is set
 }
 
-// A Handler works with a stream, which ends when it returns.
+// A Handler serves one connection, which is closed when the Handler returns.
 type Handler func(*Stream) error
 
-// NewStreams returns the streams of a transport, which is closed with them.
+// NewStreams returns a connection manager for t. Closing it closes t.
 func NewStreams(t Transport, cfg StreamsConfig) *Streams {
 	cfg.Limits = cfg.Limits.WithDefaults()
 	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}}
@@ -97,18 +98,18 @@ func NewStreams(t Transport, cfg StreamsConfig) *Streams {
 	return s
 }
 
-// Serve runs handle for each stream that others open, in a goroutine of its own, until Close.
+// Serve accepts connections until Close, and runs handle in a new goroutine for each.
 func (s *Streams) Serve(handle Handler) {
 	for {
 		conn, err := s.transport.Accept()
 		if err != nil {
-			return // it is closed
+			return // the transport is closed
 		}
 		stream := s.stream(conn, AddrOf(conn.RemoteAddr()))
 		stream.conn.deadline = time.Now().Add(s.cfg.Limits.Timeout)
 		stream.conn.stranger.Store(true)
 		if !s.enter(stream) {
-			_ = conn.Close() // the other side tries elsewhere
+			_ = conn.Close() // the peer tries another member
 			continue
 		}
 		_ = stream.conn.SetDeadline(stream.conn.deadline)
@@ -120,8 +121,8 @@ func (s *Streams) Serve(handle Handler) {
 	}
 }
 
-// Open opens a stream when it is its turn, and runs handle in this goroutine. The error is what
-// handle returned, or why there was no stream. If ctx or the node ends, the stream does.
+// Open waits for an outbound slot, dials the address, and runs handle in the calling goroutine. It returns handle's
+// error, or the reason why no connection was made. The connection is closed when ctx is done or Close is called.
 func (s *Streams) Open(ctx context.Context, to netip.AddrPort, handle Handler) error {
 	if !s.join() {
 		return net.ErrClosed
@@ -130,14 +131,14 @@ func (s *Streams) Open(ctx context.Context, to netip.AddrPort, handle Handler) e
 	return s.open(ctx, to, handle)
 }
 
-// Go is Open in a goroutine of its own. done gets the error.
+// Go runs [Streams.Open] in a new goroutine, and passes its error to done.
 func (s *Streams) Go(to netip.AddrPort, handle Handler, done func(error)) {
 	if !s.Run(func() { done(s.open(context.Background(), to, handle)) }) {
 		done(net.ErrClosed)
 	}
 }
 
-// Run runs f in a goroutine that Close waits for. It reports false if Close was called before.
+// Run runs f in a goroutine that Close waits for. After Close, it returns false without running f.
 func (s *Streams) Run(f func()) bool {
 	if !s.join() {
 		return false
@@ -184,16 +185,16 @@ func (s *Streams) stream(conn net.Conn, peer netip.AddrPort) *Stream {
 	return &Stream{conn: streamConn{Conn: conn, pool: s}, peer: peer}
 }
 
-// Limits are those of each stream, defaults filled in.
+// Limits returns the per-connection limits, with defaults filled in.
 func (s *Streams) Limits() Limits { return s.cfg.Limits }
 
-// Sent is how many bytes went out on all streams.
+// Sent returns the total number of bytes sent over all connections.
 func (s *Streams) Sent() uint64 { return s.sent.Load() }
 
-// Rejected is how many streams were closed because others need the room.
+// Rejected returns the number of inbound connections that were rejected or evicted for lack of slots.
 func (s *Streams) Rejected() uint64 { return s.rejected.Load() }
 
-// enter takes a stream that another node has opened, unless Close was called, or there is no room.
+// enter admits an inbound connection, unless Close was called or no slot is available.
 func (s *Streams) enter(stream *Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -218,7 +219,7 @@ func (s *Streams) enter(stream *Stream) bool {
 	return false
 }
 
-// awaitLeave releases the lock until a place becomes free, or until the given time.
+// awaitLeave releases the lock until a slot becomes free, or until the given time.
 func (s *Streams) awaitLeave(until time.Time) {
 	s.mu.Unlock()
 	defer s.mu.Lock()
@@ -235,10 +236,11 @@ func (s *Streams) signalLeave() {
 	}
 }
 
-// findRoom reports whether all places for a host are taken, and then which stream can make room. It is called with the lock held.
+// findRoom reports whether all slots available to a host are in use and, if so, which connection can be evicted. It is
+// called with the lock held.
 func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
 	taken, same := 0, 0
-	var least, silent *Stream // of all, and of this host
+	var least, silent *Stream // the candidates among all connections, and among this host's
 	worth, since := int64(math.MaxInt64), time.Now().Add(-silence).UnixNano()
 	for o := range s.served {
 		if o.exempt.Load() {
@@ -264,7 +266,7 @@ func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
 	return true, least
 }
 
-// place returns the addresses that count as one host: one address of IPv4, or 2⁶⁴ of IPv6.
+// place returns the prefix that counts as one host: a /32 for IPv4, and a /64 for IPv6.
 func place(host netip.Addr) netip.Prefix {
 	p, _ := host.Prefix(min(host.BitLen(), 64))
 	return p
@@ -272,7 +274,7 @@ func place(host netip.Addr) netip.Prefix {
 
 func (s *Streams) member(host netip.Addr) bool { return s.cfg.Member == nil || s.cfg.Member(host) }
 
-// leave ends a stream that another node has opened. Its place is free before the other side sees the end.
+// leave closes an inbound connection. It frees the slot before the peer sees the close.
 func (s *Streams) leave(stream *Stream) {
 	stream.Prove()
 	s.strange.Add(-stream.conn.expanded)
@@ -283,7 +285,7 @@ func (s *Streams) leave(stream *Stream) {
 	_ = stream.conn.Close()
 }
 
-// join enters the group that Close waits for, unless Close was called.
+// join adds the caller to the group that Close waits for. It returns false after Close.
 func (s *Streams) join() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -293,7 +295,7 @@ func (s *Streams) join() bool {
 	return !s.closed
 }
 
-// Close closes the transport and all streams, and waits for their handlers.
+// Close closes the transport and all connections, and waits for their handlers.
 func (s *Streams) Close() error {
 	s.mu.Lock()
 	s.closed = true
@@ -307,57 +309,56 @@ func (s *Streams) Close() error {
 	return err
 }
 
-// A Stream is one of a node's streams.
+// A Stream is one TCP connection managed by [Streams].
 type Stream struct {
 	conn   streamConn
 	peer   netip.AddrPort
 	exempt atomic.Bool
 }
 
-// Exempt frees the place of a stream that another node has opened, until end is called. It is for the time in which a request waits
-// for the application. The caller has to limit the number of such streams itself.
+// Exempt releases the slot of an inbound connection until end is called. Use it while a request waits for the
+// application. The caller must limit the number of exempt connections itself.
 func (s *Stream) Exempt() (end func()) {
 	s.exempt.Store(true)
 	s.conn.pool.signalLeave()
 	return func() { s.exempt.Store(false) }
 }
 
-// Conn is its connection. When its time is over, reading and writing fail with
-// [os.ErrDeadlineExceeded].
+// Conn returns the connection. Once it has timed out, reads and writes fail with [os.ErrDeadlineExceeded].
 func (s *Stream) Conn() net.Conn { return &s.conn }
 
-// Peer is the address that was dialled, or that the stream came from, with the port of the connection.
+// Peer returns the remote address. For an inbound connection, the port is the peer's source port.
 func (s *Stream) Peer() netip.AddrPort { return s.peer }
 
-// Limits are those of all streams, defaults filled in.
+// Limits returns the per-connection limits, with defaults filled in.
 func (s *Stream) Limits() Limits { return s.conn.pool.cfg.Limits }
 
-// Renew gives the stream its whole time again, from now on.
+// Renew restarts the connection's timeout.
 func (s *Stream) Renew() { _ = s.conn.SetDeadline(time.Now().Add(s.Limits().Timeout)) }
 
-// Prove says that something authentic has come on a stream that another node has opened, which ends the
-// limits of a stranger. It is called by the goroutine that reads.
+// Prove marks an inbound connection as authenticated, which lifts the limits for unauthenticated peers. It must be
+// called by the goroutine that reads the connection.
 func (s *Stream) Prove() {
 	if c := &s.conn; c.stranger.Swap(false) {
 		c.pool.strange.Add(-max(0, c.came-strangerBytes))
 	}
 }
 
-// A streamConn knows how long it has been waiting, and how much has come.
+// A streamConn tracks a connection's idle time and the bytes received.
 type streamConn struct {
 	net.Conn
 	pool  *Streams
-	waits atomic.Int64 // since when it waits for the other side, in nanoseconds since 1970; 0: it does not
+	waits atomic.Int64 // when the blocked Read or Write began, in Unix ns; 0 if there is none
 
-	// Of a stream that others have opened:
-	stranger atomic.Bool // nothing that came was authentic yet
-	came     int64       // how many bytes have come
-	expanded int64       // what they have become
-	deadline time.Time   // the first one, which orders strangers
+	// For inbound connections only:
+	stranger atomic.Bool // not authenticated yet
+	came     int64       // bytes received
+	expanded int64       // bytes after decompression
+	deadline time.Time   // the initial deadline, which orders unauthenticated connections
 }
 
-// worth orders connections when there is no room: those of strangers are worth least, the oldest first, and
-// then those that have waited for longest. Busy ones are worth most.
+// worth ranks connections for eviction, lowest first: unauthenticated ones by age, then idle ones by idle time, then
+// busy ones.
 func (c *streamConn) worth() int64 {
 	waits := c.waits.Load()
 	switch {
@@ -369,7 +370,7 @@ func (c *streamConn) worth() int64 {
 	return waits
 }
 
-// idleSince is when a stranger's connection was accepted, or since when another one has been waiting for its peer.
+// idleSince returns when an unauthenticated connection was accepted, or when an authenticated one became idle.
 func (c *streamConn) idleSince() time.Time {
 	if c.stranger.Load() {
 		return c.deadline.Add(-c.pool.cfg.Limits.Timeout)
@@ -393,9 +394,8 @@ func (c *streamConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Expand is called before something that has come, and is not authentic, takes more memory than its bytes. What is
-// compressed can become a thousand times longer. The memory counts until the stream ends. The error is
-// [ErrTooManyStrangers].
+// Expand reserves memory before unauthenticated data is decompressed, which can grow it a thousandfold. The reservation
+// lasts until the connection closes. The only error is [ErrTooManyStrangers].
 func (c *streamConn) Expand(bytes int) error {
 	if !c.stranger.Load() {
 		return nil
@@ -407,7 +407,7 @@ func (c *streamConn) Expand(bytes int) error {
 	return nil
 }
 
-// fits counts memory for strangers, and reports whether there is that much.
+// fits charges bytes to the budget for unauthenticated connections, and reports whether it is still within its limit.
 func (c *streamConn) fits(bytes int64) bool {
 	all := c.pool.strange.Add(bytes)
 	return all <= strangersBytes || all <= 4*strangersBytes && c.pool.member(AddrOf(c.RemoteAddr()).Addr())

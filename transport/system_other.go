@@ -9,6 +9,6 @@ const (
 	errRefused = syscall.ECONNREFUSED
 )
 
-// isTooLong reports whether the system says of a datagram that it was cut short. These
-// systems do not: they fill the buffer.
+// isTooLong reports whether err means that a datagram was truncated. These systems return no such error; they fill the
+// buffer.
 func isTooLong(error) bool { return false }

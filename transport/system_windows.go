@@ -12,5 +12,5 @@ const (
 	errRefused syscall.Errno = 10061 // WSAECONNREFUSED
 )
 
-// isTooLong reports whether the system says of a datagram that it was cut short.
+// isTooLong reports whether err means that a datagram was truncated.
 func isTooLong(err error) bool { return errors.Is(err, errTooLong) }

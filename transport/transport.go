@@ -11,77 +11,68 @@ import (
 )
 
 const (
-	// MaxPacket is the longest datagram in bytes that every transport carries:
-	// what IPv4 leaves after its header and UDP's. The protocol sends far
-	// shorter ones; this is a limit of the medium, not a budget.
+	// MaxPacket is the size in bytes of the largest datagram that every transport can carry: the maximum UDP payload
+	// over IPv4. The protocol sends much smaller packets.
 	MaxPacket = 65535 - 20 - 8
 
-	// PacketBuffer is the length in bytes of a buffer into which any datagram
-	// fits with room to spare; most need far less, see [Transport.ReadPacket].
+	// PacketBuffer is a buffer size in bytes that is larger than any datagram; see [Transport.ReadPacket].
 	PacketBuffer = 65536
 )
 
-// ErrTruncated is what [Transport.ReadPacket] returns when a datagram was dropped
-// because it did not fit the buffer.
-var ErrTruncated = errors.New("transport: a datagram did not fit the buffer")
+// ErrTruncated is returned by [Transport.ReadPacket] when a datagram was dropped because it did not fit in the buffer.
+var ErrTruncated = errors.New("transport: datagram too large for the buffer")
 
-// A Transport carries the packets and streams of one node. It has one address,
-// the same for both, and no opinion on who is alive.
+// A Transport carries the datagrams and connections of one node, at a single address for both. It knows nothing about
+// membership.
 //
-// All methods may be called concurrently. Addresses that it returns are never
-// IPv4-mapped IPv6 addresses; in addresses that it is given both forms mean the
-// same. A transport does not close the connections it has returned: its caller does.
+// All methods are safe for concurrent use. Returned addresses are never IPv4-mapped IPv6 addresses, and arguments may
+// use either form. The caller is responsible for closing the connections that a Transport returns.
 type Transport interface {
-	// LocalAddr is the address the transport is bound to, with the port that was
-	// chosen if it was asked for port 0. The host may be unspecified (0.0.0.0 or
-	// ::); [Advertise] decides which address other nodes are told.
+	// LocalAddr returns the bound address, with the actual port if port 0 was requested. The host may be a wildcard
+	// (0.0.0.0 or ::); [Advertise] chooses the address to announce to peers.
 	LocalAddr() netip.AddrPort
 
-	// ReadPacket waits for a datagram and copies it into b. A datagram that fills
-	// b completely may have been cut short: it is dropped and counted, and the
-	// error is [ErrTruncated]; [PacketBuffer] bytes are always enough. The only
-	// other error is [net.ErrClosed], after Close. It does not allocate.
+	// ReadPacket waits for a datagram and copies it into b. A datagram that fills b completely may have been truncated,
+	// so it is dropped and counted, and the error is [ErrTruncated]. A buffer of [PacketBuffer] bytes is always large
+	// enough. The only other error is [net.ErrClosed], after Close. ReadPacket does not allocate.
 	ReadPacket(b []byte) (n int, from netip.AddrPort, err error)
 
-	// WritePacket sends one datagram. It does not keep b. An error is about this datagram only.
-	// Without an error, the datagram may still get lost. It does not allocate, errors excepted.
+	// WritePacket sends one datagram, and does not retain b. An error applies only to this datagram, and a nil error
+	// does not guarantee delivery. WritePacket allocates only for errors.
 	WritePacket(b []byte, to netip.AddrPort) error
 
-	// Dial opens a stream. It returns when the stream is open, ctx ends, or the
-	// transport is closed ([net.ErrClosed]).
+	// Dial opens a connection. It blocks until the connection is established or fails, ctx is done, or the transport is
+	// closed ([net.ErrClosed]).
 	Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
-	// Accept waits for a stream that another node opens. The only error is
-	// [net.ErrClosed], after Close.
+	// Accept waits for an inbound connection. The only error is [net.ErrClosed], after Close.
 	Accept() (net.Conn, error)
 
-	// Stats is what the transport has counted so far.
+	// Stats returns the transport's counters.
 	Stats() Stats
 
-	// Close frees the address and ends every call that waits. Calling it again
-	// does nothing.
+	// Close releases the address and unblocks all pending calls. Calling it again has no effect.
 	Close() error
 }
 
-// Stats counts what went through a [Transport]. Bytes are those of its caller, without headers of
-// IP, UDP and TCP.
+// Stats holds the counters of a [Transport]. Byte counts cover payloads only, without IP, UDP or TCP headers.
 type Stats struct {
 	PacketsIn, PacketBytesIn       uint64
 	PacketsOut, PacketBytesOut     uint64
-	PacketsDropped                 uint64 // received, and too long for the buffer; or nobody read them in time
+	PacketsDropped                 uint64 // received but too large for the buffer, or not read in time
 	StreamsDialed, StreamsAccepted uint64
-	StreamsRefused                 uint64 // closed because others need the room
-	StreamsFailed                  uint64 // tries of the system to accept or open one, without a free file descriptor for instance
-	Failure                        error  // of the last of them
+	StreamsRefused                 uint64 // connections rejected or evicted for lack of slots
+	StreamsFailed                  uint64 // accepts and dials that failed locally, such as for lack of file descriptors
+	Failure                        error  // the latest error counted in StreamsFailed
 }
 
-// counters count them.
+// counters is the atomic form of Stats.
 type counters struct {
 	packetsIn, packetBytesIn, packetsOut, packetBytesOut, packetsDropped, streamsDialed, streamsAccepted, streamsFailed atomic.Uint64
 	failure                                                                                                             atomic.Pointer[error]
 }
 
-// streamFailed notes that the system did not accept or open a stream.
+// streamFailed records a local failure to accept or dial.
 func (c *counters) streamFailed(err error) {
 	c.failure.Store(&err)
 	c.streamsFailed.Add(1)
@@ -110,12 +101,13 @@ func (c *counters) snapshot() Stats {
 	return s
 }
 
-// IsRefused reports whether a stream could not be opened since nobody listens there, although the host lives.
+// IsRefused reports whether err means "connection refused", which normally indicates that the host is up but nothing
+// listens on the port.
 func IsRefused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, errRefused)
 }
 
-// IsHangUp reports whether the other side has ended a stream without an answer.
+// IsHangUp reports whether err means that the peer closed or reset the connection.
 func IsHangUp(err error) bool {
 	for _, sign := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, io.ErrClosedPipe, errReset} {
 		if errors.Is(err, sign) {
@@ -125,23 +117,21 @@ func IsHangUp(err error) bool {
 	return false
 }
 
-// AddrOf is the address behind a, as a transport reports addresses: without the
-// IPv4-mapped form. It is the zero AddrPort if a is nil, or not made of an IP address
-// and a port.
+// AddrOf converts a to the form that transports return, which is never IPv4-mapped. It returns the zero AddrPort if a
+// is nil, or is not an IP address and port.
 func AddrOf(a net.Addr) netip.AddrPort {
 	if a == nil {
 		return netip.AddrPort{}
 	}
 	withAddrPort, ok := a.(interface{ AddrPort() netip.AddrPort })
 	if !ok {
-		addr, _ := netip.ParseAddrPort(a.String()) // a type of another package
+		addr, _ := netip.ParseAddrPort(a.String()) // a third-party net.Addr
 		return unmapped(addr)
 	}
 	return unmapped(withAddrPort.AddrPort())
 }
 
-// unmapped is a with an IPv4-mapped IPv6 address turned into the IPv4 address.
-// A zone, which only IPv6 addresses have, is kept.
+// unmapped converts an IPv4-mapped IPv6 address to IPv4. Other addresses are returned unchanged, including their zone.
 func unmapped(a netip.AddrPort) netip.AddrPort {
 	if !a.Addr().Is4In6() {
 		return a

@@ -6,23 +6,24 @@ import (
 	"time"
 )
 
-// A Clock says what time it is, and calls functions later.
+// A Clock tells the time and schedules callbacks.
 type Clock interface {
-	// Now is the time since the clock was made.
+	// Now returns the time elapsed since the clock was created.
 	Now() time.Duration
 	// After calls do once d has passed.
 	After(d time.Duration, do func())
 }
 
-// A Virtual clock stands still while a function runs, and then jumps to the time of the next one.
-// Functions of the same time run in the order of the calls of After. The zero value is ready for use.
+// Virtual is a [Clock] for discrete-event simulation. Time does not advance while a callback runs, and then jumps to
+// the next one. Callbacks scheduled for the same time run in the order in which they were scheduled. The zero value is
+// ready for use.
 type Virtual struct {
 	now   time.Duration
-	queue []occurrence // a heap: each comes before those at 2i+1 and 2i+2
+	queue []occurrence // a binary min-heap
 	count uint64
 }
 
-// An occurrence is a function that is going to be called.
+// An occurrence is a scheduled callback.
 type occurrence struct {
 	at    time.Duration
 	order uint64
@@ -33,10 +34,10 @@ func (o *occurrence) before(p *occurrence) bool {
 	return o.at < p.at || o.at == p.at && o.order < p.order
 }
 
-// Now is part of [Clock].
+// Now implements [Clock].
 func (v *Virtual) Now() time.Duration { return v.now }
 
-// After is part of [Clock].
+// After implements [Clock].
 func (v *Virtual) After(d time.Duration, do func()) {
 	v.count++
 	o := occurrence{v.Later(d), v.count, do}
@@ -48,7 +49,7 @@ func (v *Virtual) After(d time.Duration, do func()) {
 	v.queue[i] = o
 }
 
-// Later is what the clock reads once d has passed. Its last moment is 292 years after the first.
+// Later returns the clock's reading after d, saturating at the maximum of about 292 years.
 func (v *Virtual) Later(d time.Duration) time.Duration {
 	if d = max(d, 0); d > math.MaxInt64-v.now {
 		return math.MaxInt64
@@ -56,10 +57,11 @@ func (v *Virtual) Later(d time.Duration) time.Duration {
 	return v.now + d
 }
 
-// Run lets d pass.
+// Run advances the clock by d, and runs the callbacks that become due.
 func (v *Virtual) Run(d time.Duration) { _ = v.RunContext(context.Background(), d) }
 
-// RunContext lets d pass, unless ctx ends before that. It asks ctx before it calls each function, and returns its error.
+// RunContext is like [Virtual.Run], but checks ctx before each callback. If ctx is done, it stops and returns the
+// context's error.
 func (v *Virtual) RunContext(ctx context.Context, d time.Duration) error {
 	end := v.Later(d)
 	for len(v.queue) > 0 && v.queue[0].at <= end {
@@ -74,7 +76,7 @@ func (v *Virtual) RunContext(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// pop takes out the first occurrence.
+// pop removes the earliest occurrence.
 func (v *Virtual) pop() occurrence {
 	first, last := v.queue[0], v.queue[len(v.queue)-1]
 	v.queue[len(v.queue)-1] = occurrence{}

@@ -11,57 +11,57 @@ import (
 
 // A Network carries datagrams and connections between hosts.
 type Network struct {
-	// Fastest and Slowest are how long anything takes on its way, chosen at random between
-	// them. Zero: no time.
+	// Fastest and Slowest bound the one-way latency, which is chosen uniformly at random between them. If both are
+	// zero, there is no latency.
 	Fastest, Slowest time.Duration
-	// Sent, if set, is told of every datagram, and whether it gets lost. It must not keep the bytes.
+	// Sent, if set, is called for every datagram, with whether it will be lost. It must not retain packet.
 	Sent func(from *Host, to netip.AddrPort, packet []byte, lost bool)
-	// Observe, if set, is told of everything that sets out: see [Passage].
+	// Observe, if set, is called for every transmission; see [Passage].
 	Observe func(Passage)
 
 	clock  Clock
 	rand   *rand.Rand
-	hosts  map[netip.AddrPort]*Host // the latest at each address
+	hosts  map[netip.AddrPort]*Host // the most recent host at each address
 	faults []*Fault
 }
 
-// New returns a network without hosts. All random numbers come from r.
+// New returns an empty network. r is its only source of randomness.
 func New(clock Clock, r *rand.Rand) *Network {
 	return &Network{clock: clock, rand: r, hosts: map[netip.AddrPort]*Host{}}
 }
 
-// A Traffic is what a fault is about.
+// Traffic selects the kind of traffic that a [Fault] affects.
 type Traffic uint8
 
 // The kinds of traffic.
 const (
-	Everything Traffic = iota
-	Packets
-	Streams
-	Entry // packets, and the opening of streams: what a firewall drops that lets nobody in. Open streams go on
+	Everything Traffic = iota // all traffic
+	Packets                   // UDP datagrams
+	Streams                   // TCP connections
+	Entry                     // datagrams and new connections, as dropped by an ingress firewall; established connections are unaffected
 )
 
-// A Fault is something that is wrong with some links of the network. If several concern one link,
-// all of them count.
+// A Fault degrades some links of the network. If several faults affect a link, all of them apply.
 type Fault struct {
-	// Between says which links are concerned. Nil: all.
+	// Between selects the affected links. Nil selects all.
 	Between func(from, to *Host) bool
-	// Only limits the fault to packets or to streams, Above to datagrams and segments of so
-	// many bytes or more.
+	// Only restricts the fault to one kind of traffic. Above restricts it to datagrams and segments of at least that
+	// many bytes, which simulates an MTU black hole.
 	Only  Traffic
 	Above int
-	// Lose is the share that gets lost, from 0 to 1, of datagrams and of segments. The latter
-	// are sent again, so that a connection only takes longer.
+	// Lose is the probability, from 0 to 1, that a datagram or segment is dropped. Segments are retransmitted, so
+	// partial loss only slows a connection down.
 	Lose float64
-	// Refuse says that new connections are refused, as a router or a filter does in the name of a
-	// host behind it.
+	// Refuse makes new connections fail with "connection refused", as a router or firewall does on behalf of a host
+	// behind it.
 	Refuse bool
-	// Repeat is the share of datagrams that arrive twice.
+	// Repeat is the probability that a datagram is duplicated.
 	Repeat float64
-	// Delay is how much longer anything takes at most, chosen at random, so that datagrams overtake
-	// each other.
+	// Delay is the maximum additional latency. It is chosen at random for each transmission, so datagrams can be
+	// reordered.
 	Delay time.Duration
-	// Rate is how many bytes a second a host can send on all its streams together, and receive. Zero: any number.
+	// Rate limits a host's TCP bandwidth in each direction, in bytes per second over all its connections. Zero means
+	// unlimited.
 	Rate int
 }
 
@@ -70,15 +70,14 @@ func (f *Fault) concerns(from, to *Host, what Traffic, size int) bool {
 		(f.Between == nil || f.Between(from, to))
 }
 
-// Break makes the network worse by a fault, until mend is called.
+// Break injects a fault, which lasts until mend is called.
 func (n *Network) Break(f Fault) (mend func()) {
 	fault := &f
 	n.faults = append(n.faults, fault)
 	return func() { n.faults = slices.DeleteFunc(n.faults, func(o *Fault) bool { return o == fault }) }
 }
 
-// travel decides how something gets from one host to another: how long it takes, and how
-// often it arrives.
+// travel draws the latency of a transmission, and the number of copies that arrive.
 func (n *Network) travel(from, to *Host, what Traffic, size int) (took time.Duration, copies int) {
 	took, copies = n.Fastest, 1
 	if n.Slowest > n.Fastest {
@@ -104,20 +103,20 @@ func (n *Network) travel(from, to *Host, what Traffic, size int) (took time.Dura
 	return took, copies
 }
 
-// refuses reports whether something on the way refuses a connection.
+// refuses reports whether a fault refuses connections on a link.
 func (n *Network) refuses(from, to *Host) bool {
 	return slices.ContainsFunc(n.faults, func(f *Fault) bool { return f.Refuse && f.concerns(from, to, Streams, 0) })
 }
 
-// shuts reports whether something on the way drops the first segment of a connection.
+// shuts reports whether a fault drops this connection attempt.
 func (n *Network) shuts(from, to *Host) bool {
 	return slices.ContainsFunc(n.faults, func(f *Fault) bool {
 		return f.Only == Entry && f.concerns(from, to, Entry, 0) && n.rand.Float64() < f.Lose
 	})
 }
 
-// book returns when so many bytes have left one host and reached another, if their links are narrow. Whatever they
-// carry afterwards waits for that.
+// book reserves bandwidth on rate-limited links, and returns how long it takes until the bytes have arrived. Later
+// transmissions queue behind them.
 func (n *Network) book(from, to *Host, bytes int) (took time.Duration) {
 	rate := 0
 	for _, f := range n.faults {
@@ -134,34 +133,33 @@ func (n *Network) book(from, to *Host, bytes int) (took time.Duration) {
 	return to.gets - now
 }
 
-// Reaches reports whether anything gets from one host to another.
+// Reaches reports whether the link from one host to another is free of faults that drop all traffic.
 func (n *Network) Reaches(from, to *Host) bool {
 	return !slices.ContainsFunc(n.faults, func(f *Fault) bool { return f.Lose >= 1 && f.concerns(from, to, Everything, 0) })
 }
 
-// A Server is the process on a host. It is called when something arrives for it.
+// A Server is the process on a host. The network calls it when traffic arrives.
 type Server interface {
-	// Packet is given a datagram, and may keep the bytes.
+	// Packet receives a datagram, and may retain it.
 	Packet(from *Host, packet []byte)
-	// Accept is given a connection that another host has opened. It returns the handler for what arrives.
+	// Accept receives an inbound connection, and returns the handler for it.
 	Accept(s *Stream) Handler
 }
 
-// A Host is an address, and a process that lives there.
+// A Host is an address and the process that runs at it.
 type Host struct {
 	Name string
 	Addr netip.AddrPort
 
 	network *Network
-	server  Server // nil: the process has ended
+	server  Server // nil once the process has exited
 	off     bool
-	streams []*Stream     // of the process
-	sends   time.Duration // until when its link carries what was sent before, if that is narrow
-	gets    time.Duration // the same for what others have sent
+	streams []*Stream     // the process's open connections
+	sends   time.Duration // when the rate-limited uplink becomes free
+	gets    time.Duration // when the rate-limited downlink becomes free
 }
 
-// Start starts a process at an address. The error wraps syscall.EADDRINUSE if another one
-// lives there.
+// Start starts a process at an address. The error wraps syscall.EADDRINUSE if another process is running there.
 func (n *Network) Start(name string, addr netip.AddrPort, s Server) (*Host, error) {
 	if old := n.hosts[addr]; old != nil && old.server != nil {
 		return nil, fmt.Errorf("network: start %s at %v: %w", name, addr, syscall.EADDRINUSE)
@@ -179,10 +177,10 @@ func (n *Network) at(addr netip.AddrPort) *Host {
 	return &Host{Addr: addr, network: n}
 }
 
-// Close gives the address up: new connections are refused, and open ones go on.
+// Close releases the address. New connections are refused, and established ones stay open.
 func (h *Host) Close() { h.server = nil }
 
-// Stop ends the process: it closes the host, and its connections are reset.
+// Stop terminates the process: it closes the host and resets its connections.
 func (h *Host) Stop() {
 	h.Close()
 	for _, s := range slices.Clone(h.streams) {
@@ -203,14 +201,14 @@ func (h *Host) Exit() {
 	}
 }
 
-// Reset ends the open connections of a host, as a router on the way does that has forgotten them. Both ends are told.
+// Reset resets a host's open connections at both ends, as a router does that has lost its connection state.
 func (h *Host) Reset() {
 	h.Interrupt(syscall.ECONNRESET, func(*Host, bool) bool { return true })
 }
 
-// Interrupt ends open connections of a host from the middle, as a proxy or a firewall does. Each of their ends for which told returns
-// true gets err: io.EOF for a FIN, or syscall.ECONNRESET. told is given the host of that end, and whether h has accepted the
-// connection. An end that is not told stays open.
+// Interrupt breaks a host's open connections in the middle, as a proxy or a firewall does. Each end for which told
+// returns true receives err, which is io.EOF for a FIN or syscall.ECONNRESET for a reset; the other ends stay open.
+// told receives the host at that end, and whether the connection is inbound for h.
 func (h *Host) Interrupt(err error, told func(end *Host, inbound bool) bool) {
 	for _, s := range slices.Clone(h.streams) {
 		if s.peer == nil {
@@ -228,10 +226,10 @@ func (h *Host) Interrupt(err error, told func(end *Host, inbound bool) bool) {
 	}
 }
 
-// PowerOff ends the process and the system that it runs on, so that nothing answers any more.
+// PowerOff simulates a host failure: neither the process nor its OS responds any longer.
 func (h *Host) PowerOff() { h.server, h.off = nil, true }
 
-// Send sends a datagram. The bytes stay the caller's.
+// Send sends a datagram. It does not retain packet.
 func (h *Host) Send(to netip.AddrPort, packet []byte) {
 	n := h.network
 	target := n.at(to)
@@ -252,6 +250,6 @@ func (h *Host) Send(to netip.AddrPort, packet []byte) {
 				now.server.Packet(h, arrived)
 			}
 		})
-		took += took // the copy comes later
+		took += took // a duplicate arrives later
 	}
 }

@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// A Passage is something that sets out from one host to another. An observer must not keep the bytes.
+// A Passage is one transmission from a host to an address, as reported to [Network.Observe]. The observer must not
+// retain Data.
 type Passage struct {
 	From *Host
 	To   netip.AddrPort
-	What Traffic       // Packets, Entry: a connection is opened, or Streams: something is sent on it
-	Took time.Duration // how long it is going to take; zero if it gets lost
+	What Traffic       // Packets for a datagram, Entry for a connection attempt, or Streams for data on a connection
+	Took time.Duration // the transit time; zero if it is lost
 	Fate Fate
-	Data [][]byte // a datagram, or the pieces that were sent on a stream; none for Entry
+	Data [][]byte // the datagram, or the chunks written to the connection; nil for Entry
 }
 
-// A Fate is what becomes of a passage.
+// A Fate is the outcome of a [Passage].
 type Fate uint8
 
-// What may become of a passage.
+// The possible outcomes.
 const (
 	Arrives Fate = iota
-	Lost         // on a stream, it is sent again
-	Refused      // nobody accepts the connection
+	Lost         // on a connection, it is retransmitted
+	Refused      // the connection is refused
 )
 
-// orLost is the passage if it does not arrive.
+// orLost marks the passage as lost if lost is true.
 func (p Passage) orLost(lost bool) Passage {
 	if lost {
 		p.Took, p.Fate = 0, Lost
@@ -33,7 +34,7 @@ func (p Passage) orLost(lost bool) Passage {
 	return p
 }
 
-// opens tells the observer that the first segment of a connection sets out.
+// opens reports a connection attempt to the observer.
 func (n *Network) opens(s *Stream, took time.Duration, fate Fate) {
 	if n.Observe != nil {
 		n.Observe(Passage{From: s.host, To: s.addr, What: Entry, Took: took, Fate: fate})

@@ -8,44 +8,44 @@ import (
 	"time"
 )
 
-// A Handler hears what comes on a connection. It is told of the end at most once, and
-// never of an end that its own side has made.
+// A Handler receives the events of one end of a connection. Ended is called at most once, and not if this end closed or
+// reset the connection itself.
 type Handler interface {
-	// Opened is called when the other side has accepted, and only on the side that has dialled.
+	// Opened is called on the dialing side when the peer has accepted the connection.
 	Opened()
-	// Received is given what arrives, in the pieces in which it was sent, and may keep the bytes.
+	// Received is called with incoming data, in the chunks in which it was sent. It may retain b.
 	Received(b []byte)
-	// Ended is called when nothing more comes. The error is io.EOF when the other side has closed,
-	// syscall.ECONNREFUSED when no process is there, or syscall.ECONNRESET.
+	// Ended is called when no more data will arrive. The error is io.EOF if the peer closed the connection,
+	// syscall.ECONNREFUSED if it was refused, or syscall.ECONNRESET.
 	Ended(err error)
 }
 
-// A Stream is one end of a connection:
+// A Stream is one end of a TCP connection:
 //
-//	Dial ──── first segment ────▶ Accept
+//	Dial ───────── SYN ─────────▶ Accept
 //	Opened ◀─────────────────────
 //	Send ───────────────────────▶ Received
 //	Received ◀─────────────────── Send
 //	Close ──────────────────────▶ Ended
 type Stream struct {
-	host    *Host          // whose end it is
-	addr    netip.AddrPort // where the other end is
+	host    *Host          // the local host
+	addr    netip.AddrPort // the remote address
 	peer    *Stream        // the other end; nil until the connection is open
 	handler Handler
 
 	accepted bool // the other end has dialed
 
 	unsent [][]byte
-	last   error // told to the other end after that; nil: more may follow
-	flying bool  // something is on its way; the rest waits, so that all comes in order
-	deaf   bool  // the handler hears nothing any more
+	last   error // delivered to the peer after unsent; nil while more data may follow
+	flying bool  // data is in flight; the rest waits, which preserves order
+	deaf   bool  // the handler receives no more events
 }
 
 const (
-	firstConnect = time.Second            // before the first segment of a connection is sent again
-	firstRetry   = 200 * time.Millisecond // before others are: the least that Linux waits
+	firstConnect = time.Second            // initial SYN retransmission timeout
+	firstRetry   = 200 * time.Millisecond // initial timeout for other segments: the minimum on Linux
 	segment      = 1400                   // bytes
-	window       = 2                      // segments that a narrow link carries for one stream before it carries others
+	window       = 2                      // segments that a rate-limited link carries per connection and turn
 )
 
 // Dial opens a connection.
@@ -56,7 +56,7 @@ func (h *Host) Dial(to netip.AddrPort, handler Handler) *Stream {
 	return s
 }
 
-// connect sends the first segment, and again when no answer comes.
+// connect sends a SYN, and retransmits it until there is a response.
 func (s *Stream) connect(again time.Duration) {
 	if s.deaf {
 		return
@@ -83,7 +83,7 @@ func (s *Stream) connect(again time.Duration) {
 	n.clock.After(there+back, s.answered)
 }
 
-// answered is called when the system at the other end has answered, with or without a process.
+// answered is called when the remote OS has responded, whether or not a process listens.
 func (s *Stream) answered() {
 	to := s.host.network.at(s.addr)
 	switch {
@@ -102,10 +102,10 @@ func (s *Stream) answered() {
 	s.handler.Opened()
 }
 
-// Addr is where the other end is.
+// Addr returns the remote address.
 func (s *Stream) Addr() netip.AddrPort { return s.addr }
 
-// Peer returns the handler of the other end; nil until the connection is open.
+// Peer returns the handler of the other end, or nil until the connection is established.
 func (s *Stream) Peer() Handler {
 	if s.peer == nil {
 		return nil
@@ -113,7 +113,7 @@ func (s *Stream) Peer() Handler {
 	return s.peer.handler
 }
 
-// Send sends a piece, once the connection is open. The bytes stay the caller's.
+// Send sends b as one chunk on an established connection. It does not retain b.
 func (s *Stream) Send(b []byte) {
 	if s.last == nil {
 		s.unsent = append(s.unsent, slices.Clone(b))
@@ -121,10 +121,10 @@ func (s *Stream) Send(b []byte) {
 	}
 }
 
-// Close tells the other end that nothing more follows. What arrives afterwards is ignored.
+// Close closes the connection gracefully, after the pending data. Data that arrives afterward is ignored.
 func (s *Stream) Close() { s.finish(io.EOF) }
 
-// Reset ends the connection at once: what was not sent yet gets lost.
+// Reset aborts the connection, and discards unsent data.
 func (s *Stream) Reset() {
 	s.unsent = nil
 	s.finish(syscall.ECONNRESET)
@@ -146,7 +146,7 @@ func (s *Stream) leave() {
 	}
 }
 
-// flush sends what waits, if nothing is on its way.
+// flush sends the pending data, unless data is already in flight.
 func (s *Stream) flush() {
 	if s.flying || s.peer == nil || len(s.unsent) == 0 && s.last == nil {
 		return
@@ -161,8 +161,8 @@ func (s *Stream) flush() {
 	s.carry(pieces, s.last, 1+size/segment, min(size, segment), firstRetry)
 }
 
-// carry brings pieces to the other end, as so many segments of a size, and the end of the stream after
-// them. Lost segments are sent again.
+// carry delivers chunks to the other end as the given number of segments, followed by last. Lost segments are
+// retransmitted.
 func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again time.Duration) {
 	n := s.host.network
 	part := min(segments, window)
@@ -201,7 +201,7 @@ func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again ti
 	})
 }
 
-// arrive gives pieces to the handler. If it listens no longer, the other end is told so.
+// arrive passes chunks to the handler. If this end is closed, the sender gets a reset.
 func (s *Stream) arrive(pieces [][]byte, last error) {
 	for _, b := range pieces {
 		if s.deaf {
@@ -215,7 +215,7 @@ func (s *Stream) arrive(pieces [][]byte, last error) {
 	}
 }
 
-// end tells the handler that nothing more comes.
+// end reports the end of the connection to the handler.
 func (s *Stream) end(err error) {
 	if !s.deaf {
 		s.leave()
