@@ -72,7 +72,7 @@ func (j *journal) Write(b []byte) (int, error) {
 		j.Error(line)
 	case says("INFO"):
 		j.Log(line)
-	case says("have taken this node for left"): // it is back
+	case says("have taken this node for left"), says("false report about this node") && says("state=left"): // it is back
 	case says("[WARN] memberlist: refused") && says("own wire"): // nodes of package gossip try that first
 	default:
 		j.Error(line)

@@ -62,7 +62,7 @@ func (a *agent) follow(events <-chan serf.Event) {
 
 // Write takes lines of the log.
 func (a *agent) Write(line []byte) (int, error) {
-	for _, doubt := range []string{"no acks received", "a suspect message", "does not answer", "have taken this node for"} {
+	for _, doubt := range []string{"no acks received", "a suspect message", "does not answer", "false report about this node"} {
 		if strings.Contains(string(line), doubt) {
 			a.mu.Lock()
 			a.doubts++
