@@ -1,4 +1,4 @@
-# The tasks of a developer. `make` alone lists them.
+# Development tasks. `make` without a target lists them.
 .PHONY: help demo test race fuzz micro bench bench-quick lint ci random chaos mutants alone compat released lab picture release
 
 FUZZTIME ?= 30s
@@ -8,19 +8,19 @@ FROM ?= 1
 DURATION ?= 20m
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 10
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 13
 
-demo: ## run the main job on a real loopback cluster
+demo: ## run the demo: a real cluster on loopback, with injected faults
 	go run ./cmd/nekton demo
 
-lab: ## make the folder LAB, which shows the lab of nekton on any web server
+lab: ## build the lab as a static site in the directory LAB
 	mkdir -p $(LAB)/drawing
 	cp internal/lab/page/* $(LAB)
 	cp internal/drawing/*.js internal/drawing/*.css $(LAB)/drawing
 	cp internal/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
 	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/lab/wasm
 
-picture: ## take the picture of the lab in the README, with Chromium
+picture: ## update the screenshot docs/lab.png, with Chromium
 	go -C internal/lab/browser run . -out ../../../docs/lab.png
 
 test: ## run all tests
@@ -29,13 +29,13 @@ test: ## run all tests
 race: ## run all tests under the race detector
 	go test -race ./... ./cmd/... ./memberlist/... ./metrics/...
 
-random: ## check the laws in SEEDS random runs, from seed FROM on
+random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
-chaos: ## run the whole-library simulation for DURATION, from seed FROM on
+chaos: ## run the whole-library simulation for DURATION, starting at seed FROM
 	go test ./internal/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
-mutants: ## plant deliberate bugs, and check that the test named with each notices it
+mutants: ## run the mutation tests: each injected bug must fail the test named with it
 	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/mutants
 
 fuzz: ## run every fuzz target for FUZZTIME
@@ -49,13 +49,13 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## measure nekton beside memberlist, under 10 minutes
+bench: ## benchmark nekton against memberlist; under 10 minutes
 	@cd bench && go run . -chart ../docs/benchmarks.png
 
-bench-quick: ## the same with the smallest sizes, as a smoke test
+bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 	@cd bench && go run . -quick
 
-lint: ## gofmt, vet, staticcheck
+lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"
 	go vet work
 	go run honnef.co/go/tools/cmd/staticcheck@v0.6.1 work
@@ -69,8 +69,8 @@ alone: ## release to a throw-away repository, and install all modules from there
 compat: ## run the tests of serf, Alertmanager and others on nekton, or on memberlist with WITH=memberlist
 	.ci/compat
 
-released: ## compare the API and the nodes with those of the released commits
+released: ## check API and wire compatibility with the released commits
 	.ci/released/run
 
-ci: ## everything that has to hold before a change lands
+ci: ## run every check that a change must pass
 	.ci/run

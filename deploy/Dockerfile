@@ -1,4 +1,4 @@
-# An image with nothing but the command nekton. From the root of the repository:
+# An image that contains only the nekton command. Build it from the root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t nekton .
 #   docker run --rm nekton version

@@ -1,18 +1,19 @@
-# Three members in Kubernetes, encrypted, two of which are the majority. They run nekton agent, from the image of deploy/Dockerfile.
+# An encrypted three-member cluster of nekton agent, with a quorum of two. Build the image from deploy/Dockerfile, push it to your
+# registry or load it into the cluster, and set image below. Then:
 #
 #   kubectl create secret generic nekton --from-literal=keys="$(openssl rand -base64 32)"
 #   kubectl apply -f deploy/kubernetes.yaml
 #   kubectl exec nekton-0 -- /nekton doctor -keys /etc/nekton/keys localhost:7946
 #
-# For a program of your own, replace image and args. It needs Config.Join "nekton", the Voters below, and the keys by nekton.ParseKeys.
-# Package status answers /live and /ready, and package metrics /metrics.
+# To run your own application, replace image and args. Set Config.Join to "nekton", Config.Voters to the names below, and Config.Keys
+# with nekton.ParseKeys. Package status serves /live and /ready, and package metrics provides the collector for /metrics.
 #
 # To grow the cluster, raise replicas and leave -voters alone: not every member has to vote. To add voters too, wait until the new pods
 # run, then add ONE name to -voters and let that rollout finish before you add the next. Each such rollout interrupts quorum and leases
-# briefly; a program of your own avoids that with Node.ChangeVoters. Never change two or more names in one rollout: the old and the new
+# briefly; an application avoids that with Node.ChangeVoters. Never change two or more names in one rollout: the old and the new
 # list can then each form a quorum. Both sides stop while they see each other, but during a network partition both would carry on.
 
-# This name stands for the addresses of all members.
+# A headless service: its DNS name resolves to the addresses of all members.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,20 +21,20 @@ metadata:
   labels: {app: nekton}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # they have to find each other before they are ready
+  publishNotReadyAddresses: true # pods must find each other before they are ready
   selector: {app: nekton}
   ports:
     - {name: http, port: 8080}
 ---
 apiVersion: apps/v1
-kind: StatefulSet # its pods keep their names, which voters need
+kind: StatefulSet # voters need stable names
 metadata:
   name: nekton
 spec:
   serviceName: nekton
   replicas: 3
-  podManagementPolicy: Parallel # it does not matter which starts first
-  minReadySeconds: 15 # an update waits so long after each pod, because voters that have just started lend no lease
+  podManagementPolicy: Parallel # the start order does not matter
+  minReadySeconds: 15 # a restarted voter grants no new lease for 10 s. With Parallel, Kubernetes before 1.34 does not wait
   selector:
     matchLabels: {app: nekton}
   template:
@@ -41,7 +42,7 @@ spec:
       labels: {app: nekton}
     spec:
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
-      topologySpreadConstraints: # a host that fails should not take the majority with it
+      topologySpreadConstraints: # one host failure should not cost quorum
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -57,7 +58,7 @@ spec:
             - -voters=nekton-0,nekton-1,nekton-2
             - -keys=/etc/nekton/keys
             - -metrics=:8080
-          ports: # a firewall or a NetworkPolicy has to let members reach each other by both protocols
+          ports: # firewalls and NetworkPolicies must allow both TCP and UDP between members
             - {name: nekton-tcp, containerPort: 7946, protocol: TCP}
             - {name: nekton-udp, containerPort: 7946, protocol: UDP}
             - {name: http, containerPort: 8080, protocol: TCP}
@@ -75,7 +76,7 @@ spec:
         - name: keys
           secret: {secretName: nekton, defaultMode: 0440}
 ---
-# Whoever empties hosts for maintenance ends one member at a time.
+# Node drains evict one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

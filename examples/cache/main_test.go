@@ -13,7 +13,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Each value is loaded once, whomever one asks, also after a member has joined and another one has crashed.
+// Each value is loaded once, whichever member is asked, even after one member has joined and another has crashed.
 func TestValuesOutliveTheirOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network nektontest.Network

@@ -1,5 +1,5 @@
-// Command drain ends a member without losing work. First it publishes that it will go, so that it gets no new jobs. Then it
-// finishes those that it has, and leaves. Start it in two terminals, and end one of them with Ctrl-C:
+// Command drain shows a graceful shutdown that loses no work. A member first publishes that it is draining, so that peers stop sending
+// it jobs. Then it finishes the jobs that it has, and leaves. Start it in two terminals, and stop one with Ctrl-C:
 //
 //	go run ./examples/drain -listen localhost:7001
 //	go run ./examples/drain -listen localhost:7002 localhost:7001
@@ -19,7 +19,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// workers returns the members that take new jobs, or all if none does.
+// workers returns the members that accept new jobs, or all members if every one is draining.
 func workers(node *nekton.Node) []nekton.Member {
 	ready := slices.DeleteFunc(node.Members(), func(m nekton.Member) bool {
 		draining, _ := nekton.Get[bool](m, "draining")
@@ -31,18 +31,18 @@ func workers(node *nekton.Node) []nekton.Member {
 	return ready
 }
 
-// do gives a job to a worker, and waits until it is done.
+// do sends a job to a worker and waits for the result.
 func do(ctx context.Context, node *nekton.Node, job string) (string, error) {
 	worker := nekton.Owners(job, workers(node), 1)
-	if len(worker) == 0 { // another process has taken the name of this one, and there is nobody else
+	if len(worker) == 0 { // this node is closed and there is no other member
 		return "", net.ErrClosed
 	}
 	answer, err := node.Ask(ctx, worker[0].Name, "job", []byte(job))
 	return string(answer), err
 }
 
-// drain ends this member. The others know in milliseconds that it wants no more jobs, or in a second or two if the network
-// loses packets. Until then it takes what they send. A program with an HTTP server calls its Shutdown before Close.
+// drain shuts this member down. Peers see the flag within milliseconds, or within a second or two under packet loss, and the member
+// keeps serving until then. An application with an HTTP server calls its Shutdown before Close.
 func drain(node *nekton.Node) error {
 	if err := node.Set("draining", true); err != nil {
 		return err
@@ -64,7 +64,7 @@ func main() {
 		time.Sleep(100 * time.Millisecond) // the work
 		return []byte("done by " + node.Name()), nil
 	})
-	for i := 1; ctx.Err() == nil; i++ { // each member also has jobs for the others
+	for i := 1; ctx.Err() == nil; i++ { // every member also submits jobs
 		answer, err := do(context.Background(), node, fmt.Sprint(node.Name(), " ", i))
 		if err != nil {
 			log.Print(err)

@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// One of three members ends while the others send jobs. Packets get lost, and no job does.
+// One of three members drains while the others send jobs. No job is lost, even with 20 % packet loss.
 func TestNoJobIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")

@@ -1,10 +1,10 @@
-// Command join finds others by more than their addresses: by SRV records, which have the ports, too, or by any command that
-// prints addresses, such as the one of your cloud. Start it in two terminals:
+// Command join discovers its seeds through Config.Discover: from DNS SRV records, which include ports, or from any command that prints
+// addresses, such as a cloud provider's CLI. Start it in two terminals:
 //
 //	go run ./examples/join -listen localhost:7001
 //	go run ./examples/join -listen localhost:7002 echo localhost:7001
 //
-// With SRV records it is -srv _nekton._tcp.example.org in place of the command.
+// To use SRV records, pass -srv _nekton._tcp.example.org instead of a command.
 package main
 
 import (
@@ -21,16 +21,16 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// records returns the addresses that are in the SRV records of a name.
+// records returns the addresses in the SRV records of name.
 func records(ctx context.Context, resolver *net.Resolver, name string) (addrs []string, err error) {
 	_, list, err := resolver.LookupSRV(ctx, "", "", name)
 	for _, r := range list {
-		addrs = append(addrs, fmt.Sprintf("%s:%d", r.Target, r.Port)) // nekton looks up the host
+		addrs = append(addrs, fmt.Sprintf("%s:%d", r.Target, r.Port)) // nekton resolves the host name
 	}
 	return addrs, err
 }
 
-// output returns the addresses that a command prints, with spaces or lines between them.
+// output returns the addresses that a command prints, separated by white space.
 func output(ctx context.Context, command []string) ([]string, error) {
 	text, err := exec.CommandContext(ctx, command[0], command[1:]...).Output()
 	return strings.Fields(string(text)), err

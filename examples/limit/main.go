@@ -1,10 +1,10 @@
-// Command limit lets each client through ten times a minute, whichever member it asks. There is no database: each member
-// publishes what it has let through itself, and adds up what the others publish. Start it in two terminals:
+// Command limit is a cluster-wide rate limiter without a database: each client gets ten requests a minute, whichever member it calls.
+// Every member publishes its own counts as metadata and adds those of its peers. Start it in two terminals:
 //
 //	go run ./examples/limit -listen localhost:7001 -http localhost:8001
 //	go run ./examples/limit -listen localhost:7002 -http localhost:8002 localhost:7001
 //
-// Then run curl localhost:8001 and curl localhost:8002, eleven times in all.
+// Then run curl localhost:8001 and curl localhost:8002, eleven times in total.
 package main
 
 import (
@@ -24,12 +24,12 @@ import (
 )
 
 const (
-	most = 10 // requests of one client in a minute
-	// pause is how old the figures of others may be. So a client gets more than its share, if it asks several members at once.
-	pause = 100 * time.Millisecond
+	limit = 10 // requests per client and minute
+	// interval is how often counts are published. A client that calls several members within it can exceed the limit.
+	interval = 100 * time.Millisecond
 )
 
-// A count is how many requests of each client one member has let through in one minute.
+// A count is the number of requests per client that one member has allowed in one minute.
 type count struct {
 	Minute  int64
 	Clients map[string]int
@@ -39,12 +39,12 @@ type count struct {
 type limiter struct {
 	node *nekton.Node
 
-	mu     sync.Mutex       // guards what follows
-	own    count            // of this member
-	others map[string]count // by member
+	mu     sync.Mutex       // guards the fields below
+	own    count            // this member's
+	others map[string]count // by member name
 }
 
-// allow reports whether a client may do something now, and counts it.
+// allow reports whether a client is within its limit, and if so counts the request.
 func (l *limiter) allow(client string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,28 +59,28 @@ func (l *limiter) allow(client string) bool {
 			sum += c.Clients[client]
 		}
 	}
-	if sum >= most {
+	if sum >= limit {
 		return false
 	}
 	l.own.Clients[client]++
 	return true
 }
 
-// publish tells the others what this member has let through. If there are thousands of clients, leave out those that have asked
-// once or twice, because all counts are sent each time.
+// publish publishes this member's counts. Every change sends the whole map, so with thousands of clients, omit those that have made
+// only one or two requests.
 func (l *limiter) publish(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.mu.Lock()
 		own := count{l.own.Minute, maps.Clone(l.own.Clients)}
 		l.mu.Unlock()
-		if err := l.node.Set("count", own); err != nil { // costs nothing if it is the same as before
+		if err := l.node.Set("count", own); err != nil { // an unchanged value causes no traffic
 			log.Print(err)
 		}
-		time.Sleep(pause)
+		time.Sleep(interval)
 	}
 }
 
-// follow learns what the others publish. What a member has let through counts until the minute ends, also if it has gone.
+// follow tracks the counts of the other members. A member's count applies until the minute ends, even if the member has failed or left.
 func (l *limiter) follow(ctx context.Context) {
 	for v := range nekton.Watch[count](ctx, l.node, "count") {
 		if v.Err == nil && v.Member.Name != l.node.Name() {
@@ -92,7 +92,7 @@ func (l *limiter) follow(ctx context.Context) {
 }
 
 func main() {
-	listen, address := flag.String("listen", "", "`address` for other members"), flag.String("http", ":8080", "`address` for clients")
+	listen, address := flag.String("listen", "", "`address` for cluster traffic"), flag.String("http", ":8080", "`address` for HTTP clients")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -103,14 +103,14 @@ func main() {
 	l := &limiter{node: node, others: map[string]count{}}
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if client, _, _ := net.SplitHostPort(r.RemoteAddr); !l.allow(client) {
-			http.Error(w, fmt.Sprint(client, " has asked ", most, " times in this minute"), http.StatusTooManyRequests)
+			http.Error(w, fmt.Sprint(client, " has exceeded the limit of ", limit, " requests per minute"), http.StatusTooManyRequests)
 			return
 		}
 		fmt.Fprintln(w, "hello")
 	})
 	go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
 	go l.publish(ctx)
-	l.follow(ctx) // until a signal comes, or another process takes the name
+	l.follow(ctx) // ends on a signal, or when a newer process takes this node's name
 	if err := node.Close(); err != nil {
 		log.Fatal(err)
 	}

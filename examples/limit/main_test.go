@@ -35,7 +35,7 @@ func TestAllShareOneLimit(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 			}
-			if allowed != most || !limiters[0].allow("another") {
+			if allowed != limit || !limiters[0].allow("another") {
 				t.Errorf("%d requests came through in minute %d", allowed, minute)
 			}
 			time.Sleep(30 * time.Second)

@@ -18,14 +18,14 @@ func TestTheMinorityRefusesWrites(t *testing.T) {
 		names := []string{"store-0", "store-1", "store-2", "store-3", "store-4"}
 		c := nektontest.NewCluster(t, nekton.Start, names...)
 		c.WaitAgreed()
-		c.Split(names[:2])
+		c.Split(names[:2]) // partition these two from the other three
 		time.Sleep(10 * time.Second)
 		for i, name := range names {
 			store := guard(c.Running()[name], http.NotFoundHandler())
-			answer := httptest.NewRecorder()
-			store.ServeHTTP(answer, httptest.NewRequest(http.MethodPut, "/key", nil))
-			if refused := answer.Code == http.StatusServiceUnavailable; refused != (i < 2) {
-				t.Errorf("%s answers %d: %s", name, answer.Code, answer.Body)
+			response := httptest.NewRecorder()
+			store.ServeHTTP(response, httptest.NewRequest(http.MethodPut, "/key", nil))
+			if rejected := response.Code == http.StatusServiceUnavailable; rejected != (i < 2) {
+				t.Errorf("%s responds with %d: %s", name, response.Code, response.Body)
 			}
 		}
 	})

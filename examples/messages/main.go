@@ -1,5 +1,5 @@
-// Command messages has a small cache. When it joins others, it asks each of them how many keys it holds, and tells all to forget
-// one. Start it in two terminals:
+// Command messages shows request/response and broadcast on a small cache. After joining, it asks each member how many keys it holds,
+// and broadcasts the invalidation of one key. Start it in two terminals:
 //
 //	go run ./examples/messages -listen localhost:7001
 //	go run ./examples/messages -listen localhost:7002 localhost:7001
@@ -48,7 +48,7 @@ func main() {
 	c := &cache{data: map[string]string{"user/17": "Ada", "user/18": "Grace"}}
 	node.Handle("invalidate", func(m nekton.Message) ([]byte, error) {
 		c.drop(string(m.Body))
-		fmt.Printf("%s says that %s has changed\n", m.From, m.Body)
+		fmt.Printf("%s invalidated %s\n", m.From, m.Body)
 		return nil, nil
 	})
 	node.Handle("size", func(nekton.Message) ([]byte, error) {
@@ -59,7 +59,7 @@ func main() {
 		return
 	}
 
-	// To one, with an answer:
+	// Request and response, one member at a time.
 	for _, m := range node.Members() {
 		size, err := node.Ask(ctx, m.Name, "size", nil)
 		if err != nil {
@@ -69,7 +69,7 @@ func main() {
 		fmt.Printf("%s holds %s keys\n", m.Name, size)
 	}
 
-	// To all others:
+	// Broadcast to all other members.
 	c.drop("user/17")
 	if err := node.Broadcast("invalidate", []byte("user/17")); err != nil {
 		log.Print(err)

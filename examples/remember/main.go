@@ -1,10 +1,10 @@
-// Command remember finds the others again after all have ended, also if those that Config.Join names do not come back, because
-// each member keeps the addresses of all in a file. Start it in two terminals:
+// Command remember persists the addresses of its peers in a file, so that the cluster forms again after a full outage even if the
+// seeds in Config.Join do not come back. Start it in two terminals:
 //
 //	go run ./examples/remember -listen localhost:7001 -file first.peers
 //	go run ./examples/remember -listen localhost:7002 -file second.peers localhost:7001
 //
-// End both. When you start them again, leave out the last word: they meet all the same.
+// Stop both, and start them again without the seed address at the end of the second command. They still find each other.
 package main
 
 import (
@@ -25,14 +25,14 @@ import (
 // recall returns the addresses in the file.
 func recall(file string) ([]string, error) {
 	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) { // this is the first start
+	if errors.Is(err, fs.ErrNotExist) { // first start
 		return nil, nil
 	}
 	return strings.Fields(string(text)), err
 }
 
-// remember writes the addresses of the members to the file. Older ones stay behind them, until there are a hundred: not all
-// members are back when the first ones are.
+// remember writes the members' addresses to the file. Older addresses follow them, up to a hundred in total, because members come
+// back from an outage at different times.
 func remember(members []nekton.Member, file string) error {
 	old, err := recall(file)
 	if err != nil {
@@ -51,10 +51,10 @@ func remember(members []nekton.Member, file string) error {
 	if err := os.WriteFile(file+".new", []byte(text), 0o644); err != nil {
 		return err
 	}
-	return os.Rename(file+".new", file) // so the file is whole, whenever the process ends
+	return os.Rename(file+".new", file) // atomic, so a process crash leaves no partial file
 }
 
-// run is a member until ctx ends.
+// run runs a node until ctx ends.
 func run(ctx context.Context, c nekton.Config, file string) error {
 	peers, err := recall(file)
 	if err != nil {
@@ -75,7 +75,7 @@ func run(ctx context.Context, c nekton.Config, file string) error {
 }
 
 func main() {
-	listen, file := flag.String("listen", "", "`address` to listen on"), flag.String("file", "peers", "`file` that keeps the addresses")
+	listen, file := flag.String("listen", "", "`address` to listen on"), flag.String("file", "peers", "`file` that stores peer addresses")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

@@ -16,8 +16,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// All members end. Then those that Config.Join names stay away, and the others come back one after the other, some of them at new
-// addresses.
+// All members stop. The seed stays down, and the others come back one at a time, some of them at new addresses.
 func TestPeersAreRemembered(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +26,7 @@ func TestPeersAreRemembered(t *testing.T) {
 			group.Go(func() {
 				c := nekton.Config{Name: name, Join: []string{"seed"}, Network: network.Host(host)}
 				if err := run(ctx, c, filepath.Join(dir, name)); err != nil {
-					t.Log(err) // the last to leave is heard by nobody
+					t.Log(err) // no peer confirms the last leave
 				}
 			})
 		}

@@ -4,7 +4,7 @@
 //	go run ./examples/scheduler -name b -listen localhost:7002 localhost:7001
 //
 // After ten seconds one of them becomes the leader. If you stop the other one, the leader steps down within three seconds, because one
-// voter of three is no quorum. With a third one, -name c -listen localhost:7003, you can stop any one of them, even with kill -9.
+// voter of three is not a quorum. With a third process, -name c -listen localhost:7003, you can stop any one, even with kill -9.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 // ttl is the duration of the lease. After a crash of the leader, another member takes over within 1.5 times that.
 const ttl = 3 * time.Second
 
-// schedule runs the job while this member holds the lease, again and again until ctx ends.
+// schedule runs the job while this member holds the lease, and campaigns again whenever it loses the lease, until ctx ends.
 func schedule(ctx context.Context, leases *lease.Leases, job func(token int64)) error {
 	err := lease.ErrLost
 	for errors.Is(err, lease.ErrLost) { // after a network partition, for example
@@ -43,7 +43,7 @@ func schedule(ctx context.Context, leases *lease.Leases, job func(token int64)) 
 }
 
 func main() {
-	name, listen := flag.String("name", "", "`name`: a, b or c"), flag.String("listen", "", "`address` for other members")
+	name, listen := flag.String("name", "", "`name`: a, b or c"), flag.String("listen", "", "`address` for cluster traffic")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// A scheduler is the program on one host.
+// A scheduler is the application on one host.
 type scheduler struct {
 	*nekton.Node
 	stop context.CancelFunc

@@ -1,9 +1,10 @@
-// Command shards spreads twelve pieces of work over its members. Moving one is expensive, so a member that has failed keeps its
-// shards for a while: most come back soon. Start it in two terminals, kill one with pkill -9 -f localhost:7002, and start it again
-// at once, or later:
+// Command shards assigns twelve shards to its members by rendezvous hashing. Moving a shard is expensive and most failed members
+// restart soon, so a failed member keeps its shards for a grace period, which -patience sets. Start it in two terminals:
 //
 //	go run ./examples/shards -patience 10s -listen localhost:7001
 //	go run ./examples/shards -patience 10s -listen localhost:7002 localhost:7001
+//
+// Stop the second process with kill -9, and start it again within the grace period, or after it.
 package main
 
 import (
@@ -20,28 +21,28 @@ import (
 
 const shards = 12
 
-// keepers returns the members that shards belong to: all that live, and those that failed less than patience ago. Those that
-// have left will not come back soon, and are not among them.
-func keepers(node *nekton.Node, patience time.Duration) []nekton.Member {
+// candidates returns the members that can own shards: the live ones, and those that failed within the grace period. A member that left
+// gracefully is not expected back, so its shards move at once.
+func candidates(node *nekton.Node, grace time.Duration) []nekton.Member {
 	members := node.Members()
 	for _, m := range node.Gone() {
-		if m.State == nekton.Failed && time.Since(m.Since) < patience {
+		if m.State == nekton.Failed && time.Since(m.Since) < grace {
 			members = append(members, m)
 		}
 	}
 	return members
 }
 
-// work takes and gives back shards until ctx ends. It looks once a second, because patience ends without an event.
-func work(ctx context.Context, node *nekton.Node, patience time.Duration, change func(shard int, mine bool)) {
+// work acquires and releases shards until ctx ends. It polls once a second, because the end of a grace period causes no event.
+func work(ctx context.Context, node *nekton.Node, grace time.Duration, change func(shard int, mine bool)) {
 	if node.WaitJoined(ctx) != nil {
-		return // alone, this member would take all
+		return // before it has joined, this member would own every shard
 	}
 	var mine [shards]bool
 	for ctx.Err() == nil {
-		members := keepers(node, patience)
+		members := candidates(node, grace)
 		for shard := range shards {
-			owner := nekton.Owners(fmt.Sprint(shard), members, 1) // nobody, if another process has taken the name of the only member
+			owner := nekton.Owners(fmt.Sprint(shard), members, 1) // empty if this node is closed and there is no other member
 			if is := len(owner) > 0 && owner[0].Name == node.Name(); is != mine[shard] {
 				mine[shard] = is
 				change(shard, is)
@@ -53,7 +54,7 @@ func work(ctx context.Context, node *nekton.Node, patience time.Duration, change
 
 func main() {
 	listen := flag.String("listen", "", "`address` to listen on")
-	patience := flag.Duration("patience", time.Minute, "how long members that have failed keep their shards")
+	grace := flag.Duration("patience", time.Minute, "grace period for which a failed member keeps its shards")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -61,7 +62,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	work(ctx, node, *patience, func(shard int, mine bool) { log.Printf("shard %d is mine: %v", shard, mine) })
+	work(ctx, node, *grace, func(shard int, mine bool) { log.Printf("shard %d: owned=%v", shard, mine) })
 	if err := node.Close(); err != nil {
 		log.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestTheFailedKeepTheirShardsForAWhile(t *testing.T) {
 			t.Helper()
 			for _, name := range []string{"a", "b"} {
 				var got []string
-				for _, m := range keepers(c.Running()[name], time.Minute) {
+				for _, m := range candidates(c.Running()[name], time.Minute) {
 					got = append(got, m.Name)
 				}
 				if slices.Sort(got); !slices.Equal(got, want) {
@@ -43,11 +43,11 @@ func TestTheFailedKeepTheirShardsForAWhile(t *testing.T) {
 		if err := c.Running()["c"].Close(); err != nil {
 			t.Error(err)
 		}
-		wants("after a farewell", "a", "b")
+		wants("after a graceful leave", "a", "b")
 	})
 }
 
-// Two processes have one name, and there is nobody else. The one that started first gives up its shards.
+// The only member is replaced by a newer process with its name, and releases its shards.
 func TestWhoHasLostItsNameGivesUpItsShards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a")
@@ -83,7 +83,7 @@ func TestAMemberThatJoinsLaterLetsTheFailedKeepTheirShards(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []int{4, 3} { // c keeps its shards until 15 s after its crash
-			if got := keepers(late, 15*time.Second); len(got) != want {
+			if got := candidates(late, 15*time.Second); len(got) != want {
 				t.Errorf("the shards belong to %v, want %d members", got, want)
 			}
 			time.Sleep(6 * time.Second)

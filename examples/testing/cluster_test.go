@@ -13,8 +13,8 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Ten nodes run for an hour of virtual time. The test needs less than a second, and no socket.
-func TestCrashAndCut(t *testing.T) {
+// Ten nodes run for an hour of virtual time, without sockets.
+func TestCrashAndPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network nektontest.Network
 		var nodes []*nekton.Node
@@ -39,37 +39,37 @@ func TestCrashAndCut(t *testing.T) {
 		time.Sleep(time.Hour)
 		expect(t, nodes, 9)
 
-		network.Split([]string{"n0", "n1"}) // from all others
+		network.Split([]string{"n0", "n1"}) // partitioned from all other hosts
 		time.Sleep(time.Minute)
 		expect(t, nodes[:2], 2)
 		expect(t, nodes[2:], 7)
 
-		network.Split() // mended
+		network.Split() // heal
 		time.Sleep(time.Minute)
 		expect(t, nodes, 9)
 	})
 }
 
-// A registry is a program of ours: its members publish what they offer. It embeds its node.
+// A registry is the application under test: each member publishes a service. Embedding the node makes it a nektontest.Program.
 type registry struct{ *nekton.Node }
 
 func newRegistry(c nekton.Config) (registry, error) {
-	c.Values = map[string]any{"offers": c.Name}
+	c.Values = map[string]any{"service": c.Name}
 	node, err := nekton.Start(c)
 	return registry{node}, err
 }
 
-// missing returns a member whose offer is not known here.
+// missing returns a member whose service this node does not know.
 func (r registry) missing() string {
 	for _, m := range r.Members() {
-		if _, err := nekton.Get[string](m, "offers"); err != nil {
+		if _, err := nekton.Get[string](m, "service"); err != nil {
 			return m.Name
 		}
 	}
 	return ""
 }
 
-// It goes through an hour of crashes, cuts, losses and pauses. The law is what must hold all the time.
+// The invariant must hold throughout an hour of crashes, partitions, packet loss and pauses.
 func TestRandomFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, newRegistry, "a", "b", "c", "d")
@@ -77,7 +77,7 @@ func TestRandomFaults(t *testing.T) {
 		c.RandomFaults(1, time.Hour, func() error {
 			for name, r := range c.Running() {
 				if other := r.missing(); other != "" {
-					return fmt.Errorf("%s lists %s, and does not know what it offers", name, other)
+					return fmt.Errorf("%s lists %s without its metadata", name, other)
 				}
 			}
 			return nil
@@ -89,7 +89,7 @@ func expect(t *testing.T, nodes []*nekton.Node, members int) {
 	t.Helper()
 	for _, n := range nodes {
 		if got := len(n.Members()); got != members {
-			t.Errorf("%s knows %d members, not %d", n.Name(), got, members)
+			t.Errorf("%s lists %d members, want %d", n.Name(), got, members)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Command tls runs a node whose traffic all goes through mutual TLS. Each node has a certificate of one authority, for the name
-// "nekton". Make an authority and a certificate for a try, and start two nodes in two terminals:
+// Command tls sends all of a node's traffic through mutual TLS. Each node has a certificate for the name "nekton", issued by one
+// certificate authority. Create a test CA and a certificate, and start two nodes in two terminals:
 //
 //	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -keyout ca.key -out ca.pem
 //	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:nekton \
@@ -24,14 +24,13 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// A secure network has TLS around all connections. Host names are looked up by the resolver.
+// secure is a nekton.Network that wraps every connection in TLS. The embedded Resolver resolves host names.
 type secure struct {
 	*net.Resolver
 	config *tls.Config
 }
 
-// newSecure returns a network that reads the certificate again for each connection, so it can be
-// replaced at any time.
+// newSecure returns a network that reloads the certificate for each connection, so it can be rotated without a restart.
 func newSecure(ca, cert, key string) (*secure, error) {
 	pem, err := os.ReadFile(ca)
 	if err != nil {
@@ -61,14 +60,14 @@ func (s *secure) Dial(ctx context.Context, network, addr string) (net.Conn, erro
 	return (&tls.Dialer{Config: s.config}).DialContext(ctx, network, addr)
 }
 
-// ListenPacket says that there is no UDP, so that packets go through connections, too.
+// ListenPacket reports that there is no UDP, which makes the node send its packets over TLS connections too.
 func (s *secure) ListenPacket(string, string) (net.PacketConn, error) {
 	return nil, errors.ErrUnsupported
 }
 
 func main() {
 	ca, cert, key := flag.String("ca", "ca.pem", "`file`"), flag.String("cert", "node.pem", "`file`"), flag.String("key", "node.key", "`file`")
-	listen, join := flag.String("listen", ":7946", "`address`"), flag.String("join", "", "`addresses` of others, separated by commas")
+	listen, join := flag.String("listen", ":7946", "`address`"), flag.String("join", "", "comma-separated seed `addresses`")
 	flag.Parse()
 	network, err := newSecure(*ca, *cert, *key)
 	if err != nil {
