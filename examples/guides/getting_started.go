@@ -1,0 +1,57 @@
+package guides
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// run starts a node, runs work beside it until ctx ends, and shuts both down in the right order.
+func run(ctx context.Context, config nekton.Config, work func(context.Context, *nekton.Node)) error {
+	node, err := nekton.Start(config)
+	if err != nil {
+		return err
+	}
+	node.Handle("version", func(nekton.Message) ([]byte, error) { return []byte("1.4.2"), nil })
+
+	ctx, cancel := context.WithCancel(ctx)
+	var workers sync.WaitGroup
+	workers.Add(1)
+	go func() {
+		defer workers.Done()
+		work(ctx, node)
+	}()
+	for range node.Events(ctx) { // ends with ctx, or when a newer process takes this node's name
+	}
+
+	cancel()            // 1. Tell the work to stop.
+	workers.Wait()      // 2. Wait until it has stopped and released its leases.
+	return node.Close() // 3. Leave the cluster.
+}
+
+func join(ctx context.Context, node *nekton.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := node.WaitJoined(ctx); err != nil {
+		return fmt.Errorf("join the cluster: %w", err) // lists each seed address and its error
+	}
+	return nil
+}
+
+// changes returns a channel that is signaled after each membership event. Signals that the receiver misses are merged into one.
+func changes(ctx context.Context, node *nekton.Node) <-chan struct{} {
+	changed := make(chan struct{}, 1)
+	go func() {
+		defer close(changed)
+		for range node.Events(ctx) {
+			select {
+			case changed <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	return changed
+}

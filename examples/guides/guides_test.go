@@ -1,0 +1,203 @@
+//go:build go1.25
+
+package guides
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+// host returns the configuration of a node that joins through host a.
+func host(network *nektontest.Network, name string) nekton.Config {
+	return nekton.Config{Name: name, Join: []string{"a"}, Network: network.Host(name), Logger: slog.New(slog.DiscardHandler)}
+}
+
+func TestWorkStopsBeforeTheNodeLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a")
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
+		defer stop()
+		err := run(ctx, host(&c.Network, "b"), func(ctx context.Context, node *nekton.Node) {
+			if err := join(ctx, node); err != nil {
+				t.Error(err)
+			}
+			signals := 0
+			for range changes(ctx, node) {
+				signals++
+			}
+			time.Sleep(time.Second)
+			if version, err := c.Running()["a"].Ask(t.Context(), "b", "version", nil); err != nil || signals == 0 {
+				t.Errorf("after %d signals, the stopping node responds with %q, %v", signals, version, err)
+			}
+		})
+		if gone := c.Running()["a"].Gone(); err != nil || len(gone) != 1 || gone[0].State != nekton.Left {
+			t.Errorf("run returned %v, and a sees %v; want a graceful leave", err, gone)
+		}
+	})
+}
+
+func TestOnlyServingMembersOwnKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
+		a := c.Running()["a"]
+		if err := errors.Join(a.Set("serving", true), c.Running()["b"].Set("serving", true)); err != nil {
+			t.Fatal(err)
+		}
+		var list atomic.Pointer[[]nekton.Member]
+		go trackServing(t.Context(), a, &list)
+		keys := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+		time.Sleep(5 * time.Second)
+		if got := moves(a, *list.Load(), keys); len(got) != 1 || len(got["b"]) == 0 || len(got["b"]) == len(keys) {
+			t.Errorf("keys move to %v, want some of them to move to b", got)
+		}
+		c.Crash("b")
+		time.Sleep(15 * time.Second)
+		if got := moves(a, *list.Load(), keys); len(got) != 0 {
+			t.Errorf("after the crash of b, keys move to %v", got)
+		}
+	})
+}
+
+func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network nektontest.Network
+		var store fencedStore
+		var group sync.WaitGroup
+		stops, tokens := map[string]context.CancelFunc{}, make(chan int64, 10)
+		for _, name := range []string{"a", "b", "c"} {
+			ctx, stop := context.WithCancel(t.Context())
+			stops[name] = stop
+			group.Go(func() {
+				err := serve(ctx, host(&network, name), func(ctx context.Context, token int64) error {
+					if err := store.write(token, name); err != nil {
+						t.Error(err)
+					}
+					tokens <- token
+					<-ctx.Done()
+					return ctx.Err()
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		observer, err := nekton.Start(host(&network, "observer"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer observer.Kill()
+		began, first := time.Now(), <-tokens
+		if took := time.Since(began); took < lease.MaxTerm || took > lease.MaxTerm+5*time.Second {
+			t.Errorf("the first election took %v", took)
+		}
+		time.Sleep(time.Second)
+		old := leader(observer)
+		stops[old]()
+		time.Sleep(3 * time.Second) // less than the TTL
+		if next := leader(observer); next == "" || next == old {
+			t.Errorf("after %s has shut down, the leader is %q", old, next)
+		}
+		if store.write(first, old) == nil {
+			t.Error("the store accepted a stale token")
+		}
+		for _, stop := range stops {
+			stop()
+			time.Sleep(2 * time.Second)
+		}
+		group.Wait()
+	})
+}
+
+func TestMetadataRequestsAndBroadcasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b")
+		a, b := c.Running()["a"], c.Running()["b"]
+		var atA, atB sync.Map
+		atB.Store("key", []byte("value"))
+		if err := errors.Join(serveCache(a, &atA), serveCache(b, &atB), publish(b, "b:8080")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		value, err := get(t.Context(), a, "b", "key")
+		if got := fmt.Sprint(addresses(a, "api"), holders(t.Context(), a, "key"), string(value), err); got != "[b:8080] [b]value<nil>" {
+			t.Errorf("got %s", got)
+		}
+		if err := invalidate(a, &atA, "key"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		if _, err := get(t.Context(), a, "b", "key"); !errors.Is(err, errNotFound) {
+			t.Errorf("after the invalidation, get returned %v", err)
+		}
+	})
+}
+
+func TestKeysProbesAndVoterChanges(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys")
+	if err := os.WriteFile(file, []byte("q1w2e3r4t5y6u7i8o9p0aA==\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	keys, err := loadKeys(file)
+	if err != nil || len(keys) != 1 {
+		t.Fatalf("%d keys, %v", len(keys), err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		muxes := map[string]*http.ServeMux{"a": {}, "b": {}, "c": {}}
+		checks := map[string]error{"b": errors.New("the database is down")}
+		c := nektontest.NewCluster(t, func(config nekton.Config) (*nekton.Node, error) {
+			config.Keys = keys
+			return startWithProbes(config, func(context.Context) error { return checks[config.Name] }, muxes[config.Name])
+		}, "a", "b", "c")
+		time.Sleep(10 * time.Second)
+		for name, want := range map[string]int{"a": http.StatusOK, "b": http.StatusServiceUnavailable} {
+			response := httptest.NewRecorder()
+			muxes[name].ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/cluster/ready", nil))
+			if response.Code != want {
+				t.Errorf("the readiness probe of %s responds with %d, want %d", name, response.Code, want)
+			}
+		}
+		muxes["d"] = &http.ServeMux{}
+		c.Start("d")
+		c.WaitAgreed()
+		err := replaceVoter(t.Context(), c.Running()["a"])
+		if got := c.Running()["b"].VoterList().Names; err != nil || !slices.Equal(got, []string{"a", "b", "d"}) {
+			t.Errorf("b has the voters %v, %v", got, err)
+		}
+	})
+}
+
+func TestFailuresAreLoggedWithTheirReasons(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b")
+		time.Sleep(5 * time.Second)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		a := c.Running()["a"]
+		time.AfterFunc(time.Second, c.Running()["b"].Kill)
+		var log bytes.Buffer
+		logFailures(ctx, a, slog.New(slog.NewJSONHandler(&log, nil)))
+		for _, want := range []string{`"member":"b","reason":{`, `"missing":["b"]`} {
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("the log lacks %s:\n%s", want, &log)
+			}
+		}
+	})
+}

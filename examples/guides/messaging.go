@@ -1,0 +1,72 @@
+package guides
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// An endpoint is the metadata that each member publishes.
+type endpoint struct {
+	Role, Addr string
+}
+
+func publish(node *nekton.Node, addr string) error {
+	return node.Set("endpoint", endpoint{Role: "api", Addr: addr})
+}
+
+// addresses returns the addresses of the live members with a role. It reads local memory only.
+func addresses(node *nekton.Node, role string) (addrs []string) {
+	for _, m := range node.Members() {
+		if e, err := nekton.Get[endpoint](m, "endpoint"); err == nil && e.Role == role {
+			addrs = append(addrs, e.Addr)
+		}
+	}
+	return addrs
+}
+
+var errNotFound = errors.New("not found")
+
+// serveCache registers the handlers, and only then tells peers that this member is serving.
+func serveCache(node *nekton.Node, cache *sync.Map) error {
+	node.Handle("get", func(m nekton.Message) ([]byte, error) {
+		if value, ok := cache.Load(string(m.Body)); ok {
+			return value.([]byte), nil
+		}
+		return nil, errNotFound
+	})
+	node.Handle("invalidate", func(m nekton.Message) ([]byte, error) {
+		cache.Delete(string(m.Body))
+		return nil, nil // the result of a broadcast handler is ignored
+	})
+	return node.Set("serving", true)
+}
+
+func get(ctx context.Context, node *nekton.Node, member, key string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	value, err := node.Ask(ctx, member, "get", []byte(key))
+	var remote *nekton.AnswerError
+	if errors.As(err, &remote) && remote.Text == errNotFound.Error() { // a handler's error arrives as text
+		return nil, errNotFound
+	}
+	return value, err
+}
+
+// holders returns the members that have a key.
+func holders(ctx context.Context, node *nekton.Node, key string) (names []string) {
+	for answer := range node.AskAll(ctx, node.Members(), "get", []byte(key)) {
+		if answer.Err == nil {
+			names = append(names, answer.Member.Name)
+		}
+	}
+	return names
+}
+
+func invalidate(node *nekton.Node, cache *sync.Map, key string) error {
+	cache.Delete(key) // the sender does not receive its own broadcast
+	return node.Broadcast("invalidate", []byte(key))
+}

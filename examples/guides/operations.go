@@ -1,0 +1,38 @@
+package guides
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/status"
+)
+
+// loadKeys reads a key file for Config.Keys or Node.SetKeys.
+func loadKeys(file string) ([][]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return nekton.ParseKeys(text)
+}
+
+// startWithProbes starts a node that is ready only while check passes, and serves /cluster/live and /cluster/ready on mux.
+func startWithProbes(config nekton.Config, check func(context.Context) error, mux *http.ServeMux) (*nekton.Node, error) {
+	config.Check = check // for example db.PingContext
+	node, err := nekton.Start(config)
+	if err != nil {
+		return nil, err
+	}
+	mux.Handle("/cluster/", status.Handler(node))
+	return node, nil
+}
+
+// replaceVoter replaces the voter c by d on every node.
+func replaceVoter(ctx context.Context, node *nekton.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return node.ChangeVoters(ctx, "a", "b", "d") // after ErrVoters, call it again to continue
+}
