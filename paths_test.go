@@ -23,13 +23,14 @@ func TestTriedPathsAreThoseOfOneProcess(t *testing.T) {
 			return a.Members[i].Path
 		}
 		c.nodes[2].Kill()
-		time.Sleep(time.Second)
+		c.until(time.Minute, "it is gone", func() bool { return len(c.nodes[0].Members()) == 2 })
 		if p := path(); !p.Bad() {
 			c.Errorf("a dead process is reached: %v", p)
 		}
 		c.nodes = c.nodes[:2]
 		c.start(func(cfg *nekton.Config) { cfg.Network = c.Host("n2") })
 		c.until(time.Second, "it is back", func() bool { return c.all(3) })
+		time.Sleep(time.Second) // the cached answer expires, but the paths are not tried again yet
 		if p := path(); p.Bad() {
 			c.Errorf("the next one is not reached: %v", p)
 		}
