@@ -307,7 +307,7 @@ func TestStreamsThatGetStuckAreLogged(t *testing.T) {
 		}
 		n := c.start(func(config *nekton.Config) { config.Join = []string{"silent"} })
 		time.Sleep(50 * time.Second)
-		if count := c.log.count("does the process there hang"); count != 1 || len(n.Members()) != 1 {
+		if count := c.log.count("the peer may be hung"); count != 1 || len(n.Members()) != 1 {
 			c.Errorf("it was logged %d times", count)
 		}
 	})

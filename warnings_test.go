@@ -126,7 +126,7 @@ func TestAnotherProgramIsNamed(t *testing.T) {
 				_, _ = io.WriteString(conn, "HTTP/1.1 400 Bad Request\r\n\r\n")
 			}, "the address belongs to another service"},
 			"swarm": {func(conn net.Conn) { _, _ = conn.Read(make([]byte, 1)) }, "the peer may be another service"},
-			"hangs": {func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }, "does the process there hang"},
+			"hangs": {func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }, "the peer may be hung"},
 		} {
 			serve(c, host, other.talk)
 			n := c.start(func(cfg *nekton.Config) { cfg.Join = []string{host} })
@@ -264,8 +264,8 @@ func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
 		}
 	}, func(c *cluster) {
 		_ = c.nodes[2].Set("large", make([]byte, 3000))
-		c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("(MTU)") > 0 })
-		if c.log.count("does the process there hang") > 0 || !c.all(3) {
+		c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("MTU black hole") > 0 })
+		if c.log.count("the peer may be hung") > 0 || !c.all(3) {
 			c.Errorf("members are %v", c.nodes[0].Members())
 		}
 	})

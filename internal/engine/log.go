@@ -13,12 +13,12 @@ import (
 // log tells why a packet could not be sent.
 func (e *Engine) log(err error, to probe.Peer) {
 	if err != nil && !errors.Is(err, net.ErrClosed) {
-		e.cfg.Logger.Debug("cannot send", "member", to.Name, "addr", to.Addr, "error", err)
+		e.cfg.Logger.Debug("nekton: cannot send a UDP packet", "member", to.Name, "addr", to.Addr, "error", err)
 	}
 }
 
 // errStuck means that a stream opened, and then carried nothing.
-var errStuck = errors.New("the stream got stuck")
+var errStuck = errors.New("TCP connection stalled")
 
 // complain logs that a stream got stuck. The system accepts connections for a process that hangs. But that process does not
 // answer packets either, so it is soon suspect.
@@ -27,9 +27,9 @@ func (e *Engine) complain(at netip.AddrPort) {
 	view := e.node.Core().View()
 	m := view.Get(view.Whose(at))
 	e.mu.Unlock()
-	message := "nekton: a stream opened and got stuck; does the process there hang, or lack file descriptors?"
+	message := "nekton: TCP connection timed out after connect; the peer may be hung or out of file descriptors"
 	if m.State == member.Alive {
-		message = "nekton: a stream got stuck, to a member that answers packets; does the path lose packets of full size (MTU), or many?"
+		message = "nekton: TCP connection stalled to a member that responds over UDP; check for an MTU black hole or heavy packet loss"
 	}
 	if e.pace.Due(message) {
 		e.cfg.Logger.Warn(message, "addr", at, "member", m.Name)
