@@ -55,7 +55,7 @@ func TestANodeThatJoinsDuringBroadcastsHandlesThemInOrder(t *testing.T) {
 }
 
 // Each case leaves e failed or left, and returns a node that has not seen it go. That node must list in Gone what a lists, with the
-// same time, or the sharding recipe of docs/programs.md gives the two different owners.
+// same time, or the sharding recipe of docs/sharding.md gives the two different owners.
 func TestANodeThatHasJustStartedKnowsWhoIsGone(t *testing.T) {
 	type cluster = nektontest.Cluster[*nekton.Node]
 	var seeds map[string][]string

@@ -13,7 +13,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// While their lists differ, members may choose other owners. docs/programs.md has the figures, which -v prints.
+// While their lists differ, members may choose other owners. docs/sharding.md has the figures, which -v prints.
 func TestOwnersDifferForSeconds(t *testing.T) {
 	type cluster = *nektontest.Cluster[*nekton.Node]
 	for _, change := range []struct {

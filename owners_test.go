@@ -28,9 +28,9 @@ func numbered(n int) []nekton.Member {
 
 const manyKeys = 20_000
 
-// Shares are even, and a newcomer takes only its own. docs/programs.md shows the figures.
+// Shares are even, and a newcomer takes only its own. docs/sharding.md shows the figures.
 func TestOwnersHaveEvenShares(t *testing.T) {
-	page, err := os.ReadFile("docs/programs.md")
+	page, err := os.ReadFile("docs/sharding.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestOwnersHaveEvenShares(t *testing.T) {
 		all := slices.Sorted(maps.Values(shares))
 		row := fmt.Sprintf("| %d | %d | %d to %d | %d |", n, manyKeys/n, all[0], all[n-1], moved)
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/programs.md has to say: %s", row)
+			t.Errorf("docs/sharding.md has to say: %s", row)
 		}
 	}
 }

@@ -113,18 +113,19 @@ func TestUsualValuesAreNotTooLarge(t *testing.T) {
 	test("small maps", list(60000, map[string]int{"load": 1, "age": 20}), get[[]map[string]int])
 }
 
-// The page about security has these limits in words.
+// docs/limits.md states these limits.
 func TestTheLimitsStandOnThePage(t *testing.T) {
-	page, err := os.ReadFile("docs/security.md")
+	page, err := os.ReadFile("docs/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		fmt.Sprintf("| one value | %d MiB, and %d MiB when", MaxValue>>20, maxDecoded>>20),
-		fmt.Sprintf("for each topic, and %d MiB for all", maxWaitingBytes>>20),
+		fmt.Sprintf("any other type | %d MiB |", MaxValue>>20),
+		fmt.Sprintf("| Memory of a decoded value | %d MiB |", maxDecoded>>20),
+		fmt.Sprintf("| Messages queued for all handlers | %d MiB or", maxWaitingBytes>>20),
 	} {
 		if !strings.Contains(string(page), want) {
-			t.Errorf("docs/security.md does not say %q", want)
+			t.Errorf("docs/limits.md does not say %q", want)
 		}
 	}
 }
