@@ -5,125 +5,128 @@ import (
 	"time"
 )
 
-// A Question says how much a node is to tell. The zero value asks for all that it knows.
+// A Question holds the options of a query. The zero value requests the node's complete view.
 type Question struct {
-	// Summary leaves out members that are alive and well, and the older half of what has happened. The answer of a
-	// large cluster is then a hundred times shorter.
+	// Summary omits healthy members and older changes, which makes the answer of a large cluster much smaller.
 	Summary bool `json:"summary,omitempty"`
-	// Try makes the node try out its ways to other members first: short and long packets, and streams. That takes a second.
-	// In a large cluster it tries some of them.
+	// Try makes the node first test its network paths to other members with small and large UDP packets and with TCP, and report the
+	// results in [Member.Path]. This takes up to about a second. In a large cluster, the node tests a sample of the members.
 	Try bool `json:"try,omitempty"`
-	// NoValues leaves out what members publish.
+	// NoValues omits the members' metadata.
 	NoValues bool `json:"noValues,omitempty"`
-	// Stranger leaves out, too, what programs have written. A node sets it for hosts without a member that have no key.
+	// Stranger omits metadata, the errors of health checks and the addresses of rejected senders. A node sets it for an
+	// unauthenticated client on a host that runs no member.
 	Stranger bool `json:"stranger,omitempty"`
-	// Of is the member that is to answer, if it is another one than the node that is asked. So it is enough to reach one node.
+	// Of names a member to which the queried node forwards the query, so that a client needs to reach only one node.
 	Of string `json:"of,omitempty"`
 	// Referred tells the [Source] that the address comes from another node's answer and not from the user. The Source then refuses
 	// addresses that it has no reason to dial, with [ErrNotDialed]. It is not sent.
 	Referred bool `json:"-"`
 }
 
-// An Answer is what one node knows. Durations are in nanoseconds when it is JSON.
+// An Answer is one node's view of the cluster. In JSON, durations are in nanoseconds.
 //
-// An answer has at most 16 MiB of JSON, of which values take about 4 MiB at most, shared equally among the members. A value is cut to
-// 1 KiB. If its encoding is longer than 4 KiB, only its size is shown, or the beginning of a string.
+// An answer is at most 16 MiB of JSON. Metadata takes at most about 4 MiB of that, divided equally among the members. Each value is
+// truncated to 1 KiB. If its encoding exceeds 4 KiB, only its size is shown, or the beginning if it is a string.
 type Answer struct {
 	Name    string         `json:"name"`
-	Addr    netip.AddrPort `json:"addr"`    // where others reach it
-	Release string         `json:"release"` // of nekton
-	Began   time.Time      `json:"began"`   // when it became a member
-	Time    time.Time      `json:"time"`    // its clock when it made this answer
+	Addr    netip.AddrPort `json:"addr"`    // the advertised address
+	Release string         `json:"release"` // the nekton version
+	Began   time.Time      `json:"began"`   // when the node started
+	Time    time.Time      `json:"time"`    // the node's wall clock when it produced this answer
 
-	// Settings are those that should be the same on all nodes, as texts, by their names in nekton.Config.
+	// Settings holds the settings that should be equal on all nodes, as text, keyed by their names in nekton.Config.
 	Settings map[string]string `json:"settings"`
-	Voters   []string          `json:"voters,omitempty"` // the members that count for the majority, sorted
-	Majority bool              `json:"majority"`         // it is in the majority
-	Keys     []string          `json:"keys,omitempty"`   // fingerprints of its keys; the first one encrypts
+	Voters   []string          `json:"voters,omitempty"` // the members that count toward quorum, sorted
+	Majority bool              `json:"majority"`         // the node has quorum
+	Keys     []string          `json:"keys,omitempty"`   // fingerprints of its encryption keys; the first key encrypts
 
 	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Older nodes omit it.
 	MissingVoters []string `json:"missingVoters,omitempty"`
 	// ConflictingVoters is another voter list that a quorum of its own members has. While there is one, this node has no quorum.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
-	Joined  bool          `json:"joined"`            // it knows the others, or there is nobody to join
+	Joined  bool          `json:"joined"`            // the node has joined the cluster, or has no seeds to join
 	Health  int           `json:"health"`            // the local health score: 0 is healthy, 7 the worst
-	Late    time.Duration `json:"late,omitempty"`    // how much too late its process was woken in the last minute, at worst
-	Alone   bool          `json:"alone,omitempty"`   // nobody answers it
-	Unheard bool          `json:"unheard,omitempty"` // others answer it, and cannot reach it
+	Late    time.Duration `json:"late,omitempty"`    // the longest delay of its timers in the last one to two minutes
+	Alone   bool          `json:"alone,omitempty"`   // the node is isolated: no peer acknowledges its probes
+	Unheard bool          `json:"unheard,omitempty"` // peers acknowledge its probes, but their probes do not reach it
 
-	// Truncated says that values, or in an extreme case healthy members, were left out to keep the answer within its limit. For more
-	// of one member's values, ask that member for a summary.
+	// Truncated reports that metadata, or in an extreme case healthy members, were omitted to keep the answer within its size
+	// limit. To get more of one member's metadata, request a summary from that member.
 	Truncated bool `json:"truncated,omitempty"`
 
-	Stranger bool      `json:"stranger,omitempty"` // what programs have written is left out: see Question
-	Summary  bool      `json:"summary,omitempty"`  // members that are alive and well are left out
-	Alive    int       `json:"alive"`              // how many members it holds alive, itself included
-	Table    uint64    `json:"table,string"`       // a hash of them: nodes that agree have the same
-	Members  []Member  `json:"members"`            // sorted by name; those that failed or left during the last day are among them
-	Unmet    []Unmet   `json:"unmet,omitempty"`    // who wants to be a member, and does not answer
-	Changes  []Change  `json:"changes"`            // what has happened, the latest last
-	Refused  []Refusal `json:"refused,omitempty"`  // what it has received and not taken, by reason
+	Stranger bool      `json:"stranger,omitempty"` // see Question.Stranger
+	Summary  bool      `json:"summary,omitempty"`  // see Question.Summary
+	Alive    int       `json:"alive"`              // the number of members that it sees as alive, including itself
+	Table    uint64    `json:"table,string"`       // a hash of the membership list; equal on nodes that agree
+	Members  []Member  `json:"members"`            // sorted by name; includes those that failed or left in the last day
+	Unmet    []Unmet   `json:"unmet,omitempty"`    // joining nodes that do not respond at their advertised address
+	Changes  []Change  `json:"changes"`            // recent changes, oldest first
+	Refused  []Refusal `json:"refused,omitempty"`  // rejected traffic, by reason
 }
 
 // The states of a [Member].
 const (
 	Alive   = "alive"
-	Suspect = "suspect" // it does not answer at the moment
-	Failed  = "failed"  // it did not answer for too long
-	Left    = "left"    // it said that it leaves
+	Suspect = "suspect" // it missed a probe and has not refuted the suspicion yet
+	Failed  = "failed"  // it was declared failed
+	Left    = "left"    // it left gracefully
 )
 
-// A Member is what one node knows about another, or about itself.
+// A Member is one entry in a node's membership list, which includes the node itself.
 type Member struct {
 	Name    string         `json:"name"`
-	Addr    netip.AddrPort `json:"addr"` // where this node reaches it
+	Addr    netip.AddrPort `json:"addr"` // the address at which this node reaches it
 	State   string         `json:"state"`
-	Since   time.Time      `json:"since"`             // when this node learned of that state
+	Since   time.Time      `json:"since"`             // when this node learned of the state
 	Why     *Why           `json:"why,omitempty"`     // why it is suspect or failed
-	Release string         `json:"release,omitempty"` // of nekton; empty if it has not told
-	Check   string         `json:"check,omitempty"`   // what its program says is wrong with it: see nekton.Config.Check
-	Names   netip.AddrPort `json:"names,omitzero"`    // the address that it gives to others, if this node reaches it at another one
+	Release string         `json:"release,omitempty"` // its nekton version, or empty if unknown
+	Check   string         `json:"check,omitempty"`   // the error from its nekton.Config.Check, if any
+	Names   netip.AddrPort `json:"names,omitzero"`    // its advertised address, if that differs from Addr
 
-	Heard     time.Time     `json:"heard"`               // when something last came from it
-	RoundTrip time.Duration `json:"roundTrip,omitempty"` // how long it takes to answer; 0: not measured yet
-	Path      Path          `json:"path,omitempty"`      // what does not get through to it: see Question.Try
+	Heard     time.Time     `json:"heard"`               // when this node last received traffic from it
+	RoundTrip time.Duration `json:"roundTrip,omitempty"` // the round-trip time, or 0 if not measured yet
+	Path      Path          `json:"path,omitempty"`      // the result of the last path test; see Question.Try
 
-	Foreign bool `json:"foreign,omitempty"` // it speaks memberlist's wire, and can tell nothing
+	Foreign bool `json:"foreign,omitempty"` // it uses memberlist's wire protocol and cannot be queried
 
-	Values map[string]any `json:"values,omitempty"` // what it publishes; long ones are cut. Strangers see none without a key
+	// Values is the member's metadata, truncated as described at [Answer]. After a query, numbers are float64, except for integers
+	// too large for that: see [Member.UnmarshalJSON].
+	Values map[string]any `json:"values,omitempty"`
 }
 
-// A Path says what a member did not answer when a node tried all ways to it.
+// A Path is the result of testing the network path to a member. See [Question.Try].
 type Path string
 
+// The results of a path test.
 const (
 	Untried   Path = ""
-	Good      Path = "good"       // it has answered everything
-	NoPackets Path = "no packets" // it answers by TCP only
-	NoStreams Path = "no streams" // it answers by UDP only
-	NoLong    Path = "no long"    // it answers short packets only
-	Refusing  Path = "refuses"    // its host says that nothing listens there
-	Rejecting Path = "rejects"    // it has other keys, or belongs to another cluster
-	Hanging   Path = "hangs"      // its host accepts a connection, and nothing answers
-	Nothing   Path = "nothing"    // it did not answer anything
+	Good      Path = "good"       // all probes were acknowledged
+	NoPackets Path = "no packets" // only TCP works
+	NoStreams Path = "no streams" // only UDP works
+	NoLong    Path = "no long"    // large packets are dropped (MTU black hole)
+	Refusing  Path = "refuses"    // the connection was refused
+	Rejecting Path = "rejects"    // the member has different keys or belongs to another cluster
+	Hanging   Path = "hangs"      // TCP connects, but there is no response
+	Nothing   Path = "nothing"    // no response over UDP or TCP
 )
 
-// Bad reports whether something did not get through.
+// Bad reports whether the path was tested and a probe failed.
 func (p Path) Bad() bool { return p != Untried && p != Good }
 
-// A Why says why a node holds a member suspect or failed.
+// A Why is the evidence on which a node, the observer, sees a member as suspect or failed.
 type Why struct {
-	Accusers []string      `json:"accusers,omitempty"` // who got no answer from it, the first one first
-	Waited   time.Duration `json:"waited,omitempty"`   // how long it had to object before it was failed
-	Refused  bool          `json:"refused,omitempty"`  // its host refused a connection, so nothing listens there
+	Accusers []string      `json:"accusers,omitempty"` // the members whose probes it missed, in order of reporting
+	Waited   time.Duration `json:"waited,omitempty"`   // how long it had to refute before it was declared failed
+	Refused  bool          `json:"refused,omitempty"`  // its host refused a TCP connection
 	Others   bool          `json:"others,omitempty"`   // other members were suspect at the same time
-	Alone    bool          `json:"alone,omitempty"`    // nobody at all answered this node
-	Told     bool          `json:"told,omitempty"`     // others said first that it has failed
-	Health   int           `json:"health,omitempty"`   // the health score of this node when it got no answer
+	Alone    bool          `json:"alone,omitempty"`    // the observing node got no ack from any member
+	Told     bool          `json:"told,omitempty"`     // a peer declared it failed first
+	Health   int           `json:"health,omitempty"`   // the observing node's local health score at the time
 }
 
-// A Change is something that has happened to a member, or to the node itself.
+// A Change is an entry in a node's history of membership and quorum changes.
 type Change struct {
 	Time   time.Time      `json:"time"`
 	Member string         `json:"member"`
@@ -132,30 +135,30 @@ type Change struct {
 	Why    *Why           `json:"why,omitempty"`
 }
 
-// What happens besides a new state.
+// The values of [Change.What], in addition to the states.
 const (
 	Started   = "started" // the node itself
 	Joined    = "joined"
 	Returned  = "came back"
 	Restarted = "restarted"
 	Moved     = "moved"
-	Rivalled  = "has a rival" // another process has the name of this node
+	Rivalled  = "has a rival" // name conflict: another process has the name of this node
 	Gained    = "gained the majority"
 	Lost      = "lost the majority"
 )
 
-// An Unmet says that it is a member, and does not answer at the address that it names.
+// An Unmet is a node that is trying to join but does not respond at its advertised address.
 type Unmet struct {
 	Name string         `json:"name"`
-	Addr netip.AddrPort `json:"addr"` // that it names
-	Time time.Time      `json:"time"` // when it was last asked in vain
+	Addr netip.AddrPort `json:"addr"` // the advertised address
+	Time time.Time      `json:"time"` // when the last probe failed
 }
 
-// A Refusal is what a node has received and not taken, for one reason.
+// A Refusal counts the traffic that a node has rejected for one reason.
 type Refusal struct {
-	Reason string     `json:"reason"` // as in the metric nekton_refused_total
-	Cause  string     `json:"cause"`  // what that means in most cases
+	Reason string     `json:"reason"` // the label of the metric nekton_refused_total
+	Cause  string     `json:"cause"`  // the most likely cause
 	Count  uint64     `json:"count"`
-	From   netip.Addr `json:"from,omitzero"` // of the last one
+	From   netip.Addr `json:"from,omitzero"` // the most recent sender
 	Time   time.Time  `json:"time"`
 }

@@ -12,51 +12,61 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// A Source asks nodes what they know. A nekton.Node is one, and so is a nekton.Config.
+// A Source sends queries to nodes. Both *nekton.Node and nekton.Config implement it.
 type Source interface {
-	// Inspect returns the answer of the node at an address, "host:port". If that is empty, it is the answer of the Source
-	// itself, or of the first node that answers.
+	// Inspect queries the node at address, which has the form "host:port". If address is empty, it returns the answer of the Source
+	// itself, or of the first seed that responds.
 	Inspect(ctx context.Context, address string, q Question) (Answer, error)
 }
 
-// Why there is no answer. Each text says what the process that asks has seen.
+// Errors of a query. Test for them with [errors.Is], and display them with [Explain]. Forwarding nodes send the texts of the first
+// five over the wire, where clients compare them, so those texts never change.
 var (
+	// ErrSilent means that the node is running, but its version of nekton does not support queries.
 	ErrSilent = errors.New("it runs, and its release of nekton cannot answer yet")
-	ErrEnded  = errors.New("nothing listens there, so the process has ended")
-	ErrHangs  = errors.New("its host accepts a connection, and the process does not answer: it is stopped, hangs or is very busy")
-	ErrWire   = errors.New("it speaks memberlist's wire, on which nobody can tell more")
-	ErrOther  = errors.New("it hangs up without an answer, so it is no node on nekton's own wire")
-	ErrShort  = errors.New("it answers, and its long packets get lost: something on the way drops those above some size (MTU)")
+	// ErrEnded means that the connection was refused, usually because the process has exited.
+	ErrEnded = errors.New("nothing listens there, so the process has ended")
+	// ErrHangs means that the host accepted the connection but the process did not respond: it is paused, hung or overloaded.
+	ErrHangs = errors.New("its host accepts a connection, and the process does not answer: it is stopped, hangs or is very busy")
+	// ErrNoHost means that connecting timed out: the host is down, or the network drops the traffic.
 	ErrNoHost = errors.New("no connection, so the host is down, or a network or firewall on the way")
+	// ErrTooLarge means that the answer exceeds the size limit described at [Answer].
+	ErrTooLarge = errors.New("its answer exceeds the size limit")
 
-	ErrTooLarge  = errors.New("its answer exceeds the size limit")
+	// ErrWire means that the member uses memberlist's wire protocol.
+	ErrWire = errors.New("the node uses memberlist's wire protocol, which does not support queries")
+	// ErrOther means that whatever listens at the address does not speak nekton's wire protocol.
+	ErrOther = errors.New("no valid response; the peer does not speak nekton's wire protocol")
+	// ErrShort means that the node responds to a small request, but its full answer does not arrive.
+	ErrShort = errors.New("the node responds, but large packets are dropped (MTU black hole)")
+	// ErrNotDialed means that the Source declined to dial an address. See [Question.Referred].
 	ErrNotDialed = errors.New("not dialed, because only another node vouches for that address")
 )
 
-// A Cluster is what all nodes say together.
+// A Cluster holds the replies of all nodes to a query.
 type Cluster struct {
-	Nodes []Reply // the one that was asked first, and then all others by name
+	Nodes []Reply // the node that was queried first, followed by the others sorted by name
 }
 
-// A Reply is what one node says, or why it says nothing.
+// A Reply is one node's answer, or the error of the query to it.
 type Reply struct {
 	Answer
-	Err   error         // then the Answer has only the name and the address
-	Ahead time.Duration // how far its clock is ahead of ours
+	Err   error         // if not nil, only Name and Addr are set in the Answer
+	Ahead time.Duration // how far the node's wall clock is ahead of the local one
 }
 
 const (
-	patience = 4 * time.Second // for each question: the node that is asked may try out its ways first, and then pass the question on
-	alone    = 2 * time.Second // for a member that no other one reaches
-	atOnce   = 12              // members that are asked at a time
+	patience = 4 * time.Second // timeout of each query, which may include a path test and forwarding
+	alone    = 2 * time.Second // timeout of a direct query to a member that the first node cannot reach
+	atOnce   = 12              // concurrent queries
 )
 
-// AskAll asks all members that any of them knows, also those that were called failed. They try out their ways to each other first.
-// The first answer is whole, and the others are summaries. The error says why there is no first answer, or that ctx was cancelled. If
-// its deadline passes, those who have not answered have errors.
+// AskAll queries every member that any node lists, including failed ones, and has each test its network paths first. The first answer
+// is complete, and most others are summaries. AskAll returns an error only if the first query fails or ctx is canceled. If the deadline
+// of ctx passes, the nodes that have not responded have an error in their [Reply].
 //
-// The node that is asked first passes the questions on. So it is enough to reach that one, as through a port that kubectl
-// forwards. Members that it does not reach are asked directly.
+// The first node forwards the queries, so it is enough to reach that one, for example through kubectl port-forward. Members that it
+// cannot reach are queried directly.
 func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 	first := ask(ctx, from, "", Question{Try: true, NoValues: true})
 	if first.Err != nil {
@@ -130,7 +140,7 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 		}
 	}
 	if r.Err == nil && r.Name != m.Name {
-		r.Err = fmt.Errorf("%s lives at %v now", logs.Word(r.Name), m.Addr)
+		r.Err = fmt.Errorf("a different node, %s, now listens at %s", logs.Word(r.Name), logs.Word(m.Addr.String()))
 	}
 	if r.Err != nil {
 		r.Answer = Answer{Name: m.Name, Addr: m.Addr}
@@ -138,7 +148,7 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 	return r
 }
 
-// live is how many members a node holds alive or suspect.
+// live is the number of members that a node sees as alive or suspect.
 func (a *Answer) live() int {
 	n := a.Alive
 	for _, m := range a.Members {
@@ -158,7 +168,7 @@ func ask(ctx context.Context, from Source, address string, q Question) (r Reply)
 	return r
 }
 
-// Sees returns what a node says about a member. A summary has only itself, and members that are not well.
+// Sees returns the answer's entry for a member. A summary lists only the node itself and members with a problem.
 func (a *Answer) Sees(name string) (m Member, ok bool) {
 	i, ok := slices.BinarySearchFunc(a.Members, name, func(m Member, name string) int { return cmp.Compare(m.Name, name) })
 	if !ok {

@@ -42,33 +42,33 @@ func TestTheDoctorNamesTheCause(t *testing.T) {
 		want  string // of e; empty: all is well
 	}{
 		{"nothing", func(*world) {}, ""},
-		{"killed", func(w *world) { w.nodes["e"].Kill() }, "the process has ended"},
+		{"killed", func(w *world) { w.nodes["e"].Kill() }, "Process exited: e (10.0.0.5:7946), declared failed 2"},
 		{"left", func(w *world) { _ = w.nodes["e"].Close() }, ""},
-		{"stands still", func(w *world) { w.Pause("e") }, "does not answer"},
-		{"cut off", func(w *world) { w.Split([]string{"e"}) }, "neither packets nor connections"},
-		{"other voters", func(w *world) { w.nodes["e"].SetVoters("a", "b") }, "Voters"},
+		{"stands still", func(w *world) { w.Pause("e") }, "Process unresponsive: e (10.0.0.5:7946)"},
+		{"cut off", func(w *world) { w.Split([]string{"e"}) }, "Host unreachable: e (10.0.0.5:7946)"},
+		{"other voters", func(w *world) { w.nodes["e"].SetVoters("a", "b") }, "Quorum lost on e: conflicting Voters"},
 		{"another timing", func(w *world) {
 			_ = w.nodes["e"].Close()
 			w.start("e", func(c *nekton.Config) { c.Timing.ProbeInterval = 2 * time.Second })
-		}, "ProbeInterval is 2s, and 1s at a, b, c and d"},
+		}, "Configuration mismatch: ProbeInterval is 2s on e (10.0.0.5:7946), but 1s on a,b,c,d"},
 		{"a wrong Advertise", func(w *world) {
 			_ = w.nodes["e"].Close()
 			w.start("e", func(c *nekton.Config) { c.Advertise = "10.0.0.77:7946" })
-		}, "says that it lives at 10.0.0.77:7946, and nobody reaches it there"},
+		}, "e advertises 10.0.0.77:7946, but peers reach it only at 10.0.0.5:7946"},
 		{"a wrong port", func(w *world) {
 			_ = w.nodes["e"].Close()
 			w.start("f", func(c *nekton.Config) { c.Name, c.Advertise = "e", "10.0.0.6:7000" })
-		}, "does not answer at 10.0.0.6:7000"},
+		}, "e cannot join. No response at the advertised address 10.0.0.6:7000"},
 		{"another key", func(w *world) {
 			w.nodes["e"].Kill()
 			w.start("e", func(c *nekton.Config) { c.Keys = [][]byte{[]byte("0123456789abcdef")} })
-		}, "has other keys"},
+		}, "Key or cluster mismatch: e ("},
 		{"not well", func(w *world) {
 			_ = w.nodes["e"].Close()
 			w.start("e", func(c *nekton.Config) {
 				c.Check = func(context.Context) error { return fmt.Errorf("the disk is full") }
 			})
-		}, "the disk is full"},
+		}, "Health check failing: e (10.0.0.5:7946). Config.Check reports: the disk is full"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestTheDoctorNamesNothingElse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := cluster.Findings(nil); len(found) != 1 || !strings.Contains(found[0].String(), "e: ") {
+		if found := cluster.Findings(nil); len(found) != 1 || !strings.Contains(found[0].String(), ": e (") {
 			t.Errorf("got %v", found)
 		}
 		if why := strings.Join(cluster.Why("e"), "\n"); strings.Contains(why, "is alive") {

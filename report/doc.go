@@ -1,27 +1,28 @@
-// Package report says what a node of nekton knows: who is there, why a member is not, and what is wrong.
+// Package report describes a node's view of its cluster and diagnoses problems: which members are alive, why a member was declared
+// failed, and what is misconfigured or unreachable. The nekton command and the dashboard in package status are built on it.
 //
-// There is one question, "what do you know?", and one answer, an [Answer]. It is JSON on the wire, and later releases add
-// fields. A [nekton.Node] answers it for itself, and asks any other node:
+// There is one kind of query, and its response is an [Answer]. The response is JSON on the wire, and later versions only add fields.
+// A [nekton.Node] reports its own view and can query any other node:
 //
 //	answer := node.Report()
 //	answer, err := node.Inspect(ctx, "10.0.0.7:7946", report.Question{})
 //
-// A program that is no member asks by a [nekton.Config], of which Join, Keys and Network count:
+// An application that is not a member queries through a [nekton.Config], which needs only Join, and Keys if the cluster is encrypted:
 //
 //	answer, err := nekton.Config{Join: []string{"10.0.0.7"}}.Inspect(ctx, "", report.Question{})
 //
-// Both are a [Source], and so they can ask all nodes. What these say together is a [Cluster]:
+// Both implement [Source], so [AskAll] can use either to collect the answers of all nodes in a [Cluster]:
 //
 //	cluster, err := report.AskAll(ctx, node)
-//	for _, f := range cluster.Findings(nil) { // what is wrong, the worst first
-//		fmt.Println(f)
+//	for _, f := range cluster.Findings(nil) { // the most severe first
+//		fmt.Println(f.What, f.Do)
 //	}
 //
-// All sentences for people are made here, so that the commands nekton why and nekton doctor say the same as a page. Texts
-// that other nodes have written are quoted in them if they are odd. The fields of an Answer have them as they came.
+// In the sentences that this package produces, text from peers is quoted if it contains unprintable characters, so they are safe to
+// print on a terminal. The fields of an Answer hold that text unmodified.
 //
-// Every node on nekton's own wire answers at the port that it has anyway, also if its program uses package gossip. Nodes of
-// the first release do not; the error is then [ErrSilent].
+// Every node that uses nekton's own wire protocol serves queries on its cluster port, including applications built on package gossip.
+// Nodes of versions that predate queries do not; the error is then [ErrSilent].
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config

@@ -10,13 +10,13 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// The values of [Finding.Kind]. They occur only in clusters with voters.
+// The values of [Finding.Kind] for findings about the whole cluster.
 const (
 	// QuorumLost means that nodes have no quorum. Members are the missing voters if their absence leaves every node that answered
 	// without quorum, and otherwise the nodes without it.
 	QuorumLost = "quorum lost"
 	// Partition means that groups of nodes answered the query but do not see each other. Members are the nodes without quorum or, if
-	// all have it, the nodes outside the first group.
+	// all have it or there are no voters, the nodes outside the first group.
 	Partition = "partition"
 	// QuorumAtRisk is a note: one more failure loses quorum. Members are the voters that still count.
 	QuorumAtRisk = "quorum at risk"
@@ -54,19 +54,16 @@ func quorumLine(groups []*group) string {
 	return "Quorum: " + cmp.Or(strings.Join(holders, " and "), "none")
 }
 
-// sides numbers the sides of a partition, starting with 0 for that of the first node. It returns nil if no node has voters.
+// sides numbers the sides of a partition, starting with 0 for that of the first node.
 //
 // A side consists of a node with a full answer and the nodes that it sees as live and that do not see it as failed. AskAll fetches
 // a full answer from every node that the first one does not see as live, so each side has one.
 func (c *Cluster) sides() map[string]int {
-	answered, hasVoters := map[string]*Reply{}, false
+	answered := map[string]*Reply{}
 	for i := range c.Nodes {
 		if r := &c.Nodes[i]; r.Err == nil {
-			answered[r.Name], hasVoters = r, hasVoters || len(r.Voters) > 0
+			answered[r.Name] = r
 		}
-	}
-	if !hasVoters {
-		return nil
 	}
 	side, next := map[string]int{}, 0
 	for i := range c.Nodes {
@@ -140,8 +137,9 @@ func (a *Answer) countVoters() (present, missing []string) {
 	return present, missing
 }
 
-// quorumFindings returns the problems with quorum, the worst first, and the notes about it.
-func (s *survey) quorumFindings() (problems, notes []Finding) {
+// quorumFindings returns the problems with quorum and partitions, the worst first, and the notes about quorum. Without voters, a
+// partition counts only if the earlier survey, if any, shows one too.
+func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 	groups := s.groups(s.side)
 	sidesWithQuorum := map[int]bool{}
 	for _, g := range groups {
@@ -162,7 +160,7 @@ func (s *survey) quorumFindings() (problems, notes []Finding) {
 			problems = append(problems, s.quorumLost(g, g.names))
 		}
 	}
-	if f, found := s.partition(groups); found {
+	if f, found := s.partition(groups); found && (len(groups) > 0 || earlier == nil || earlier.isSplit()) {
 		problems = append(problems, f)
 	}
 	return problems, notes
@@ -223,7 +221,7 @@ func (s *survey) partition(groups []*group) (f Finding, found bool) {
 			sides = append(sides, nil)
 		}
 		sides[side] = add(sides[side], r.Name)
-		if !r.Majority {
+		if !r.Majority && len(groups) > 0 {
 			withoutQuorum = add(withoutQuorum, r.Name)
 		}
 		if side > 0 {
@@ -242,12 +240,20 @@ func (s *survey) partition(groups []*group) (f Finding, found bool) {
 	if len(sides) > 2 {
 		what = fmt.Sprintf("%d groups cannot reach each other: %s", len(sides), strings.Join(sets, " "))
 	}
-	f = Finding{Kind: Partition, Members: withoutQuorum, What: "Network partition: " + what + ". " + quorumLine(groups)}
+	f = Finding{Kind: Partition, Members: withoutQuorum, What: "Network partition: " + what}
+	if len(groups) > 0 {
+		f.What += ". " + quorumLine(groups)
+	}
 	f.Do = "check firewalls and routes between the groups; UDP and TCP must be open in both directions"
 	if len(withoutQuorum) == 0 {
 		f.Members = outside
 	}
 	return f, true
+}
+
+func (s *survey) isSplit() bool {
+	_, found := s.partition(nil)
+	return found
 }
 
 const isUnreachable = "unreachable"

@@ -61,13 +61,14 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 		{name: "one voter has crashed and one never started", voters: []string{"n1", "n2", "x"}, quorum: "none",
 			fault: func(w *world) { w.nodes["n2"].Kill() },
 			want: []string{
-				"Quorum lost on n1,n3,n4,n5: 1 of 3 voters available, 2 needed. Missing: n2 (process exited); x (not a member)", "n2: ",
+				"Quorum lost on n1,n3,n4,n5: 1 of 3 voters available, 2 needed. Missing: n2 (process exited); x (not a member)",
+				"Process exited: n2 (",
 			}},
 		{name: "a partition, seen from outside", voters: all, fault: split(all[3:]), outside: true, quorum: "n1,n2,n3 (3 of 5 voters)",
 			want: []string{"Network partition: {n1,n2,n3} cannot reach {n4,n5}. Quorum: n1,n2,n3 (3 of 5 voters)", "One more failure"}},
 		{name: "a partition, seen from the minority", voters: all, fault: split(all[:2]), quorum: "none",
 			want: []string{"Quorum lost on n1,n2: 2 of 5 voters available, 3 needed. Missing: n3,n4,n5 (unreachable). " +
-				"If this is a network partition, {n3,n4,n5} may have quorum", "each of n3, n4 and n5: "}},
+				"If this is a network partition, {n3,n4,n5} may have quorum", "Host unreachable: n3 (10.0.0.3:7946), n4 (10.0.0.4:7946), n5 ("}},
 		{name: "a partition into equal halves", voters: all[:4], outside: true, quorum: "none",
 			fault: func(w *world) { leave("n5")(w); w.Split(all[:2]) },
 			want:  []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
@@ -75,8 +76,11 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
 			want: []string{
 				"Quorum lost on n1,n2,n3: conflicting Voters. The list there is {n1,n2,n3}, but {n4,n5}",
-				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2,n3}", "each of n4 and n5: Voters is",
+				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2,n3}",
+				"Configuration mismatch: Voters is n4,n5 on n4 (10.0.0.4:7946), n5 (10.0.0.5:7946), but n1,n2,n3 on n1,n2,n3",
 			}},
+		{name: "a partition without voters", fault: split(all[3:]), outside: true, healthy: true, // until a second look confirms it
+			want: []string{"Network partition: {n1,n2,n3} cannot reach {n4,n5}"}},
 		{name: "no voters", fault: leave("n3", "n4", "n5"), healthy: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -109,23 +109,7 @@ func Short(d time.Duration) string {
 	return fmt.Sprintf("%d d", d/(24*time.Hour))
 }
 
-// some names a few members, and counts the rest.
-func some(names []string) string {
-	const few = 5
-	var words []string
-	for _, name := range names[:min(len(names), few+1)] {
-		words = append(words, logs.Word(name))
-	}
-	switch n := len(names); {
-	case n > few+1:
-		return fmt.Sprintf("%s and %d others", strings.Join(words[:few], ", "), n-few)
-	case n > 1:
-		return strings.Join(words[:n-1], ", ") + " and " + words[n-1]
-	}
-	return strings.Join(words, "")
-}
-
-// verb returns the form of a verb for some names.
+// verb returns the singular or plural form, depending on the number of names.
 func verb(names []string, one, many string) string {
 	if len(names) == 1 {
 		return one
@@ -133,7 +117,7 @@ func verb(names []string, one, many string) string {
 	return many
 }
 
-// add returns names with another one, in order and once.
+// add inserts a name into a sorted set.
 func add(names []string, name string) []string {
 	if i, found := slices.BinarySearch(names, name); !found {
 		return slices.Insert(names, i, name)

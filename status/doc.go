@@ -1,5 +1,6 @@
-// Package status shows a running cluster on a page: who believes what of whom, what is wrong and why, what has happened, and
-// what each member publishes. The page asks all members, so one of them that serves it is enough:
+// Package status serves a live dashboard of a cluster, and liveness and readiness endpoints for Kubernetes. The dashboard shows each
+// node's view of the others, the findings of nekton doctor, recent events, and each member's metadata. It queries all members, so only
+// one of them needs to serve it:
 //
 //	node, err := nekton.Start(nekton.Config{Join: []string{"10.0.0.7"}})
 //	if err != nil {
@@ -8,32 +9,33 @@
 //	http.Handle("/cluster/", status.Handler(node))
 //	log.Fatal(http.ListenAndServe(":8080", nil))
 //
-// The command nekton page serves the same page for a cluster whose programs do not. A [nekton.Config] takes the place of the node
-// in a program that is no member.
+// The command nekton page serves the same dashboard without any change to the application. An application that is not a member passes
+// a [nekton.Config] in place of the node.
 //
-// # Paths
+// # Endpoints
 //
-// The last part of the path counts, so the handler can be anywhere:
+// Only the last element of the path is significant, so the handler can be mounted anywhere:
 //
-//	/cluster/              the page
-//	/cluster/report.json   what this node knows, as a [report.Answer]
-//	/cluster/live          the health answers for Kubernetes
-//	/cluster/ready
+//	/cluster/              the dashboard
+//	/cluster/report.json   this node's view, as a [report.Answer]
+//	/cluster/live          liveness probe
+//	/cluster/ready         readiness probe
 //
-// live answers 200 as long as the node runs, and 503 when it is closed, for example because another process has taken its name. It does
-// not depend on other members. So Kubernetes restarts nothing because the network is cut.
+// live returns 200 while the node is running, and 503 once it is closed, for example because another process has taken its name. It
+// does not depend on other members, so a network partition does not make Kubernetes restart pods.
 //
-// ready answers 200 from the moment when the node has joined the cluster: it has met another member and knows all that this one
-// knew, or there is nobody to meet. So a rolling update waits for each process before it ends the next one. ready also answers
-// 503 until the first Config.Check has passed, and while it fails. It does not wait for the majority, because Kubernetes starts the
-// second pod of a StatefulSet when the first one is ready. The headless service that Config.Join names needs
-// publishNotReadyAddresses, or no pod finds another one.
+// ready returns 200 once the node has joined the cluster, which means that it has synchronized with another member or has no seeds to
+// join. A rolling update therefore waits for each pod to join before it stops the next. ready also returns 503 until Config.Check has
+// passed for the first time, and whenever it fails. It does not wait for quorum, because Kubernetes starts the second pod of a
+// StatefulSet only when the first is ready. Set publishNotReadyAddresses on the headless service in Config.Join, or the pods cannot
+// discover each other.
 //
-// # Who can read it
+// # Security
 //
-// Whoever reaches the server can read what the members publish. Pages of other sites cannot. So there is no page under a host name,
-// except localhost and the names that [Handler] was given: somebody else could own the name, and let it lead to this server. What
-// members publish is shown as text, and the browser gets all files of the page from this handler.
+// The handler does no authentication: any client that reaches the server can read the members' metadata. Scripts on other websites
+// cannot. To prevent DNS rebinding, the handler responds with 421 unless the Host header is an IP address, localhost, or one of the
+// hosts passed to [Handler]; live and ready are exempt. Metadata is always rendered as text, and the dashboard loads nothing from
+// other origins.
 //
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config
 package status

@@ -29,10 +29,11 @@ type handler struct {
 	joined atomic.Bool // ready was true once
 }
 
-// Handler serves the page of a cluster, and the answers that the package names. Usually, from is the [nekton.Node] of the program.
-// It can be used concurrently, and does nothing while nobody asks. If from is nil, it answers 503 to every request.
+// Handler returns a handler for the dashboard and the other endpoints in the package documentation. from is usually the application's
+// [nekton.Node]; if it is nil, every request gets a 503. The handler is safe for concurrent use and does no work between requests.
 //
-// Browsers reach it by an IP address or localhost. For other names, such as that of an Ingress, list them as hosts: "status.example.com".
+// The dashboard is served only under IP addresses and localhost. List any other host names, such as that of an Ingress, in hosts:
+// "status.example.com".
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 func Handler(from report.Source, hosts ...string) http.Handler {
@@ -48,7 +49,7 @@ func Handler(from report.Source, hosts ...string) http.Handler {
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "this page can only be read", http.StatusMethodNotAllowed)
+		http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
 		return
 	}
 	for name, value := range headers {
@@ -64,7 +65,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !h.knows(r.Host) {
-		http.Error(w, "Open this page by an IP address or localhost. For another name, the program has to give it to status.Handler.",
+		http.Error(w, "Host not allowed. Use an IP address or localhost, or pass this host name to status.Handler.",
 			http.StatusMisdirectedRequest)
 		return
 	}
@@ -129,7 +130,7 @@ func (h *handler) member(ctx context.Context, name string) (m member, err error)
 
 func (h *handler) live(w http.ResponseWriter, r *http.Request) {
 	_, err := h.all.from.Inspect(r.Context(), "", report.Question{Summary: true, NoValues: true})
-	health(w, err == nil, "the node does not run")
+	health(w, err == nil, "the node is not running")
 }
 
 func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
@@ -140,7 +141,7 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 	self, _ := a.Sees(a.Name)
 	switch {
 	case err != nil:
-		health(w, false, "the node does not run")
+		health(w, false, "the node is not running")
 	case !h.joined.Load():
 		health(w, false, "the node has not joined yet")
 	default:
@@ -163,7 +164,7 @@ func reply(w http.ResponseWriter, answer any, err error) {
 		err = marshalErr
 	}
 	if err != nil {
-		http.Error(w, logs.Sentence(err.Error()), http.StatusBadGateway)
+		http.Error(w, logs.Sentence(report.Explain(err)), http.StatusBadGateway)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

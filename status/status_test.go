@@ -119,7 +119,7 @@ func TestThePageShowsWhoBelievesWhatOfWhom(t *testing.T) {
 	for _, n := range look(t, status.Handler(f)).Nodes {
 		got[n.Name] = fmt.Sprintf("%v %s %v", n.Runs, n.Note, n.Holds)
 	}
-	want := map[string]string{"a": "true  map[c:failed]", "b": "true  map[c:suspect]", "c": "false ended map[]", "d": "true  map[]"}
+	want := map[string]string{"a": "true  map[c:failed]", "b": "true  map[c:suspect]", "c": "false exited map[]", "d": "true  map[]"}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}

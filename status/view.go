@@ -166,15 +166,15 @@ func note(r *report.Reply) string {
 	self, _ := r.Sees(r.Name)
 	switch {
 	case errors.Is(r.Err, report.ErrEnded):
-		return "ended"
+		return "exited"
 	case errors.Is(r.Err, report.ErrSilent):
-		return "old release"
+		return "old version"
 	case errors.Is(r.Err, report.ErrWire):
-		return "on memberlist's wire"
+		return "memberlist"
 	case r.Err != nil:
-		return "no answer"
+		return "no reply"
 	case self.Check != "":
-		return "not well"
+		return "unhealthy"
 	}
 	return ""
 }

@@ -97,7 +97,7 @@ func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
 		want string
 	}{
 		{nil, exitOK, "Healthy: a is the only member."},
-		{[]string{"127.0.0.1:1"}, exitFailed, "a: runs alone, and has not reached any of the nodes that it is to join"}, // nobody listens there
+		{[]string{"127.0.0.1:1"}, exitFailed, ") has not reached any of its seeds"}, // nothing listens there
 	} {
 		node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", Join: test.join, Logger: quiet()})
 		if err != nil {

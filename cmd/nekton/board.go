@@ -44,7 +44,7 @@ type measurement struct {
 	theory     span
 }
 
-// The colours of a terminal, by their numbers.
+// The colors of a terminal, by their numbers.
 const (
 	bold   = "1"
 	dim    = "2"
@@ -54,12 +54,12 @@ const (
 	cyan   = "36"
 )
 
-// ink colours a text on a terminal.
-func (b *board) ink(colour, text string) string {
+// ink colors a text on a terminal.
+func (b *board) ink(color, text string) string {
 	if b.terminal == nil || os.Getenv("NO_COLOR") != "" {
 		return text
 	}
-	return "\x1b[" + colour + "m" + text + "\x1b[0m"
+	return "\x1b[" + color + "m" + text + "\x1b[0m"
 }
 
 // open takes over the terminal: another screen, without cursor and without wrapping.
@@ -78,16 +78,16 @@ func (b *board) close(err error) {
 	if err != nil {
 		fmt.Fprintf(b.out, "\n%s\n", strings.Join(b.table(), "\n"))
 	}
-	fmt.Fprintf(b.out, "\n%-10s %-36s %9s  %s\n", "step", "what", "took", "theory")
+	fmt.Fprintf(b.out, "\n%-10s %-40s %9s  %s\n", "step", "time until", "measured", "expected")
 	for _, m := range b.measured {
-		line := fmt.Sprintf("%-10s %-36s %9s  %v", m.step, m.what, short(m.took), m.theory)
+		line := fmt.Sprintf("%-10s %-40s %9s  %v", m.step, m.what, short(m.took), m.theory)
 		if !m.fits() {
-			line = b.ink(yellow, line+"  ← not as predicted")
+			line = b.ink(yellow, line+"  ← outside the expected range")
 		}
 		fmt.Fprintln(b.out, line)
 	}
 	if err == nil {
-		fmt.Fprintln(b.out, "\n"+b.ink(green, fmt.Sprintf("All %d steps were seen, in %s.", len(b.steps), short(time.Since(b.began)))))
+		fmt.Fprintln(b.out, "\n"+b.ink(green, fmt.Sprintf("All %d steps passed in %s.", len(b.steps), short(time.Since(b.began)))))
 	}
 }
 
@@ -134,11 +134,11 @@ func (b *board) say(at time.Time, format string, args ...any) {
 
 func (b *board) measure(m measurement) {
 	b.flush()
-	colour := green
+	color := green
 	if !m.fits() {
-		colour = yellow
+		color = yellow
 	}
-	b.write(time.Now(), "  "+b.ink(colour, fmt.Sprintf("→ %s: %s (theory: %v)", m.what, short(m.took), m.theory)))
+	b.write(time.Now(), "  "+b.ink(color, fmt.Sprintf("→ %s: %s (expected: %v)", m.what, short(m.took), m.theory)))
 	if b.terminal == nil && (len(b.measured) == 0 || b.measured[len(b.measured)-1].theory != m.theory) {
 		fmt.Fprintf(b.out, "            %s\n", m.theory.why)
 	}
@@ -161,18 +161,18 @@ func (b *board) note(h happening) {
 	suspicion := [2]string{h.at.name, m.Name}
 	switch {
 	case h.Kind == nekton.MajorityGained:
-		text = "we are in the majority"
+		text = "gained quorum"
 	case h.Kind == nekton.MajorityLost:
-		text = "we are not in the majority any more"
+		text = "lost quorum"
 	case m.Name == h.at.name:
 	case h.Kind == nekton.Joined:
-		text = m.Name + " is there"
+		text = m.Name + " joined"
 	case h.Kind == nekton.Gone:
-		text = fmt.Sprintf("%s has %v", m.Name, m.State) // failed, left
+		text = fmt.Sprintf("%s %v", m.Name, m.State) // failed, left
 	case h.Kind == nekton.Updated && m.State == nekton.Suspect && !b.suspects[suspicion]:
-		text = m.Name + " does not answer"
+		text = m.Name + " is suspect"
 	case h.Kind == nekton.Updated && m.State == nekton.Alive && b.suspects[suspicion]:
-		text = m.Name + " is alive after all"
+		text = m.Name + " refuted the suspicion"
 	}
 	b.suspects[suspicion] = m.State == nekton.Suspect
 	if text == "" {
@@ -206,7 +206,7 @@ func (b *board) paint() {
 	if err != nil {
 		return
 	}
-	screen := []string{fmt.Sprintf("%s  %.1f s · five nodes on this machine; each row is what one of them says",
+	screen := []string{fmt.Sprintf("%s  %.1f s · five nodes on loopback; each row is one node's view",
 		b.ink(bold, "nekton demo"), time.Since(b.began).Seconds()), ""}
 	screen = append(append(screen, b.table()...), "")
 	screen = append(append(screen, b.progress()...), "")
@@ -241,7 +241,7 @@ func (b *board) table() []string {
 	for _, a := range b.actors {
 		head += fmt.Sprintf("%-3s", a.name)
 	}
-	lines := []string{b.ink(dim, head+" majority    load")}
+	lines := []string{b.ink(dim, head+" quorum      load")}
 	for _, a := range b.actors {
 		if a.end != "" {
 			lines = append(lines, b.ink(dim, fmt.Sprintf("%-4s %-4s %-7s%*s %s", a.name, a.zone, "", 3*len(b.actors), "", a.end)))
@@ -249,28 +249,28 @@ func (b *board) table() []string {
 		}
 		line := fmt.Sprintf("%-4s %-4s %-7s", a.name, a.zone, a.addr[strings.LastIndex(a.addr, ":")+1:])
 		for _, o := range b.actors {
-			mark, colour := b.mark(a, o)
-			line += b.ink(colour, mark) + "  "
+			mark, color := b.mark(a, o)
+			line += b.ink(color, mark) + "  "
 		}
 		alive, missing := a.node.Voters()
-		majority, colour := "yes", green
+		majority, color := "yes", green
 		if !a.node.InMajority() {
-			majority, colour = "NO", red
+			majority, color = "NO", red
 		}
 		self, _ := a.node.Member(a.name)
 		load := "–"
 		if value, err := nekton.Get[int](self, "load"); err == nil {
 			load = fmt.Sprint(value)
 		}
-		line += " " + b.ink(colour, fmt.Sprintf("%-4s%d of %d", majority, len(alive), len(alive)+len(missing)))
+		line += " " + b.ink(color, fmt.Sprintf("%-4s%d of %d", majority, len(alive), len(alive)+len(missing)))
 		lines = append(lines, line+fmt.Sprintf("  %4s", load))
 	}
-	return append(lines, b.ink(cyan, "■")+" itself  "+b.ink(green, "●")+" alive  "+b.ink(yellow, "◐")+" suspect  "+
+	return append(lines, b.ink(cyan, "■")+" self  "+b.ink(green, "●")+" alive  "+b.ink(yellow, "◐")+" suspect  "+
 		b.ink(red, "✕")+" failed  "+b.ink(cyan, "←")+" left  "+b.ink(dim, "·")+" unknown")
 }
 
 // mark is how one node sees another.
-func (b *board) mark(a, o *actor) (mark, colour string) {
+func (b *board) mark(a, o *actor) (mark, color string) {
 	m, ok := a.node.Member(o.name)
 	switch {
 	case a == o:

@@ -12,25 +12,25 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-const demoHelp = `Starts five nodes on this machine, in two zones and with a witness, and tells a story in ten
-steps: they form a cluster, lose a process, lose a zone and with it the majority, heal, and
-leave. Each step is checked on what the nodes themselves say, and what is measured stands
-beside what theory predicts (docs/protocol.md).
+const demoHelp = `Starts five nodes on loopback, two in each of two zones and a witness, and takes them through ten
+steps: they form a cluster, share metadata, detect a crash, lose a zone and with it quorum, recover,
+exchange messages, and leave. Each step is checked against the nodes' own views, and measured times
+are printed next to the ones that the protocol predicts (docs/protocol.md).
 
-In a terminal it is a live table, else lines. The exit status is 0 if every step was seen.
+On a terminal the output is a live table; otherwise it is a log. The exit status is 0 if all steps pass.
 `
 
 // demo is nekton demo.
 func demo(ctx context.Context, c *command) error {
-	plain := c.Bool("plain", false, "print lines also in a terminal")
-	interval := c.Duration("interval", time.Second, "the protocol period; all other times are in proportion")
+	plain := c.Bool("plain", false, "print a log instead of the live table, even on a terminal")
+	interval := c.Duration("interval", time.Second, "the protocol period; the other protocol timings scale with it")
 	if args, err := c.parse(demoHelp); err != nil {
 		return err
 	} else if len(args) > 0 {
-		return usageError{fmt.Errorf("%q is no flag", args[0])}
+		return usageError{fmt.Errorf("unexpected argument %q", args[0])}
 	}
 	if *interval < 50*time.Millisecond {
-		return usageError{fmt.Errorf("-interval %v is too short: want 50ms at least", *interval)}
+		return usageError{fmt.Errorf("-interval %v is too short: want at least 50ms", *interval)}
 	}
 	s := newStory(ctx, &board{out: c.out, suspects: map[[2]string]bool{}}, *interval)
 	canPaint := runtime.GOOS != "windows" && os.Getenv("TERM") != "dumb"
@@ -74,7 +74,7 @@ func newStory(ctx context.Context, b *board, interval time.Duration) *story {
 		timing: nekton.Timing{ProbeInterval: interval, ProbeTimeout: interval / 2, GossipInterval: interval / 5, SuspicionMult: 4},
 	}
 	for _, name := range []string{"a1", "a2", "b1", "b2", "w"} {
-		s.actors = append(s.actors, &actor{name: name, zone: name[:1], end: "to come"})
+		s.actors = append(s.actors, &actor{name: name, zone: name[:1], end: "not started"})
 	}
 	b.actors, b.steps, b.began = s.actors, steps(), time.Now()
 	return s
@@ -101,10 +101,10 @@ func (s *story) tell() (err error) {
 			err = s.rest(s.pause)
 		}
 		if s.ctx.Err() != nil {
-			return fmt.Errorf("interrupted in step %d, %s", i+1, step.name)
+			return fmt.Errorf("interrupted in step %d (%s)", i+1, step.name)
 		}
 		if err != nil {
-			return fmt.Errorf("step %d, %s, was not seen: %w", i+1, step.name, err)
+			return fmt.Errorf("step %d (%s) failed: %w", i+1, step.name, err)
 		}
 	}
 	return nil
@@ -140,7 +140,7 @@ func (s *story) did(format string, args ...any) {
 
 // until waits until something is seen, and says how long that took. seen returns what is missing.
 func (s *story) until(what string, theory span, seen func() (missing string)) error {
-	s.board.awaits, s.board.since = what+" (theory: "+theory.String()+")", s.acted
+	s.board.awaits, s.board.since = what+" (expected: "+theory.String()+")", s.acted
 	defer func() { s.board.awaits = "" }()
 	patience := 3*theory.high + 10*time.Second
 	late := time.NewTimer(patience)
@@ -159,7 +159,7 @@ func (s *story) until(what string, theory span, seen func() (missing string)) er
 		case <-frame.C:
 			s.board.paint()
 		case <-late.C:
-			return fmt.Errorf("after %v %s (expected: %s)", patience, missing, what)
+			return fmt.Errorf("timed out after %v waiting until %s: %s", patience, what, missing)
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		}

@@ -45,10 +45,10 @@ func TestWhatMakesNoSenseIsSaid(t *testing.T) {
 	}{
 		{"", "nekton COMMAND -help"},
 		{"dmeo", `unknown command "dmeo"`},
-		{"demo -interval 1ms", "want 50ms at least"},
+		{"demo -interval 1ms", "want at least 50ms"},
 		{"demo -interval soon", "see nekton demo -help"},
 		{"demo -fast", "not defined: -fast"},
-		{"demo now", `"now" is no flag`},
+		{"demo now", `unexpected argument "now"`},
 		{"agent -set red", "want key=value"},
 		{"agent 127.0.0.1:7402", "use -join 127.0.0.1:7402"},
 		{"agent -networks 127.0.0.1,10.0.0.0/40", "10.0.0.0/40"}, // and not the first
@@ -120,7 +120,7 @@ func TestNoCommandWaitsForInputAfterItIsToldToEnd(t *testing.T) {
 
 func TestTheDemoIsSeen(t *testing.T) {
 	code, out, errs := runs(t, "demo", "-interval", "200ms")
-	if code != exitOK || !strings.Contains(out, "All 10 steps were seen") || strings.Contains(out, "\x1b") {
+	if code != exitOK || !strings.Contains(out, "All 10 steps passed") || strings.Contains(out, "\x1b") {
 		t.Errorf("exits with %d: %s\n%s", code, errs, out)
 	}
 }
@@ -140,7 +140,7 @@ func TestADemoThatFailsSaysWhy(t *testing.T) {
 	s.board.steps = []step{{"form", "", false, func(s *story) (string, error) {
 		return "", s.until("pigs fly", span{high: -3 * time.Second}, func() string { return "pigs walk" })
 	}}}
-	if err := s.tell(); err == nil || err.Error() != "step 1, form, was not seen: after 1s pigs walk (expected: pigs fly)" {
+	if err := s.tell(); err == nil || err.Error() != "step 1 (form) failed: timed out after 1s waiting until pigs fly: pigs walk" {
 		t.Error(err)
 	}
 }

@@ -24,8 +24,11 @@ func showPage(ctx context.Context, c *command) error {
 	}
 	first, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	if _, err := cfg.Inspect(first, "", report.Question{Summary: true, NoValues: true}); err != nil {
+	a, err := cfg.Inspect(first, "", report.Question{Summary: true, NoValues: true})
+	if err != nil {
 		return unanswered(first, &cfg, err)
 	}
+	// A query that times out is followed by a plain ping. Without the cluster name, nodes would report those pings as rejected traffic.
+	cfg.Cluster = a.Settings["Cluster"]
 	return c.serve(ctx, *listen, "The dashboard", "/", func(string) http.Handler { return status.Handler(cfg) })
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,7 +33,7 @@ func TestPagesShowWhatCommandsPrint(t *testing.T) {
 				continue // the others run until somebody ends them
 			}
 			found++
-			_, printed, _ := runs(t, strings.Fields(command)...)
+			_, printed, _ := runs(t, arguments(command)...)
 			switch want := shorten(printed, shown); {
 			case shown == want:
 			case *rewrite:
@@ -50,6 +51,14 @@ func TestPagesShowWhatCommandsPrint(t *testing.T) {
 	if found == 0 {
 		t.Error("no page shows what a command prints")
 	}
+}
+
+// arguments splits a command line at spaces outside double quotes.
+func arguments(command string) (args []string) {
+	for _, arg := range regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(command, -1) {
+		args = append(args, strings.Trim(arg, `"`))
+	}
+	return args
 }
 
 // shorten leaves out as much of a text as another one does that has a line "…".

@@ -41,7 +41,7 @@ func TestAPeersTextCannotControlTheTerminal(t *testing.T) {
 	const text = "\u009b2J\u202e\\u001b[2J\\r"
 	at := mockNode(t, strings.ReplaceAll(`{"name":"m","voters":["$"],"changes":[{"member":"m","what":"moved","addr":"[fe80::1%$]:1"}],
 		"members":[{"name":"m","state":"alive","addr":"[fe80::1%$]:1","release":"$","check":"$","values":{"$":["$"]}}]}`, "$", text))
-	for _, args := range [][]string{{"members", at}, {"members", at, "-json"}, {"why", at, "m"}} {
+	for _, args := range [][]string{{"members", at}, {"members", at, "-json"}, {"why", at, "m"}, {"why", at, "m", "-json"}} {
 		code, out, errs := runs(t, args...)
 		if code != exitOK || !strings.Contains(out, `\u009b2J\u202e`) ||
 			strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }) {

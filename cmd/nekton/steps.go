@@ -18,16 +18,16 @@ func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)
 // steps are the story, in its order.
 func steps() []step {
 	return []step{
-		{"form", "five nodes start; each must see all others, and have the majority", true, (*story).form},
-		{"publish", "every node publishes values; every node must read all of them", false, (*story).publish},
-		{"detect", "a2 is killed without a word; the others must find out", true, (*story).detect},
-		{"lose", "all of zone b is killed as well; the other two must lose the majority", true, (*story).lose},
-		{"give up", "zone b is given up: it votes no more; the other two must have the majority", true, (*story).giveUp},
-		{"heal", "all that were killed come back, elsewhere; all must see all again", true, (*story).heal},
-		{"take back", "zone b votes again; all must count five of five", false, (*story).takeBack},
-		{"talk", "a1 calls to all, and asks each; all must hear it, and answer", false, (*story).talk},
-		{"leave", "b2 leaves; the others must confirm it, and not take it for a failure", true, (*story).leave},
-		{"stop", "all leave; no goroutine and no socket may be left", false, (*story).stop},
+		{"form", "five nodes start, discover each other and gain quorum", true, (*story).form},
+		{"metadata", "each node publishes metadata, and gossip delivers it to all", false, (*story).publish},
+		{"crash", "a2 crashes, and the other nodes detect the failure", true, (*story).detect},
+		{"outage", "zone b crashes too, and the two survivors lose quorum", true, (*story).lose},
+		{"override", "zone b is removed from the voters, which restores quorum", true, (*story).giveUp},
+		{"restart", "the crashed nodes restart on new ports and rejoin", true, (*story).heal},
+		{"restore", "zone b is added back to the voters", false, (*story).takeBack},
+		{"messages", "a1 broadcasts a message, then sends a request to each node", false, (*story).talk},
+		{"leave", "b2 leaves gracefully and is not reported as failed", true, (*story).leave},
+		{"shutdown", "all nodes leave without leaking goroutines or sockets", false, (*story).stop},
 	}
 }
 
@@ -38,14 +38,14 @@ func (s *story) form() (string, error) {
 		}
 		s.did("%s listens on %s", a.name, a.addr)
 	}
-	if err := s.until("all see all, and have the majority", s.spread("the last one has joined, and "), s.together); err != nil {
+	if err := s.until("all nodes have joined and have quorum", s.spread("after the last join, "), s.together); err != nil {
 		return "", err
 	}
-	return "five nodes are one cluster", nil
+	return "five nodes formed a cluster", nil
 }
 
 func (s *story) publish() (string, error) {
-	s.did("each publishes its role, its disks and its load")
+	s.did("each node publishes its role, disks and load")
 	for _, a := range s.actors {
 		err := errors.Join(a.node.Set("role", "storage"), a.node.Set("disks", []string{"sda", "sdb"}), a.node.Set("load", 7))
 		if err != nil {
@@ -53,7 +53,7 @@ func (s *story) publish() (string, error) {
 		}
 	}
 	writer := s.actors[0]
-	if err := s.until("15 values are everywhere", s.spread(""), s.each(func(a *actor) (missing string) {
+	if err := s.until("all nodes have all 15 values", s.spread(""), s.each(func(a *actor) (missing string) {
 		for _, of := range s.actors {
 			missing += a.reads(of, "role", "storage") + a.reads(of, "disks", "[sda sdb]") + a.reads(of, "load", "7")
 		}
@@ -62,14 +62,14 @@ func (s *story) publish() (string, error) {
 		return "", err
 	}
 	s.did("a1 publishes load=42")
-	if err := errors.Join(writer.node.Set("load", 42), s.until("one update is everywhere", s.spread(""), s.each(func(a *actor) string {
+	if err := errors.Join(writer.node.Set("load", 42), s.until("all nodes have the update", s.spread(""), s.each(func(a *actor) string {
 		return a.reads(writer, "load", "42")
 	}))); err != nil {
 		return "", err
 	}
 	s.did("a1 deletes its role")
-	return "each reads what all publish, from its own memory",
-		errors.Join(writer.node.Delete("role"), s.until("one deletion is everywhere", s.spread(""), s.each(func(a *actor) string {
+	return "each node reads all metadata from its local copy",
+		errors.Join(writer.node.Delete("role"), s.until("all nodes have the deletion", s.spread(""), s.each(func(a *actor) string {
 			return a.reads(writer, "role", "<nil>")
 		})))
 }
@@ -78,52 +78,52 @@ func (s *story) publish() (string, error) {
 func (a *actor) reads(of *actor, key, want string) string {
 	m, _ := a.node.Member(of.name)
 	if got := fmt.Sprint(m.Values()[key]); got != want {
-		return fmt.Sprintf("%s reads %s=%s of %s; ", a.name, key, got, of.name)
+		return fmt.Sprintf("%s reads %s=%s for %s; ", a.name, key, got, of.name)
 	}
 	return ""
 }
 
 func (s *story) detect() (string, error) {
 	victim := s.actors[1]
-	s.did("first a protocol period in which nobody comes, so that all probe by one schedule")
+	s.did("waiting one protocol period for the probe schedule to settle")
 	if err := s.rest(s.timing.ProbeInterval); err != nil {
 		return "", err
 	}
-	s.did("a2 is killed: its sockets close without a word")
+	s.did("a2 is killed: its sockets close without a leave message")
 	s.kill(victim)
-	err := s.until("somebody suspects it", s.suspicion(), func() string {
+	err := s.until("a peer suspects a2", s.suspicion(), func() string {
 		for _, a := range s.running() {
 			if m, ok := a.node.Member(victim.name); !ok || m.State == nekton.Suspect {
 				return ""
 			}
 		}
-		return "nobody suspects a2"
+		return "no node suspects a2"
 	})
 	if err != nil {
 		return "", err
 	}
-	return "all others know that a2 has failed", s.until("all know that it has failed", s.death(), s.gone(victim, nekton.Failed))
+	return "all nodes detected the failure of a2", s.until("all nodes declare a2 failed", s.death(), s.gone(victim, nekton.Failed))
 }
 
 func (s *story) lose() (string, error) {
-	s.did("first a protocol period, in which the neighbours of a2 connect to each other")
+	s.did("waiting one protocol period for a2's neighbors to connect to each other")
 	if err := s.rest(s.timing.ProbeInterval); err != nil {
 		return "", err
 	}
-	s.did("b1 and b2 are killed: two of five are left, and three would be a majority")
+	s.did("b1 and b2 are killed: 2 of 5 voters remain, and quorum needs 3")
 	s.kill(s.actors[2], s.actors[3])
-	return "a1 and w know that they must not act", s.until("nobody claims the majority", s.death(), s.each(func(a *actor) string {
+	return "a1 and w report that they have no quorum", s.until("no node has quorum", s.death(), s.each(func(a *actor) string {
 		if a.node.InMajority() {
-			return a.name + " claims the majority"
+			return a.name + " still has quorum"
 		}
 		return ""
 	}))
 }
 
 func (s *story) giveUp() (string, error) {
-	s.did("an operator decides: a1, a2 and w vote, and b1 and b2 do not")
+	s.did("an operator sets the voters to a1, a2 and w")
 	s.vote("a1", "a2", "w")
-	return "a1 and w are two of three, and work on", s.until("the majority is back", atOnce, s.majority)
+	return "a1 and w have quorum with 2 of 3 voters", s.until("quorum is restored", atOnce, s.majority)
 }
 
 func (s *story) heal() (string, error) {
@@ -135,16 +135,16 @@ func (s *story) heal() (string, error) {
 		if err := s.start(a, "a1", "a2", "w"); err != nil {
 			return "", err
 		}
-		s.did("%s is back on %s, and was on %s", a.name, a.addr, before)
+		s.did("%s restarts on %s (was %s)", a.name, a.addr, before)
 	}
-	return "three are back under their names, and nobody was told where",
-		s.until("all see all, where they are now", s.spread("the last one has joined, and "), s.together)
+	return "three nodes rejoined, and peers learned their new addresses",
+		s.until("all nodes have the new addresses", s.spread("after the last join, "), s.together)
 }
 
 func (s *story) takeBack() (string, error) {
-	s.did("all five vote again")
+	s.did("an operator sets the voters to all five nodes")
 	s.vote(names(s.actors)...)
-	return "five of five", s.until("all count five votes", atOnce, s.each(func(a *actor) string {
+	return "5 of 5 voters are available", s.until("all nodes count five voters", atOnce, s.each(func(a *actor) string {
 		if alive, _ := a.node.Voters(); len(alive) != len(s.actors) {
 			return fmt.Sprintf("%s counts %v", a.name, alive)
 		}
@@ -157,55 +157,55 @@ func (s *story) talk() (string, error) {
 	for _, a := range s.actors {
 		a.node.Handle("hello", func(m nekton.Message) ([]byte, error) {
 			heard <- a.name
-			s.happened <- happening{at: a, text: fmt.Sprintf("%s says %q", m.From, m.Body)}
+			s.happened <- happening{at: a, text: fmt.Sprintf("received %q from %s", m.Body, m.From)}
 			return nil, nil
 		})
 		a.node.Handle("name?", func(nekton.Message) ([]byte, error) { return []byte(a.name), nil })
 	}
 	caller, others := s.actors[0], s.actors[1:]
-	s.did("a1 calls to all")
-	if err := caller.node.Broadcast("hello", []byte("is anybody there?")); err != nil {
+	s.did("a1 broadcasts a message")
+	if err := caller.node.Broadcast("hello", []byte("hello")); err != nil {
 		return "", err
 	}
-	err := s.until("all have heard it", s.spread(""), func() string {
+	err := s.until("all nodes have the broadcast", s.spread(""), func() string {
 		if len(heard) < len(others) {
-			return fmt.Sprintf("%d of %d have heard it", len(heard), len(others))
+			return fmt.Sprintf("%d of %d nodes have received it", len(heard), len(others))
 		}
 		return ""
 	})
 	if err != nil {
 		return "", err
 	}
-	s.did("a1 asks each for its name")
+	s.did("a1 requests the name of each node")
 	for _, a := range others {
 		if answer, err := caller.node.Ask(s.ctx, a.name, "name?", nil); err != nil || string(answer) != a.name {
-			return "", fmt.Errorf("%s answers %q, %w", a.name, answer, err)
+			return "", fmt.Errorf("%s responded with %q, error: %w", a.name, answer, err)
 		}
 	}
-	s.took("four answers, one after the other", atOnce)
-	return "all have heard a1, and all have answered", nil
+	s.took("four sequential requests complete", atOnce)
+	return "all nodes received the broadcast and responded", nil
 }
 
 func (s *story) leave() (string, error) {
 	leaver := s.actors[3]
-	s.did("b2 leaves, and says so")
+	s.did("b2 sends a leave message and shuts down")
 	if err := s.close(leaver); err != nil {
 		return "", err
 	}
-	return "b2 has left, and nobody has suspected it", s.until("all know that it has left", s.spread(""), s.gone(leaver, nekton.Left))
+	return "all nodes report b2 as left, not failed", s.until("all nodes see that b2 left", s.spread(""), s.gone(leaver, nekton.Left))
 }
 
 func (s *story) stop() (string, error) {
 	before := runtime.NumGoroutine()
-	s.did("all others leave, one after the other")
+	s.did("the remaining nodes leave one by one")
 	for _, a := range s.running() {
 		if err := s.close(a); err != nil {
 			return "", err
 		}
 	}
-	err := s.until("nothing of them is left", atOnce, func() string {
+	err := s.until("all their goroutines have exited", atOnce, func() string {
 		if now := runtime.NumGoroutine(); now > s.routines {
-			return fmt.Sprintf("%d goroutines are left; there were %d before the first node", now, s.routines)
+			return fmt.Sprintf("%d goroutines remain; there were %d before the first node", now, s.routines)
 		}
 		return ""
 	})
@@ -290,7 +290,7 @@ func (s *story) together() string {
 func (s *story) majority() string {
 	return s.each(func(a *actor) string {
 		if !a.node.InMajority() {
-			return a.name + " is not in the majority"
+			return a.name + " has no quorum"
 		}
 		return ""
 	})()
@@ -304,7 +304,7 @@ func (s *story) gone(of *actor, state nekton.State) func() string {
 				return ""
 			}
 		}
-		return fmt.Sprintf("%s does not know that %s has %v", a.name, of.name, state)
+		return fmt.Sprintf("%s does not see %s as %v", a.name, of.name, state)
 	})
 }
 
@@ -315,9 +315,9 @@ type span struct {
 }
 
 // atOnce is for steps that need only a few packets on this machine.
-var atOnce = span{high: 100 * time.Millisecond, why: "nothing has to be waited for"}
+var atOnce = span{high: 100 * time.Millisecond, why: "no protocol timer is involved"}
 
-// spread is how long news takes to reach all: see "What is news" in docs/protocol.md.
+// spread is how long a gossip update takes to reach all nodes. See docs/protocol.md.
 func (s *story) spread(before string) span {
 	hops := 0 // ⌈log₃ n⌉
 	for reached := 1; reached < len(s.actors); reached *= 3 {
@@ -325,18 +325,18 @@ func (s *story) spread(before string) span {
 	}
 	pause := s.timing.GossipInterval * 3 / 2
 	return span{high: time.Duration(hops+1) * pause, why: fmt.Sprintf(
-		"%s%d hops of gossip and one round more, each at most %v after the one before", before, hops, pause)}
+		"%s%d gossip hops plus one spare round, at most %v each", before, hops, pause)}
 }
 
-// suspicion is how long it takes to find out that a process has ended: see "A crash".
+// suspicion is how long it takes until a crashed process is suspected.
 func (s *story) suspicion() span {
-	return span{high: atOnce.high, why: "its neighbours had connections to it, which have ended"}
+	return span{high: atOnce.high, why: "its neighbors see their idle TCP connections to it close"}
 }
 
-// death is how long it takes until it is dead to all.
+// death is how long it takes until all nodes have declared it failed.
 func (s *story) death() span {
 	whole := s.timing.ProbeInterval
 	short := whole / 10
 	return span{short, atOnce.high + short + whole, fmt.Sprintf(
-		"the same, and %v to refute, since it refuses new connections; %v more if only one neighbour is left to see it", short, whole)}
+		"closed connections, then %v to refute because reconnects are refused; %v more if only one neighbor is left", short, whole)}
 }

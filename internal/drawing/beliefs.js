@@ -14,7 +14,7 @@ export class Beliefs {
     })
     canvas.addEventListener('mousemove', e => {
       const [by, of] = this.cell(e)
-      canvas.title = by && of && by !== of ? `${by.name} holds ${of.name}: ${states[by.holds[of.name] || 'unknown'].word}` : ''
+      canvas.title = by && of && by !== of ? `${by.name} sees ${of.name} as ${states[by.holds[of.name] || 'unknown'].word}` : ''
     })
   }
 

@@ -55,7 +55,7 @@ function band(count, others) {
 // words say the same as the band.
 function words(count, others) {
   if (!others) return 'alone'
-  if (count.unknown === others) return 'unknown to all others'
-  const some = doubts.filter(state => count[state]).map(state => `${states[state].word} for ${count[state]} of ${others}`)
-  return some.join(', ') || 'alive for all others'
+  if (count.unknown === others) return 'unknown to all peers'
+  const some = doubts.filter(state => count[state]).map(state => `${states[state].word} according to ${count[state]} of ${others}`)
+  return some.join(', ') || 'alive according to all peers'
 }

@@ -12,7 +12,7 @@ const happened = new Happened($('#happened'), {onPick: event => choose(event.of)
 let cluster = {version: 0, nodes: []}, broken = [], selected = '', timer, heard
 
 states.dead.word = 'failed' // as nekton.State has it
-$('.legend').textContent = `${Object.values(states).map(s => `${s.mark} ${s.word}`).join('   ')}   ■ itself`
+$('.legend').textContent = `${Object.values(states).map(s => `${s.mark} ${s.word}`).join('   ')}   ■ self`
 
 // load asks what all members say, and goes on doing so while somebody looks.
 async function load() {
@@ -28,7 +28,7 @@ async function load() {
     $('#news').textContent = ''
     document.body.classList.remove('old')
   } catch (e) {
-    $('#news').textContent = `${heard ? `No news for ${Math.round((Date.now() - heard) / 1000)} s` : 'No answer'}: ${e.message}`
+    $('#news').textContent = `${heard ? `No update for ${Math.round((Date.now() - heard) / 1000)} s` : 'No response'}: ${e.message}`
     document.body.classList.toggle('old', !!heard)
   }
   clearTimeout(timer)
@@ -36,9 +36,14 @@ async function load() {
 }
 
 async function get(path) {
-  const answer = await fetch(path).catch(() => { throw new Error('the server of this page does not answer') })
+  const answer = await fetch(path).catch(() => { throw new Error('the dashboard server is not responding') })
   if (!answer.ok) throw new Error((await answer.text()).trim())
-  return answer.json()
+  return JSON.parse(await answer.text(), keepDigits)
+}
+
+// keepDigits preserves integers that are too large for a Number, in browsers that support it.
+function keepDigits(_, value, context) {
+  return Number.isInteger(value) && !Number.isSafeInteger(value) && JSON.rawJSON ? JSON.rawJSON(context.source) : value
 }
 
 function show(seen) {
@@ -56,7 +61,7 @@ function show(seen) {
   summarize(seen)
   if (seen.names.join() !== $('#members').dataset.names) {
     $('#members').dataset.names = seen.names.join()
-    $('#members').replaceChildren(new Option('Choose a member', ''), ...seen.names.map(name => new Option(name, name)))
+    $('#members').replaceChildren(new Option('Select a member', ''), ...seen.names.map(name => new Option(name, name)))
     $('#members').value = selected
   }
   showFindings(seen.findings)
@@ -67,7 +72,7 @@ function show(seen) {
 
 // showFindings changes the texts of the buttons that are there. If they were replaced, a click in that moment would get lost.
 function showFindings(findings) {
-  const well = findings ? 'Nothing: all agree, and reach each other.' : 'Looking twice …', list = $('#wrong')
+  const well = findings ? 'No problems: all members agree and reach each other.' : 'Checking …', list = $('#wrong')
   const all = findings?.some(f => !f.note) ? findings : [{text: well, do: '', of: ''}, ...findings ?? []]
   while (list.children.length > all.length) list.lastChild.remove()
   all.forEach(({text, do: help, of, note}, i) => {
@@ -96,7 +101,7 @@ function summarize({cluster: name, names, findings, quorum}) {
   $('#quorum').textContent = lost ? '' : quorum
   if ($('h1').textContent !== text) $('h1').textContent = text
   document.title = `${alarm || bad.length || findings?.some(f => !f.note) ? '✕' : '●'} ${text}`
-  $('#drawn').textContent = cluster.nodes.length < names.length ? `${cluster.nodes.length} are drawn: those with trouble come first` : ''
+  $('#drawn').textContent = cluster.nodes.length < names.length ? `${cluster.nodes.length} members shown, those with problems first` : ''
 }
 
 function draw() {

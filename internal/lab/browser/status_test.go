@@ -23,7 +23,7 @@ const evil = `<img src=x onerror="document.title='hacked'">`
 func TestThePageTellsWhyAMemberIsGone(t *testing.T) {
 	var nodes []*nekton.Node
 	for _, name := range []string{"store-a", "store-b", "store-c", evil} {
-		c := nekton.Config{Name: name, Listen: "127.0.0.1:0", Values: map[string]any{"zone": evil}}
+		c := nekton.Config{Name: name, Listen: "127.0.0.1:0", Values: map[string]any{"zone": evil, "token": int64(1<<60 + 1)}}
 		if len(nodes) > 0 {
 			c.Join = []string{nodes[0].Report().Addr.String()}
 		}
@@ -42,17 +42,18 @@ func TestThePageTellsWhyAMemberIsGone(t *testing.T) {
 	read(t, server.URL, func(r *reader) {
 		r.do(screen{}.use(), chromedp.Navigate(r.url))
 		r.sees("h1", "4 members")
-		r.sees("#wrong", "Nothing: all agree")
+		r.sees("#wrong", "No problems: all members agree")
 		nodes[2].Kill()
 		r.sees("h1", "1 failed")
-		r.sees("[data-name=store-c]", "store-c, ended: failed for 3 of 3")
-		r.sees("#wrong", "nothing listens there")
+		r.sees("[data-name=store-c]", "store-c, exited: failed according to 3 of 3")
+		r.sees("#wrong", "Process exited: store-c (127.0.0.1:")
 		r.do(click("#wrong button"))
 		r.sees("#card h2", "store-c")
 		r.sees("#story", "no ack received by")
 		r.do(click("[data-name*=onerror]"))
 		r.sees("#card h2", evil)
 		r.sees("#values", evil)
+		r.sees("#values", "1152921504606846977")
 		if title, err := chromedp.Run(r.page, chromedp.Title()); err != nil || title == "hacked" {
 			t.Errorf("the title is %q: %v", title, err)
 		}
@@ -86,8 +87,8 @@ func TestThePageShows200Members(t *testing.T) {
 	read(t, server.URL, func(r *reader) {
 		r.do(screen{phone: true, dark: true}.use(), chromedp.Navigate(r.url+"/#payments-7d9f8b6c5-007"))
 		r.sees("h1", "200 members, 1 failed")
-		r.sees("[data-name$='100']", "failed for 199 of 199")
-		r.sees("[data-name$='150']", "suspect for 66 of 198")
+		r.sees("[data-name$='100']", "failed according to 199 of 199")
+		r.sees("[data-name$='150']", "suspect according to 66 of 198")
 		r.sees("#card h2", "payments-7d9f8b6c5-007")
 	})
 }

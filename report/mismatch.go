@@ -1,0 +1,132 @@
+package report
+
+// This file diagnoses what should be the same on all nodes and is not: settings, clocks, keys and cluster names.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
+const (
+	maxSkew = 3 * time.Second  // between a node's clock and the median
+	lately  = 10 * time.Second // older rejections are not reported
+	often   = 3                // a client that only queries without the key is rejected once or twice
+)
+
+// checkSettings reports the nodes whose settings differ from the most common value.
+func (s *survey) checkSettings(note noter) {
+	differ := func(name, do string, text func(*Answer) string) {
+		who := map[string][]string{}
+		for i := range s.Nodes {
+			if r := &s.Nodes[i]; r.Err == nil {
+				who[text(&r.Answer)] = add(who[text(&r.Answer)], r.Name)
+			}
+		}
+		if len(who) < 2 {
+			return
+		}
+		texts := slices.SortedFunc(maps.Keys(who), func(a, b string) int {
+			return cmp.Or(cmp.Compare(len(who[b]), len(who[a])), cmp.Compare(a, b))
+		})
+		usual := texts[0]
+		for _, t := range texts[1:] {
+			d := diagnosis{kind: "configuration mismatch", before: fmt.Sprintf("%s is %s on ", logs.Sentence(name), orEmpty(t)),
+				after: fmt.Sprintf(", but %s on %s", orEmpty(usual), commaList(who[usual])), do: do}
+			for _, member := range who[t] {
+				note(differs, member, name, d)
+			}
+		}
+	}
+	differ("Voters", "give all nodes the same list with Node.ChangeVoters; votes count only between nodes with the same list",
+		func(a *Answer) string { return strings.Join(a.Voters, ",") })
+	differ("the list of key fingerprints", "deploy the same key file to all nodes",
+		func(a *Answer) string { return strings.Join(a.Keys, ",") })
+	settings := map[string]bool{}
+	for _, r := range s.Nodes {
+		for name := range r.Settings {
+			settings[name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		differ(name, "use the same value on all nodes", func(a *Answer) string { return a.Settings[name] })
+	}
+}
+
+func orEmpty(text string) string {
+	if text == "" {
+		return "empty"
+	}
+	return logs.Word(text)
+}
+
+// checkClocks reports the nodes whose wall clocks are far from the median.
+func (s *survey) checkClocks(note noter) {
+	var ahead []time.Duration
+	for _, r := range s.Nodes {
+		if r.Err == nil {
+			ahead = append(ahead, r.Ahead)
+		}
+	}
+	slices.Sort(ahead)
+	for _, r := range s.Nodes {
+		if r.Err != nil {
+			continue
+		}
+		if off := r.Ahead - ahead[len(ahead)/2]; off.Abs() > maxSkew {
+			way := map[bool]string{true: "ahead of", false: "behind"}[off > 0]
+			note(differs, r.Name, "clock", diagnosis{kind: "clock skew", before: "the clock on ",
+				after: fmt.Sprintf(" is %s %s the cluster median", Short(off.Abs()), way), do: "synchronize the host's clock with NTP"})
+		}
+	}
+}
+
+// checkRejections reports senders that are rejected repeatedly for their keys or cluster name, with the nodes that reject them.
+func (s *survey) checkRejections(note noter) {
+	causes := map[string]string{ // by Refusal.Reason
+		"another cluster":        "The sender has a different cluster name than %s",
+		"key mismatch":           "The sender encrypts with a key that is not installed on %s",
+		"only one side has keys": "The sender uses encryption, which is not enabled on %s",
+		"not encrypted":          "The sender does not use encryption, which is required by %s",
+	}
+	type rejection struct{ from, reason string }
+	var order []rejection
+	by := map[rejection][]string{}
+	for i := range s.Nodes {
+		r := &s.Nodes[i]
+		for _, x := range r.Refused {
+			if r.Time.Sub(x.Time) >= lately || x.Count < often || causes[x.Reason] == "" {
+				continue
+			}
+			key := rejection{reason: x.Reason}
+			if x.From.IsValid() {
+				key.from = x.From.String()
+			}
+			if by[key] == nil {
+				order = append(order, key)
+			}
+			by[key] = add(by[key], r.Name)
+		}
+	}
+	for _, key := range order {
+		nodes := by[key]
+		d := diagnosis{kind: "traffic rejected", detail: fmt.Sprintf(causes[key.reason], commaList(nodes)),
+			do: "if the sender belongs to this cluster, give it the same keys and cluster name; otherwise correct its seed addresses"}
+		rejecting := verb(nodes, " is", " are") + " rejecting "
+		if key.from != "" {
+			d.before = s.withAddresses(nodes) + rejecting
+			note(isRefused, key.from, key.reason, d)
+			continue
+		}
+		d.after = rejecting + "a sender whose address is shown only on member hosts" // see Question.Stranger
+		d.do = "run nekton doctor on a member's host, or read the node's log, to get the address; " + d.do
+		for _, name := range nodes {
+			note(isRefused, name, key.reason, d)
+		}
+	}
+}

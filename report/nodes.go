@@ -1,0 +1,195 @@
+package report
+
+// This file diagnoses individual nodes: those that do not respond, and what the others report about themselves.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
+const (
+	recently = time.Hour       // a member that failed earlier is not reported
+	justNow  = 5 * time.Second // a node whose inbound traffic works receives something at least this often
+	maxLate  = 400 * time.Millisecond
+)
+
+const (
+	oneWayBlock  = "one-way block"
+	hostFirewall = "check the host's firewall and routes; UDP and TCP must be open in both directions"
+)
+
+func inboundBlocked() diagnosis {
+	return diagnosis{kind: oneWayBlock, before: "no traffic reaches ", detail: "Outbound traffic still arrives at peers", do: hostFirewall}
+}
+
+// whyDown diagnoses a member that did not respond, and returns how long ago it was declared failed, or 0. The diagnosis is empty if the
+// member responded or failed long ago.
+func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
+	if r.Err == nil || errors.Is(r.Err, ErrSilent) || errors.Is(r.Err, ErrWire) {
+		return d, 0
+	}
+	paths, heard := map[Path]int{}, 0
+	for _, v := range s.witnesses(r.Name) {
+		if v.speaks() {
+			heard++
+		}
+		paths[v.Path]++
+		if ago := v.by.Time.Sub(v.Since); v.State == Failed && (failed == 0 || ago < failed) {
+			failed = max(1, ago)
+		}
+	}
+	if failed > recently || paths[NoLong]+paths[NoPackets]+paths[NoStreams] > 0 {
+		return d, 0 // it is old, or checkPaths is more specific
+	}
+	switch {
+	case errors.Is(r.Err, ErrEnded) || paths[Refusing] > 0:
+		d.kind, d.detail = "process exited", "The host is up but refuses connections on that port"
+		d.do = "check the process's log for the cause, and restart it"
+	case paths[Rejecting] > 0:
+		d.kind, d.detail = "key or cluster mismatch", "The process at that address has different encryption keys or a different cluster name"
+		d.do = "give it the same keys and Config.Cluster as the other nodes"
+	case errors.Is(r.Err, ErrHangs) || paths[Hanging] > 0:
+		d.kind, d.detail = "process unresponsive", "The host accepts TCP connections, but the process is paused, hung or starved of CPU"
+		d.do = "check the process state (T in ps means stopped), and its CPU and memory use"
+	case paths[Nothing] > 0 && heard > 0:
+		d = inboundBlocked()
+	case paths[Nothing] > 0 && paths[Good] == 0:
+		d.kind, d.detail = "host unreachable", "No response over UDP or TCP"
+		d.do = "check that the host is up, then check its network and firewall"
+	default:
+		d.kind, d.detail, d.do = "query failed", "Error: "+logs.Sentence(Explain(r.Err)), "check the host and its network"
+	}
+	return d, failed
+}
+
+// speaks reports whether traffic arrived from a member after it became suspect. Since it did not refute, it must not be receiving any.
+func (v *view) speaks() bool {
+	return v.Why != nil && v.Heard.Sub(v.Since.Add(-v.Why.Waited)) > time.Second
+}
+
+// checkReachability diagnoses a node that responded to the query but is out of touch with its peers.
+func (s *survey) checkReachability(r *Reply, note noter) {
+	var failed, suspect []string
+	heard := false
+	for _, v := range s.witnesses(r.Name) {
+		switch {
+		case s.partitioned(r.Name, v.by.Name):
+		case v.State == Failed:
+			failed = append(failed, v.by.Name)
+		case v.State == Suspect:
+			suspect = append(suspect, v.by.Name)
+		}
+		heard = heard || v.speaks()
+	}
+	slices.Sort(failed)
+	slices.Sort(suspect)
+	hears := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name != r.Name && r.Time.Sub(m.Heard) < justNow })
+	const lookAround = "check for packet loss, a firewall or CPU starvation on these nodes"
+	switch {
+	case len(s.Nodes) == 1 && !r.Joined:
+		note(isCutOff, r.Name, "", diagnosis{kind: "not joined", after: " has not reached any of its seeds",
+			do: "read its log for the error; compare its Join, keys and Cluster with the other nodes', and check the firewall"})
+	case r.Alone && heard:
+		note(isCutOff, r.Name, "", inboundBlocked())
+	case r.Alone && hears:
+		note(isCutOff, r.Name, "", diagnosis{kind: oneWayBlock, before: "traffic from ", after: " reaches no peer",
+			detail: "Inbound traffic still arrives", do: hostFirewall})
+	case r.Alone:
+		note(isCutOff, r.Name, "", diagnosis{kind: "node isolated", after: " responded to this query but cannot reach any peer",
+			do: hostFirewall})
+	case len(failed) > 0:
+		note(isMisjudged, r.Name, "", diagnosis{kind: "false positive", after: " responded to this query",
+			detail: "Declared failed by " + commaList(failed), do: lookAround})
+	case len(suspect) > 0:
+		note(isMisjudged, r.Name, "", diagnosis{kind: "suspected while running", after: " responded to this query",
+			detail: "Suspected by " + commaList(suspect), do: lookAround})
+	case r.Unheard:
+		note(isCutOff, r.Name, "", diagnosis{kind: oneWayBlock, before: "no peer can initiate contact with ",
+			detail: "Outbound probes succeed", do: "check Config.Advertise, and that the firewall allows inbound UDP and TCP"})
+	}
+}
+
+// checkNode diagnoses what a node reports about itself and about nodes that try to join it.
+func (s *survey) checkNode(r *Reply, note noter) {
+	for _, u := range r.Unmet {
+		if s.failedAfterJoin[u.Name] {
+			continue // the same process has failed for another node, and this one had never met it
+		}
+		note(isUnmet, u.Name, "", diagnosis{kind: wrongAdvertise, after: " cannot join",
+			detail: "No response at the advertised address " + logs.Word(u.Addr.String()), do: fixAdvertise})
+	}
+	for i := range r.Members {
+		if m := &r.Members[i]; m.Check != "" && m.Name == r.Name {
+			note(badCheck, m.Name, "", diagnosis{kind: "health check failing", detail: "Config.Check reports: " + logs.Sentence(m.Check),
+				do: "read the application's log on that node"})
+		}
+	}
+	if r.Late > maxLate {
+		note(isSlow, r.Name, "", diagnosis{kind: "process stalling",
+			detail: "Timers fired up to " + Short(r.Late.Round(100*time.Millisecond)) + " late",
+			do:     "check the host's CPU load, the container's CPU limit, and for GC or VM pauses"})
+	}
+	if rival := rivalOf(r); rival != "" {
+		note(hasRival, rival, "", diagnosis{kind: "duplicate name", before: "two processes are named ",
+			detail: "They evict each other in turn", do: "give each process a unique Config.Name; nekton why lists their addresses"})
+	}
+}
+
+const (
+	wrongAdvertise = "wrong advertise address"
+	fixAdvertise   = "set Config.Advertise to an address that peers can reach, or leave it empty if there is no NAT or port mapping"
+)
+
+// rivalOf returns a name that has moved from one address to another and back within a few minutes.
+func rivalOf(r *Reply) string {
+	places := map[string][]string{}
+	for _, c := range r.Changes {
+		if c.What == Rivalled {
+			return c.Member
+		}
+		at := c.Addr.String()
+		if list := places[c.Member]; r.Time.Sub(c.Time) < 10*time.Minute && (len(list) == 0 || list[len(list)-1] != at) &&
+			(c.What == Joined || c.What == Restarted || c.What == Returned) {
+			places[c.Member] = append(list, at)
+		}
+	}
+	for name, list := range places {
+		if len(list) > 2 && list[len(list)-1] == list[len(list)-3] {
+			return name
+		}
+	}
+	return ""
+}
+
+// checkViews diagnoses members that most or all of their peers see as slow or at another address than the advertised one.
+func (s *survey) checkViews(note noter) {
+	for _, r := range s.Nodes {
+		var slow time.Duration
+		by, elsewhere, at := 0, 0, new(Member)
+		for _, v := range s.witnesses(r.Name) {
+			if v.by.Summary && v.State == Alive && v.RoundTrip > 20*time.Millisecond {
+				slow, by = max(slow, v.RoundTrip), by+1
+			}
+			if v.Names.IsValid() {
+				elsewhere, at = elsewhere+1, v.Member
+			}
+		}
+		others := s.answered
+		if r.Err == nil {
+			others--
+		}
+		if elsewhere > 0 && elsewhere == others {
+			after := fmt.Sprintf(" advertises %s, but peers reach it only at %s", logs.Word(at.Names.String()), logs.Word(at.Addr.String()))
+			note(isUnmet, r.Name, "", diagnosis{kind: wrongAdvertise, after: after, detail: "Some nodes may not find it", do: fixAdvertise})
+		}
+		if by > len(s.Nodes)/2 {
+			note(isSlow, r.Name, "", diagnosis{kind: "high latency",
+				detail: "Round trips take up to " + Short(slow) + ", much longer than to other members",
+				do:     "check the network path to the host, and its CPU load"})
+		}
+	}
+}

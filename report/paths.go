@@ -1,0 +1,115 @@
+package report
+
+// This file diagnoses the network between pairs of running nodes, from the results of Question.Try.
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+const pathFirewall = "check firewalls and routes between these hosts; UDP and TCP must be open in both directions"
+
+// pathDiagnoses returns the diagnosis for each way in which a path can be broken.
+func pathDiagnoses() map[Path]diagnosis {
+	return map[Path]diagnosis{
+		NoPackets: {kind: "UDP blocked", detail: "Only TCP gets through", do: "allow UDP on the cluster port in both directions"},
+		NoStreams: {kind: "TCP blocked", detail: "Only UDP gets through", do: "allow TCP on the cluster port in both directions"},
+		NoLong: {kind: "MTU black hole", detail: "Large packets are dropped and small ones get through",
+			do: "lower the interface MTU to that of the path, and allow ICMP so that path MTU discovery works"},
+		Refusing: {kind: "connections refused", detail: "TCP is refused and UDP gets no response",
+			do: "check for a firewall REJECT rule between these hosts"},
+		Hanging: {kind: "connections stall", detail: "TCP connects but carries no data, and UDP gets no response",
+			do: "check for a firewall or proxy between these hosts"},
+		Nothing: {kind: "path blocked", detail: "No response over UDP or TCP; the blocked direction is not known", do: pathFirewall},
+	}
+}
+
+// checkPaths reports broken paths. Those that share a node are reported together, because that node's network is the likely cause.
+func (s *survey) checkPaths(down map[string]bool, note noter) {
+	diagnoses := pathDiagnoses()
+	for _, path := range slices.Sorted(maps.Keys(diagnoses)) {
+		broken := brokenPaths{}
+		for i := range s.Nodes {
+			r := &s.Nodes[i]
+			for j := range r.Members {
+				m := &r.Members[j]
+				explained := down[m.Name] || down[r.Name] || path == Nothing && s.partitioned(r.Name, m.Name)
+				if r.Err == nil && m.Path == path && !explained {
+					broken.add(r.Name, m.Name)
+				}
+			}
+		}
+		for name, peers := range broken.blame() {
+			byDirection := map[direction][]string{}
+			for _, peer := range peers {
+				blocked := unknownDirection
+				if path == Nothing {
+					blocked = s.blockedDirection(name, peer)
+				}
+				byDirection[blocked] = append(byDirection[blocked], peer)
+			}
+			for _, blocked := range slices.Sorted(maps.Keys(byDirection)) {
+				note(badPath, name, string(path), blocked.describe(diagnoses[path], s.withAddresses(byDirection[blocked])))
+			}
+		}
+	}
+}
+
+// A direction says which traffic between a node and its peer is dropped.
+type direction int
+
+const (
+	bothDirections direction = iota
+	toPeer
+	fromPeer
+	unknownDirection
+)
+
+// describe completes the diagnosis of the paths between a node and some peers.
+func (blocked direction) describe(d diagnosis, peers string) diagnosis {
+	d.before, d.after = "between ", " and "+peers
+	switch blocked {
+	case bothDirections:
+		d.kind, d.detail = "two-way block", "UDP and TCP are dropped in both directions"
+		return d
+	case toPeer:
+		d.before, d.after = "traffic from ", " to "+peers+" is dropped"
+	case fromPeer:
+		d.before, d.after = "traffic from "+peers+" to ", " is dropped"
+	default:
+		return d
+	}
+	d.kind, d.detail = oneWayBlock, "The opposite direction works"
+	d.do = "check the sender's outbound and the receiver's inbound firewall rules, and the route from sender to receiver"
+	return d
+}
+
+// blockedDirection tells a one-way block from a two-way block. Probes time out at both ends in either case, because either the ping or
+// the ack is lost. But in a one-way block, one end keeps receiving the other's pings.
+//
+// So a direction counts as the only blocked one if it has been silent for more than twice as long as the other, plus a second. In a
+// two-way block both silences grow at the same rate, and their ratio approaches 1.
+func (s *survey) blockedDirection(name, peer string) direction {
+	fromSilence, outbound := s.silence(name, peer)
+	toSilence, inbound := s.silence(peer, name)
+	switch {
+	case outbound != Nothing || inbound != Nothing: // an end that has not probed has sent nothing to be received
+		return unknownDirection
+	case toSilence > 2*fromSilence+time.Second:
+		return toPeer
+	case fromSilence > 2*toSilence+time.Second:
+		return fromPeer
+	}
+	return bothDirections
+}
+
+// silence returns how long a node has received nothing from a peer, and the result of its probe of that peer.
+func (s *survey) silence(name, peer string) (time.Duration, Path) {
+	if r := s.replies[name]; r != nil && r.Err == nil {
+		if m, listed := r.Sees(peer); listed {
+			return r.Time.Sub(m.Heard), m.Path
+		}
+	}
+	return 0, Untried
+}
