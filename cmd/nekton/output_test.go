@@ -100,7 +100,8 @@ func TestDoctorPrintsJSON(t *testing.T) {
 }
 
 func TestWhyPrintsJSON(t *testing.T) {
-	at := mockNode(t, `{"name":"m","joined":true,"members":[{"name":"m","state":"alive"},{"name":"x","state":"left"}],
+	at := mockNode(t, `{"name":"m","time":"2026-01-01T00:00:00Z",
+		"joined":true,"members":[{"name":"m","state":"alive"},{"name":"x","state":"left"}],
 		"changes":[{"member":"x","what":"failed","why":{"accusers":["m"],"health":2}}]}`)
 	var got struct {
 		Name             string

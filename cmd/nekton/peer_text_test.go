@@ -39,7 +39,8 @@ func mockNode(t *testing.T, answer string) (address string) {
 
 func TestAPeersTextCannotControlTheTerminal(t *testing.T) {
 	const text = "\u009b2J\u202e\\u001b[2J\\r"
-	at := mockNode(t, strings.ReplaceAll(`{"name":"m","voters":["$"],"changes":[{"member":"m","what":"moved","addr":"[fe80::1%$]:1"}],
+	at := mockNode(t, strings.ReplaceAll(`{"name":"m","time":"2026-01-01T00:00:00Z",
+		"voters":["$"],"changes":[{"member":"m","what":"moved","addr":"[fe80::1%$]:1"}],
 		"members":[{"name":"m","state":"alive","addr":"[fe80::1%$]:1","release":"$","check":"$","values":{"$":["$"]}}]}`, "$", text))
 	for _, args := range [][]string{{"members", at}, {"members", at, "-json"}, {"why", at, "m"}, {"why", at, "m", "-json"}} {
 		code, out, errs := runs(t, args...)
