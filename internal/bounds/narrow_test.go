@@ -71,3 +71,24 @@ func TestANewcomerBehindANarrowLinkGetsAllValues(t *testing.T) {
 	within(t, "a newcomer has 1.6 MB", took, 110*time.Second)
 	within(t, "all have its 50 kB", given, 40*time.Second)
 }
+
+// On a link of 128 kbit/s, each of these values takes 3 s. A newcomer lists the members first, and gets the values afterwards.
+func TestANewcomerOnASlowLinkListsMembersBeforeTheirValues(t *testing.T) {
+	t.Parallel()
+	c := prepare(t, 5, setting{})
+	c.do("set Values 50000")
+	c.boot(numbers(0, 4)...)
+	c.run(3 * time.Second)
+	c.sim.Break(network.Fault{Rate: narrow / 2})
+	joined := 0
+	c.sim.Watch(func(by string, e sim.Event) {
+		if by == c.nodes[4] && e.Kind == sim.Joined {
+			joined++
+		}
+	})
+	c.boot(4)
+	c.until(2500*time.Millisecond, "it has reported all members", func() bool { return joined == 4 })
+	c.until(2*time.Minute, "it has their values", func() bool {
+		return !slices.ContainsFunc(numbers(0, 4), func(of int) bool { return c.read(4, of, sim.Initial) == "" })
+	})
+}

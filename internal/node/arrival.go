@@ -56,7 +56,7 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 			end = a.since + longestGoodbye
 		}
 		if n.Values.Lacks(types.NodeId(name)) {
-			end = max(a.since, m.Since) + longestArrival
+			end = min(max(a.since, m.Since)+longestArrival, n.pull.slowAt()) // on a slow link, membership goes first
 			if m.State == member.Suspect { // it does not answer now, and may be the only one that has them
 				end = member.Never
 			}

@@ -39,6 +39,14 @@ const (
 // busy reports whether we wait for large values.
 func (p *pull) busy(now time.Duration) bool { return now < p.next }
 
+// slowAt is when the pull under way will have shown that our link is slow.
+func (p *pull) slowAt() time.Duration {
+	if p.dial == nil {
+		return member.Never
+	}
+	return p.began + 2*quickPull
+}
+
 // spares reports whether we ask a member for no large values at the moment.
 func (p *pull) spares(now time.Duration, at netip.AddrPort) bool {
 	return at == p.spared && now < p.until
