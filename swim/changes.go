@@ -150,6 +150,7 @@ func (c *Core) suspectMember(now time.Duration, v probe.Verdict) {
 	if c.lastAnswer < v.Start && !c.members.CutOff && c.view.Others() > 0 {
 		c.cutOffSince = now
 		c.handleChanges(now, c.members.Distrust(now)...)
+		c.seekSurvivors()
 	}
 	held := c.view.Get(v.Member.Name)
 	if !held.State.Live() || held.Stamp.Life != v.Member.Stamp.Life {
@@ -167,6 +168,17 @@ func (c *Core) suspectMember(now time.Duration, v probe.Verdict) {
 	}
 }
 
+// survivorSample is how many members are pinged when we seem to be cut off.
+const survivorSample = 64
+
+// seekSurvivors pings other members once. We also seem to be cut off when the few that we have asked have all crashed, and then an
+// ack ends it: see checkReconnected.
+func (c *Core) seekSurvivors() {
+	for _, m := range c.view.Pick(c.cfg.Rand, survivorSample, func(member.Member) bool { return true }) {
+		c.sendPacket(probe.Peer{Name: m.Name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name})
+	}
+}
+
 // noteAnswer notes that somebody has answered us. If we were cut off until now, we take back the verdicts of that time.
 func (c *Core) noteAnswer(now time.Duration) {
 	c.lastAnswer = now
@@ -174,7 +186,7 @@ func (c *Core) noteAnswer(now time.Duration) {
 		return
 	}
 	for _, change := range c.members.TakeBack(now, c.cutOffSince) {
-		if !change.Meet {
+		if !change.Meet && !change.Check {
 			c.ready.Changes = append(c.ready.Changes, change)
 		}
 		c.handleChanges(now, change)

@@ -117,6 +117,19 @@ func TestManyCrashesAreDetectedAtOnce(t *testing.T) {
 	}
 }
 
+// When most members crash, all that a survivor asks may be among them. It must not conclude that it has lost the other survivors too.
+func TestTheSurvivorsOfAMassCrashKeepEachOther(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds(10, 300) {
+		c := settled(t, 10, seed)
+		c.kill(rand.New(rand.NewPCG(uint64(seed), 1)).Perm(10)[:8]...)
+		c.run(12 * time.Second)
+		if n := c.falseDeaths(); n > 0 || !c.agreed() {
+			t.Errorf("seed %d: %d false positives, agreed: %v", seed, n, c.agreed())
+		}
+	}
+}
+
 func TestAGracefulRestartGetsNobodySuspected(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{2, 5, 16} {

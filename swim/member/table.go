@@ -273,6 +273,9 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	t.CutOff = false
 	for _, m := range slices.Concat(t.suspects, t.buried) {
 		if m.State == Left || m.From != t.self.Name || m.Since < since || t.hasCrashed(m) || t.isReplaced(m) {
+			if m.State.Live() { // a suspect: we have not told it meanwhile, and its accusers may be gone
+				changes = append(changes, Change{Member: *m, Was: Suspect, Check: true})
+			}
 			continue
 		}
 		c := m.Claim
