@@ -9,6 +9,10 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
+// oneRelayAbove is the cluster size above which a member asks only one relay about a closed idle connection. All ten neighbors of a
+// crashed process ask at once, and every relay dials its host. In a small cluster a single relay has too often crashed as well.
+const oneRelayAbove = 32
+
 // askOthers begins the last stage. Perhaps only our path to the member is broken. The others are pinged
 // as well: if several members die at once, that finds them soon, and if nobody answers, we are cut off
 // ourselves. Only one is asked about a member that was never at this address, since an attacker may
@@ -22,7 +26,7 @@ func (p *Prober) askOthers(now time.Duration, q *probe, view member.View) {
 	p.askElsewhere(q, view.Elsewhere(q.member))
 	q.helpers = max(2*q.helpers, p.cfg.IndirectProbes)
 	stranger := view.Get(q.member.Name).Addr != q.member.Addr
-	if stranger || q.why == StreamEnded { // after a crash, all neighbors ask at once
+	if stranger || q.why == StreamEnded && view.Live() > oneRelayAbove {
 		q.helpers = min(q.helpers, 1)
 	}
 	if q.why.IsStranger() && p.meets > fewMeets { // when many come at once, all know the same few members, who would have to ask for all
