@@ -19,6 +19,8 @@ type attacker struct {
 	lies int // that it has told
 	seen int
 	kept [256]overheard // a random sample of those that it has seen
+
+	replayed time.Duration // when it last replayed one
 }
 
 type overheard struct {
@@ -75,6 +77,7 @@ func (c *Cluster) doAttack(a *Action) error {
 // replay sends a packet again. One that was lost on its way to the same node is no replay there. It is only late, as
 // in a slow network, and the laws have to know that it arrives now.
 func (c *Cluster) replay(to string) overheard {
+	c.attacker.replayed = c.Now()
 	kept := &c.attacker.kept[c.attacker.rand.IntN(len(c.attacker.kept))]
 	p := *kept
 	if p.to == c.addrs[to] {

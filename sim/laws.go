@@ -31,7 +31,7 @@ func Laws() [][2]string {
 		{"one list", "Two lists of voters never have a majority each, unless a node starts with old ones while they change. A voter counts " +
 			"for nodes with the same list only."},
 		{"one majority", "A node is not in quorum for longer than ten periods, and ten seconds, while more than half of the voters are, and " +
-			"hold it dead or left. It learns that from their tables, so this needs streams, and no lies. " +
+			"hold it dead or left. It learns that from their tables, so this needs streams, and no lies or replays. " +
 			"Across a cut, the laws of majority and detection hold. On memberlist's wire it " +
 			"takes one PushPullInterval more."},
 		{"verdict", "A node that may have lost its quorum knows after QuorumTimeout."},
@@ -374,6 +374,7 @@ func (l *laws) quorum(p *process) {
 	if status != types.NODE_STATUS_UP || p.pauses > 0 || mute || l.sides != nil || l.c.attacker.lies > 0 || !l.outvoted(p) {
 		p.accepted = now
 	}
+	p.accepted = max(p.accepted, l.c.attacker.replayed) // a replayed ping looks as if the node could be reached
 	patience := max(10*l.c.settings.ProbeInterval, 10*time.Second)
 	if l.c.settings.Memberlist { // whole tables are compared seldom
 		patience += cmp.Or(l.c.settings.PushPullInterval, 30*time.Second)
