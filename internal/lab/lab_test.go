@@ -119,7 +119,7 @@ func TestWhatIsWrongWithALine(t *testing.T) {
 	for line, want := range map[string]string{
 		"kil a":                       `there is no "kil"`,
 		"kill x":                      "x was never started",
-		"start n0..n200":              "200 nodes at most",
+		"start n0..n200":              "at most 200 nodes",
 		"expect a hold b dead":        "a holds b alive",
 		"set Nothing 1":               "before the first start",
 		"publish a colour of 1000000": "",

@@ -101,11 +101,11 @@ func (p *Player) look(name string) {
 	m := Moment{Kind: "node", By: name, Runs: now.Runs, State: now.Ended, New: !known || was.Started != now.Started}
 	switch {
 	case now.Paused:
-		m.State = "frozen"
+		m.State = "paused"
 	case now.Leaving:
 		m.State = "leaving"
 	case now.CutOff:
-		m.State = "hears nobody"
+		m.State = "isolated"
 	}
 	if p.voters {
 		m.Quorum = now.Status.String()

@@ -148,7 +148,7 @@ func (p *Player) small(a sim.Action) error {
 		names[name] = true
 	}
 	if len(names)-words > MostNodes {
-		return fmt.Errorf("the page shows %d nodes at most; the command nekton sim plays more", MostNodes)
+		return fmt.Errorf("the lab shows at most %d nodes; use nekton sim for larger clusters", MostNodes)
 	}
 	return nil
 }

@@ -92,12 +92,12 @@ func click(part string) chromedp.Action[chromedp.Void] { return chromedp.Click(c
 // Somebody kills a node, sees the suspicion spread, goes back to before that, and sends a link.
 func breaksACluster(r *reader) {
 	r.do(screen{}.use(), show(r.url, "start+n0..n7;wait+3s@3"))
-	r.sees("[data-name=n3]", "alive for all others")
+	r.sees("[data-name=n3]", "alive according to all peers")
 	r.do(click("[data-name=n3]"), click("#actions button")) // Kill
 	r.sees("[data-name=n3]", "killed")
-	r.sees("[data-name=n3]", "suspect for 7 of 7")
-	r.sees("[data-name=n3]", "dead for 7 of 7")
-	r.sees("#view", "dead, say")
+	r.sees("[data-name=n3]", "suspect according to 7 of 7")
+	r.sees("[data-name=n3]", "dead according to 7 of 7")
+	r.sees("#view", "dead according to")
 	link, err := chromedp.Run(r.page, chromedp.Evaluate[string]("location.hash"))
 	if err != nil || !strings.Contains(link, "kill+n3") {
 		r.Fatalf("the address has %q: %v", link, err)
@@ -105,10 +105,10 @@ func breaksACluster(r *reader) {
 
 	r.do(chromedp.Evaluate[chromedp.Void](
 		`const moment = document.querySelector('#moment'); moment.value = 2900; moment.dispatchEvent(new Event('input'))`))
-	r.sees("[data-name=n3]", "alive for all others")
+	r.sees("[data-name=n3]", "alive according to all peers")
 
 	r.do(click("#lines li:last-child button")) // kill n3
-	r.sees("[data-name=n3]", "killed: alive for all others")
+	r.sees("[data-name=n3]", "killed: alive according to all peers")
 
 	r.do(show(r.url, "probe"), show(r.url, link[1:]+"@4"))
 	r.sees("[data-name=n3]", "killed")
@@ -118,14 +118,14 @@ func breaksACluster(r *reader) {
 	r.do(chromedp.SendKeys(chromedp.CSS("#line input"), "kil n5\r"))
 	r.sees("#problem", `there is no "kil"`)
 	r.do(chromedp.SetValue(chromedp.CSS("#line input"), ""), chromedp.SendKeys(chromedp.CSS("#line input"), "split n5 from others\r"))
-	r.sees("[data-name=n5]", "hears nobody")
+	r.sees("[data-name=n5]", "isolated")
 	r.sees("#lines", "kill n3")
 }
 
 // Somebody finds out what is wrong, and is told why.
 func solvesARiddle(r *reader) {
 	r.do(screen{}.use(), show(r.url, "4-the-stranger"))
-	r.sees("[data-name=n5]", "unknown to all others")
+	r.sees("[data-name=n5]", "unknown to all peers")
 	r.do(chromedp.Evaluate[chromedp.Void](`for (const b of document.querySelectorAll('.answers button')) b.click()`))
 	r.sees("#card h2", "the answer")
 	r.sees("#lines", "set Cluster other")
@@ -135,7 +135,7 @@ func solvesARiddle(r *reader) {
 func learnsHowASuspectClearsItself(r *reader) {
 	r.do(screen{phone: true, dark: true}.use(), show(r.url, "refutation"))
 	for _, title := range []string{
-		"pause b for 1500ms", "suspects b", "hear that b is suspect", "b refutes: I am alive", "believe b again",
+		"pause b for 1500ms", "suspects b", "learn that b is suspect", "b refutes the suspicion", "mark b alive again",
 	} {
 		r.do(chromedp.KeyEvent(kb.ArrowRight))
 		r.sees("#card h2", title)
@@ -144,12 +144,12 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "the answer")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
-	r.sees("#card h2", "A process dies")
+	r.sees("#card h2", "Process crash")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "kill d")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
-	r.sees("#card h2", "suspect d")         // all three have an idle stream with it
-	r.sees("#card", "d has probably ended") // its machine refuses a connection
+	r.sees("#card h2", "suspects d")        // the first to see its idle connection close
+	r.sees("#card", "has probably crashed") // its host refuses a connection
 	r.do(click("#actions button"))
 	r.sees("#card h2", "kill a")
 }
@@ -166,8 +166,8 @@ func drawsAnyCluster(r *reader) {
 		new Ring(document.querySelector('#other'), {onPick() {}}).draw(cluster)
 		new Beliefs(document.querySelector('#table'), {onPick() {}}).draw(cluster)
 	})()`, chromedp.EvalAwaitPromise))
-	r.sees("#other [data-name=y]", "y, slow: suspect for 1 of 1")
-	r.sees("#other [data-name=x]", "alive for all others")
+	r.sees("#other [data-name=y]", "y, slow: suspect according to 1 of 1")
+	r.sees("#other [data-name=x]", "alive according to all peers")
 
 	// The names of pods are long, and end on the page.
 	r.do(chromedp.Evaluate[chromedp.Void](`(async () => {

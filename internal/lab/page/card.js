@@ -41,7 +41,7 @@ export class Card {
   story(story) {
     if (story.answers) return this.write({title: story.title, text: story.about}, buttons(story.answers, () => this.solved()))
     this.write({title: story.title, text: story.about})
-    if (story.known) this.link('this story as a text', `sim/stories/${story.name}.txt`)
+    if (story.known) this.link('Scenario file', `sim/stories/${story.name}.txt`)
   }
 
   solved() {
@@ -53,14 +53,14 @@ export class Card {
 
   // end is shown when a story is over.
   end({name, title, about, answer, next}) {
-    this.write({title: answer ? `${title}: the answer` : 'That was the story', text: answer || about})
+    this.write({title: answer ? `${title}: the answer` : 'End of the scenario', text: answer || about})
     if (next) this.button(`Next: ${next[1]}`, next[0], 'next')
-    this.button('Once more', name)
+    this.button('Replay', name)
   }
 
   // rest is shown when there is no next step.
   rest() {
-    this.write({title: 'Nothing more happens', text: 'All is quiet. Break something, or choose packets as steps to see the pings.'})
+    this.write({title: 'No more events', text: 'The cluster is stable. Inject a fault, or step through packets to see the probes.'})
   }
 
   // show explains a step: one thing, or several that belong together.
@@ -79,14 +79,14 @@ export class Card {
   why(by, of) {
     const m = this.playback.record.latest(m => m.kind === 'belief' && m.by === by && m.of === of)
     if (m) this.write(this.explain(m), ...this.reasons(m))
-    else this.write({title: by === of ? `${by} knows that it is alive` : `${by} has never heard of ${of}`, text: ''})
+    else this.write({title: by === of ? `${by} sees itself as alive` : `${by} does not know ${of}`, text: ''})
   }
 
   // reasons are a list of what has led to a suspicion.
   reasons(m) {
     const list = document.createElement('ul')
     for (const {p, what, times} of evidence(this.playback.record, m)) {
-      const notes = [times && p.fate !== 'refused' && 'no answer', times > 1 && `${times} times`].filter(Boolean).join(', ')
+      const notes = [times && p.fate !== 'refused' && 'no response', times > 1 && `${times} times`].filter(Boolean).join(', ')
       list.appendChild(document.createElement('li')).textContent = `${(p.at / 1e9).toFixed(3)} s: ${explain([{...p, what}]).title}${notes && ` (${notes})`}`
     }
     return list.children.length ? [list] : []

@@ -38,7 +38,7 @@ export function cuts(m, text, names) {
   if (!verb) return []
   const from = some.split(','), to = rest === 'others' ? names.filter(name => !from.includes(name)) : rest.split(',')
   const all = from.flatMap(a => to.map(b => ({...m, from: a, to: b, what: '', fate: 'lost'})))
-  if (all.length === 1) all[0].what = 'nothing gets through'
+  if (all.length === 1) all[0].what = 'blocked'
   return all.length > 60 ? [] : all // more would hide the nodes
 }
 

@@ -26,7 +26,7 @@ function message(m, context) {
     e = say(m, ...pattern.exec(part).slice(1))
     rest = parts.filter(p => p !== part)
   }
-  const text = [m.fate === 'lost' && 'It gets lost on its way.', e.text, rest.length && `The same packet also says: ${rest.join(', ')}.`]
+  const text = [m.fate === 'lost' && 'This packet is lost.', e.text, rest.length && `The packet also carries: ${rest.join(', ')}.`]
   return {...e, text: text.filter(Boolean).join(' ')}
 }
 
@@ -36,9 +36,9 @@ function belief(m, first) {
 }
 
 function event(m) {
-  if (m.kind === 'wrong') return {title: 'That did not happen', text: m.what}
+  if (m.kind === 'wrong') return {title: 'Scenario error', text: m.what}
   if (m.kind === 'more') {
-    return {title: `${m.count} more packets`, text: 'The page shows the first 300 packets of each hundredth of a second.'}
+    return {title: `${m.count} more packets`, text: 'The lab shows only the first 300 packets of every 10 ms.'}
   }
   const found = events.find(([pattern]) => pattern.test(m.what))
   return found ? found[1](m) : {title: m.what, text: ''}
@@ -46,6 +46,6 @@ function event(m) {
 
 // explainLine says what a line of a story does. meanings are those of the language, by the first words of its lines.
 export function explainLine(text, meanings) {
-  const [verb, ...rest] = text.replace(/\bothers\b/g, 'the_others').split(' ').map(word => word.replace('_', ' '))
+  const [verb, ...rest] = text.replace(/\bothers\b/g, 'the_other_nodes').split(' ').map(word => word.replaceAll('_', ' '))
   return lines[verb]?.(...rest) || `This line ${meanings.get(verb)}.`
 }

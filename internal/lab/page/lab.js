@@ -115,7 +115,7 @@ $('#actions').append(...actions.map(({word, line}) => {
   button.onclick = () => change(line(screen.selected))
   return button
 }))
-$('#network').append(new Option('Network …', ''), ...troubles.map(({word}) => new Option(word)))
+$('#network').append(new Option('Network fault…', ''), ...troubles.map(({word}) => new Option(word)))
 $('#network').onchange = e => {
   const trouble = troubles[e.target.selectedIndex - 1]
   e.target.selectedIndex = 0
@@ -139,10 +139,10 @@ $('#new form').onsubmit = async e => {
 $('#share').onclick = async e => {
   history.replaceState(null, '', toLink(playback.story, playback.now))
   await navigator.clipboard?.writeText(location.href).catch(() => {}) // it is in the address bar, too
-  e.target.textContent = 'It is in the address bar'
-  setTimeout(() => { e.target.textContent = 'Copy a link' }, 2000)
+  e.target.textContent = 'Link is in the address bar'
+  setTimeout(() => { e.target.textContent = 'Copy link' }, 2000)
 }
-$('#stories').append(new Option('your own cluster', ''), ...groups(all).map(({label, stories}) => {
+$('#stories').append(new Option('Sandbox', ''), ...groups(all).map(({label, stories}) => {
   const group = document.createElement('optgroup')
   group.label = label
   group.append(...stories.map(story => new Option(story.title, story.name)))
@@ -160,7 +160,7 @@ document.onkeydown = e => {
 
 $('#language').textContent = known.language
 $('#forms').append(...known.language.split('\n').filter(line => /^ {2}\S/.test(line)).map(line => new Option(line.trim())))
-$('.legend').textContent = `${Object.values(states).map(s => `${s.mark} ${s.word}`).join('   ')}   ■ itself`
+$('.legend').textContent = `${Object.values(states).map(s => `${s.mark} ${s.word}`).join('   ')}   ■ self`
 for (const state of ['alive', 'suspect', 'dead', 'left']) {
   const mark = document.createElement('b'), part = document.createElement('span')
   mark.textContent = states[state].mark

@@ -4,39 +4,40 @@ import {read} from './story.js'
 // The lessons, in the order in which somebody who has never heard of SWIM should see them. Each is a story of the simulator. Here it
 // gets a title, a question, the answer, and what a step is, if the story tells more than a beginner can take in.
 const lessons = {
-  'probe': ['Who is alive?', `
-    Three processes on three machines are the members of a cluster. Each wants to know whether the others are alive, and there is no
-    server to ask. So they ask each other. SWIM is a protocol for that: the rules of who asks whom, and when.
+  'probe': ['Probes', `
+    Three processes on three hosts form a cluster. Each needs to know which of the others are alive, and there is no central server. With
+    the SWIM protocol, the members find out by probing each other.
 
-    Soon, nothing gets from a to b any more. Will a believe that b is dead? Press Next to see each step.`, `
-    No. a had no answer from b, and asked c for help. c could reach b, so a knows that b is alive. When the network between two members is
-    broken, neither has to be dead: that is the first idea of SWIM (§3.1).`],
-  'lost-packet': ['A packet gets lost', `
-    Networks lose packets now and then. What does a do when its ping to b gets lost?`, `
-    It pings b again as soon as the answer is overdue. So a lost packet costs one more packet, and nobody is suspected.`],
-  'refutation': ['Wrongly suspected', `
-    b stands still for a moment, as processes do on busy machines. Meanwhile it answers nobody. How does it clear itself?`, `
-    It hears that it is suspect, and says "I am alive" with a higher number, its incarnation. Only b may raise that number, so all believe
-    it. That is why nobody is declared dead at once: a suspect needs time to refute (SWIM §4.2).`],
-  'crash': ['A process dies', `
-    d ends without a word, and starts again later. Who notices, and how does everybody hear of it?`, `
-    The system of d ended its streams. So its neighbours asked whether d is still there, and new streams were refused. They told the others
-    that d is suspect. d did not refute in time, so all declared it dead. When d started again, it said so, and all listed it again.`],
-  'partition': ['The network breaks in two', `
-    a, b and c lose d and e for a while. All five are alive. Which side may go on working?`, `
-    a, b and c: they are three of five, the majority. d and e see that they are fewer, and a program there should refuse writes. When the
-    network works again, both sides find each other without help.`],
-  'cut-off': ['One node hears nobody', `
-    The network of a breaks. For a, all others are silent. Does it tell everybody that they are dead?`, `
-    No. When nobody answers at all, the likeliest reason is its own network. So a keeps its suspicions to itself, and takes them back when
-    it hears somebody again. Nobody else was ever accused.`],
-  'join': ['Newcomers', `
-    b, c and d know the address of a, and nothing else. How do they find each other?`, `
-    Each asks a for all that it knows, and a tells the others who has come. Everybody pings a newcomer before it lists it. After some
-    milliseconds, all know all.`, 'events'],
-  'farewell': ['A goodbye', `
-    d ends on purpose. How does it save the others from suspecting it?`, `
-    It says that it leaves, and waits until three have heard it. They tell the rest.`],
+    In a moment, all traffic from a to b is blocked. Will a declare b dead? Press Next to see each step.`, `
+    No. When b did not respond, a asked c to probe b on its behalf. c reached b, so a knows that b is alive. This indirect probe keeps
+    a broken link between two members from causing a false positive (SWIM §3.1).`],
+  'lost-packet': ['Packet loss', `
+    Networks sometimes drop packets. What does a do when its ping to b is lost?`, `
+    It pings b again as soon as the ack is overdue. A lost packet costs one retry, and causes no suspicion.`],
+  'refutation': ['Suspicion and refutation', `
+    b is paused briefly, as by garbage collection or an overloaded host, and misses its probes. How does it stay a member?`, `
+    b learns that it is suspect, increments its incarnation number, and announces that it is alive. Only b may increment that number, so
+    its message overrides the suspicion. The suspicion timeout exists to leave time for this refutation (SWIM §4.2).`],
+  'crash': ['Process crash', `
+    d crashes, and restarts later. How do the other members detect the crash?`, `
+    Members keep idle TCP connections to their neighbors. When d exited, its kernel closed these with FIN and refused new connections.
+    A live process behind a restarting proxy would have reported the closed connections with a UDP ping. d sent none, so it was declared
+    dead after 0.1 s instead of the full suspicion timeout. After the restart, d joined again as a new instance.`],
+  'partition': ['Network partition', `
+    The network splits into {a, b, c} and {d, e}. All five nodes are voters, and keep running. Which side may continue to work?`, `
+    {a, b, c} has three of five voters and keeps quorum. d and e lose quorum, so an application there should reject writes to avoid split
+    brain. When the partition heals, the two sides merge automatically.`],
+  'cut-off': ['Isolated node', `
+    a loses its network connection, so all other members seem to have failed. Does it report them as dead?`, `
+    No. When no member responds, the most likely cause is the node's own network. a does not gossip its suspicions, and withdraws them
+    as soon as a member responds again. The healthy members never suspect each other.`],
+  'join': ['Joining', `
+    b, c and d know only the address of a, their seed. How do they discover each other?`, `
+    Each fetches the member list from a with a push-pull, and a gossips the new members. Every node pings a new member before adding it
+    to its list. The cluster converges within milliseconds.`, 'events'],
+  'farewell': ['Graceful leave', `
+    d shuts down on purpose. How does it avoid being reported as failed?`, `
+    It sends a leave message and waits for three acks. The members that received the message gossip it to the rest.`],
 }
 
 // teach makes a lesson of a story, if it is one.
@@ -46,7 +47,7 @@ export function teach(story) {
   const names = Object.keys(lessons), i = names.indexOf(story.name), next = names[i + 1]
   return {
     ...story, title, told, about: prose(question), answer: prose(answer), first: i === 0,
-    next: next ? [next, lessons[next][0]] : ['', 'Break a cluster of your own'],
+    next: next ? [next, lessons[next][0]] : ['', 'Sandbox'],
   }
 }
 
@@ -55,15 +56,15 @@ export function groups(stories) {
   const isLesson = story => lessons[story.name], isRiddle = story => story.answers
   return [
     {label: 'Lessons', stories: Object.keys(lessons).map(name => stories.find(story => story.name === name))},
-    {label: 'Riddles: what is wrong here?', stories: stories.filter(isRiddle)},
-    {label: 'Failures that users have reported', stories: stories.filter(story => !isLesson(story) && !isRiddle(story))},
+    {label: 'Exercises: find the fault', stories: stories.filter(isRiddle)},
+    {label: 'More scenarios', stories: stories.filter(story => !isLesson(story) && !isRiddle(story))},
   ]
 }
 
 // yours introduces a cluster without a story.
 export const yours = {
-  title: 'This cluster is yours',
-  about: 'Choose a node, and break it: each button adds a line to the story. You can go back to any moment, and do something else there.',
+  title: 'Sandbox',
+  about: 'Select a node and inject a fault. Each action adds a command to the scenario. You can go back to any time and try something else.',
 }
 
 // free is such a cluster. settings are such as "ProbeInterval 2s, SuspicionMult 6".

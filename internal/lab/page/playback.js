@@ -41,7 +41,7 @@ export class Playback {
   simulate(end) {
     const {story} = this
     if (this.record.moments.length > most) {
-      this.problem = 'This run is too long for a page. The command nekton sim plays it to its end.'
+      this.problem = 'This run is too long for the browser. Use nekton sim to run it to the end.'
       return this.waiting
     }
     end = end > 1e6 ? Math.ceil(end / 1e6) * 1e6 : end // whole milliseconds look better in a story
@@ -55,7 +55,7 @@ export class Playback {
       if (story === this.story) this.record.add(answer)
       this.many = answer.moments.length > 3e4
     }).catch(problem => {
-      this.problem = `The simulator does not answer: ${problem.message || problem}`
+      this.problem = `Simulator request failed: ${problem.message || problem}`
     }).finally(() => this.asked--)
     return this.waiting
   }

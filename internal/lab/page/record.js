@@ -117,9 +117,9 @@ export class Record {
 // sends: something goes from one node to another.
 export const sends = m => m.kind === 'packet' || m.kind === 'stream'
 
-const notes = {kill: 'killed', poweroff: 'switched off', leave: 'has left'}
+const notes = {kill: 'killed', poweroff: 'powered off', leave: 'left'}
 
 function note(m) {
-  const quorum = m.runs && /NOT_IN_QUORUM/.test(m.quorum) ? 'no majority' : ''
+  const quorum = m.runs && /NOT_IN_QUORUM/.test(m.quorum) ? 'no quorum' : ''
   return [notes[m.state] || m.state, quorum].filter(Boolean).join(', ')
 }

@@ -12,12 +12,12 @@ export function riddle({name, text}, i, riddles) {
   const [title, question] = all(''), story = read(name, text.replace(/^#.*\n/gm, '')), next = riddles[i + 1]
   return {
     ...story, title, known: true, told: 'events',
-    about: `${question} Go back, look at who believes what, and try what you like.`,
+    about: `${question} Step back in time, compare the nodes' views, or inject faults to find out.`,
     lines: story.lines.map(line => ({...line, hidden: true})),
     moment: parseFloat(all('@')[0]) * 1e9,
     answers: text.split('\n').filter(line => /^#[+-] /.test(line)).map(line => ({text: line.slice(3), right: line[1] === '+'})),
     answer: all('!')[0],
-    next: next ? [next.name, 'another riddle'] : ['', 'Break a cluster of your own'],
+    next: next ? [next.name, 'another exercise'] : ['', 'Sandbox'],
   }
 }
 
@@ -31,7 +31,7 @@ export function buttons(answers, onSolved) {
     button.onclick = () => {
       if (right) return onSolved()
       button.disabled = true
-      button.textContent = `${text} No.`
+      button.textContent = `${text} (incorrect)`
     }
   }
   return list

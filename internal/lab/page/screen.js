@@ -45,7 +45,7 @@ export class Screen {
       $('#moment').value = record.now / 1e6
     }
     const {target} = this.playback, seconds = ns => (ns / 1e9).toFixed(3)
-    $('#clock').textContent = target > record.end ? `playing: ${seconds(record.end)} of ${seconds(target)} s` : `${seconds(record.now)} s`
+    $('#clock').textContent = target > record.end ? `simulating: ${seconds(record.end)} of ${seconds(target)} s` : `${seconds(record.now)} s`
     $('#play').textContent = playing ? 'Pause' : 'Play'
   }
 
@@ -91,7 +91,7 @@ export class Screen {
       const item = document.createElement('li'), button = item.appendChild(document.createElement('button'))
       const begins = record.lines.find(m => (m.count || 0) === i) // undefined: the simulator has not come there
       button.textContent = line.hidden ? '?' : line.text
-      button.title = 'go to the moment at which this line begins'
+      button.title = 'Go to the start of this command'
       button.disabled = !begins
       button.onclick = () => this.onLine(begins.at)
       item.className = i === now ? 'now' : i > now ? 'later' : ''

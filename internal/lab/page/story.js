@@ -62,8 +62,8 @@ export function toLink({known, name, lines}, now) {
 export function fromLink(hash, stories, yours) {
   const [, text, moment] = /^#?(.*?)(?:@([\d.]+))?$/.exec(decode(hash.replace(/\+/g, ' ')))
   const sent = {
-    title: 'Somebody has sent you this run',
-    about: 'You see the moment that they have seen. Go back to find out how it came to this, or go on.',
+    title: 'Shared run',
+    about: 'The run is paused at the time saved in the link. Step back to see what led here, or continue.',
   }
   const unknown = () => ({...read('', text.split(';').join('\n')), ...moment ? sent : yours})
   return {story: stories.get(text) || / /.test(text) && unknown(), now: Math.round((moment || 0) * 1e9)}

@@ -11,17 +11,17 @@ export class View {
     const node = nodes.find(n => n.name === name)
     if (!node) return this.element.replaceChildren()
     const head = document.createElement('b'), parts = [head]
-    head.textContent = `The chosen node: ${name}${node.note ? ` (${node.note})` : ''}`
+    head.textContent = `Selected node: ${name}${node.note ? ` (${node.note})` : ''}`
     for (const state of Object.keys(states)) {
       const who = nodes.filter(n => n.runs && n !== node && (n.holds[name] || 'unknown') === state)
       if (!who.length) continue
       const line = document.createElement('div')
-      const others = who.length > 12 ? `${who.length} others, such as` : ''
-      line.append(`${states[state].mark} ${state === 'unknown' ? 'not known to' : states[state].word + ', say'} ${others} `)
+      const others = who.length > 12 ? `${who.length} peers, including` : ''
+      line.append(`${states[state].mark} ${state === 'unknown' ? 'unknown to' : states[state].word + ' according to'} ${others} `)
       for (const by of who.slice(0, 12)) {
         const button = document.createElement('button')
         button.textContent = by.name
-        button.title = `Why does ${by.name} believe that?`
+        button.title = `Show why ${by.name} sees this state`
         button.onclick = () => this.onWhy(by.name, name)
         line.append(button)
       }
@@ -30,7 +30,7 @@ export class View {
     for (const [key, number] of Object.entries(node.values)) {
       const others = nodes.filter(n => n.runs && n !== node), have = others.filter(n => n.reads[name]?.[key] === number)
       const line = document.createElement('div')
-      line.textContent = `publishes ${key}, version ${number}: ${have.length} of ${others.length} others have it`
+      line.textContent = `metadata ${key}, version ${number}: received by ${have.length} of ${others.length} peers`
       parts.push(line)
     }
     this.element.replaceChildren(...parts)

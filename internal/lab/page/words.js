@@ -11,18 +11,18 @@ export function shape(m) {
 }
 
 const statuses = {
-  NODE_STATUS_UP: 'in the majority',
-  NODE_STATUS_SUSPECT_NOT_IN_QUORUM: 'not in the majority',
-  NODE_STATUS_NOT_IN_QUORUM: 'still not in the majority',
-  NODE_STATUS_DOWN: 'takes no part',
+  NODE_STATUS_UP: 'has quorum',
+  NODE_STATUS_SUSPECT_NOT_IN_QUORUM: 'lost quorum',
+  NODE_STATUS_NOT_IN_QUORUM: 'no quorum for QuorumTimeout',
+  NODE_STATUS_DOWN: 'down',
 }
 
 // short is a thing in the words of a trace, for the list. lines are those of the story.
 export function short(m, lines) {
   switch (m.kind) {
-    case 'line': return `▸ ${lines[m.count || 0]?.text || 'the story is over'}`
+    case 'line': return `▸ ${lines[m.count || 0]?.text || 'end of the scenario'}`
     case 'packet':
-    case 'stream': return `${m.from} → ${m.to}: ${m.what || 'no news'}${m.fate ? ` ✕ ${m.fate}` : ''}`
+    case 'stream': return `${m.from} → ${m.to}: ${m.what || 'no updates'}${m.fate ? ` ✕ ${m.fate}` : ''}`
     case 'more': return `… and ${m.count} more packets`
     case 'wrong': return m.what
   }
