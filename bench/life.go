@@ -52,7 +52,7 @@ func pause() { time.Sleep(3*time.Second + rand.N(time.Second)) }
 func until(t *testing.T, began time.Time, all []peer, holds func(peer) bool) float64 {
 	for slices.ContainsFunc(all, func(m peer) bool { return !holds(m) }) {
 		if time.Since(began) > 5*time.Minute {
-			t.Error("what should happen has not happened in five minutes")
+			t.Error("the cluster did not converge within five minutes")
 			break
 		}
 		time.Sleep(time.Millisecond)

@@ -1,6 +1,5 @@
-// Bench measures nekton beside memberlist, and prints one table. Times that depend on the network are
-// measured in memory and in virtual time, so that a busy machine does not change them. CPU time and
-// memory are measured on loopback, or without sockets.
+// Bench compares nekton with memberlist and prints the table of docs/benchmarks.md. Network-bound latencies are measured on an in-memory
+// network in virtual time, so machine load does not affect them. CPU time and memory are measured on loopback, or without sockets.
 package main
 
 import (
@@ -29,8 +28,8 @@ type sizes struct {
 }
 
 func main() {
-	quick := flag.Bool("quick", false, "measure as little as can be, to see whether it works")
-	picture := flag.String("chart", "", "draw how soon all members know of something into this `file`")
+	quick := flag.Bool("quick", false, "use the smallest sizes, as a smoke test")
+	picture := flag.String("chart", "", "write a chart of convergence times to this `file`")
 	// Virtual time is for tests only, so this is one. The output of package testing does not belong in the
 	// table.
 	table := os.Stdout
@@ -74,7 +73,7 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 		t.Fatal(err)
 	}
 
-	fmt.Fprintf(out, "| %d members, settings for a LAN | memberlist v0.7.0 | nekton |\n| --- | ---: | ---: |\n", size.members)
+	fmt.Fprintf(out, "| %d members, LAN settings | memberlist v0.7.0 | nekton |\n| --- | ---: | ---: |\n", size.members)
 	var behind []string
 	row := func(what string, of func(i int) float64, show func(i int) string) {
 		fmt.Fprintf(out, "| %s | %s | %s |\n", what, show(0), show(1))
@@ -89,31 +88,32 @@ func measure(t *testing.T, out io.Writer, quick bool, picture string) {
 		row(what, of, func(i int) string { return show(of(i)) })
 	}
 	alone := func(what, figure string) { fmt.Fprintf(out, "| %s | – | %s |\n", what, figure) }
-	figure("live members that are called dead, of 1,000 in a day", plain, func(i int) float64 { return troubles[i].calledDead })
-	row(fmt.Sprintf("false positives when a firewall REJECTs for %.0f s, among %d members", rejectTime.Seconds(), rejectMembers),
+	figure("False positives per 1,000 members per day", plain, func(i int) float64 { return troubles[i].calledDead })
+	row(fmt.Sprintf("False positives after %.0f s of firewall REJECT, %d members", rejectTime.Seconds(), rejectMembers),
 		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], size.pauses) })
-	times("a process dies, and its host lives: all know", func(i int) []float64 { return lives[i].deaths })
-	times("a host dies: all know", func(i int) []float64 { return lives[i].losses })
-	alone(fmt.Sprintf("the same with a ForgivenPause of %.0f s", forgivenPause.Seconds()), seconds(forgiven))
-	times("all start at once, and join through one: the slowest knows all", func(i int) []float64 { return lives[i].joins })
-	times(fmt.Sprintf("the same on loopback, beside %d busy processes", size.busy), func(i int) []float64 { return crowds[i].took })
-	times("a value is at all others", func(i int) []float64 { return lives[i].values })
-	figure("at rest, per node and second: packets", plain, func(i int) float64 { return median(lives[i].packets) })
-	figure("at rest, per node and second: bytes, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
-	figure("at rest, per node and second: garbage", bytes, func(i int) float64 { return rests[i].garbage })
-	figure("at rest, per node and second: CPU", micros, func(i int) float64 { return rests[i].cpu })
+	times("Detection latency, process crash", func(i int) []float64 { return lives[i].deaths })
+	times("Detection latency, host failure", func(i int) []float64 { return lives[i].losses })
+	alone(fmt.Sprintf("Detection latency, host failure, ForgivenPause %.0f s", forgivenPause.Seconds()), seconds(forgiven))
+	times("Convergence after a mass start, one seed", func(i int) []float64 { return lives[i].joins })
+	times(fmt.Sprintf("Convergence after a mass start, loopback, %d busy processes", size.busy),
+		func(i int) []float64 { return crowds[i].took })
+	times("Metadata propagation to all members", func(i int) []float64 { return lives[i].values })
+	figure("Idle: packets per node per second", plain, func(i int) float64 { return median(lives[i].packets) })
+	figure("Idle: bytes per node per second, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
+	figure("Idle: allocations per node per second", bytes, func(i int) float64 { return rests[i].garbage })
+	figure("Idle: CPU time per node per second", micros, func(i int) float64 { return rests[i].cpu })
 	for j, delay := range delays {
-		what := fmt.Sprintf("packets are up to %d ms late, per node and second: ", delay.Milliseconds())
-		figure(what+"packets", plain, func(i int) float64 { return troubles[i].packets[j] })
-		figure(what+"bytes", plain, func(i int) float64 { return troubles[i].bytes[j] })
+		what := fmt.Sprintf("Delay up to %d ms: ", delay.Milliseconds())
+		figure(what+"packets per node per second", plain, func(i int) float64 { return troubles[i].packets[j] })
+		figure(what+"bytes per node per second", plain, func(i int) float64 { return troubles[i].bytes[j] })
 	}
-	figure(fmt.Sprintf("heap per known member, of %d", size.table), bytes, func(i int) float64 { return costs[i].heap })
-	figure("without sockets: a ping is answered", micros, func(i int) float64 { return costs[i].ping })
-	figure("the same, with gossip of 20 known members", micros, func(i int) float64 { return costs[i].gossip })
-	figure(fmt.Sprintf("without sockets: push-pull of %d members that agree, which nekton has no need for", size.table), micros,
+	figure(fmt.Sprintf("Heap per known member, %d members", size.table), bytes, func(i int) float64 { return costs[i].heap })
+	figure("CPU time per ping, no sockets", micros, func(i int) float64 { return costs[i].ping })
+	figure("CPU time per ping with 20 known updates, no sockets", micros, func(i int) float64 { return costs[i].gossip })
+	figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", size.table), micros,
 		func(i int) float64 { return costs[i].pushPull })
-	alone(fmt.Sprintf("a value is set among %d members, and one is looked up", size.table), micros(costs[1].set))
-	figure(fmt.Sprintf("64 questions of 1 MB at once, beside %d busy processes: lost", size.busy), plain,
+	alone(fmt.Sprintf("CPU time to set a value and look up a member, %d members", size.table), micros(costs[1].set))
+	figure(fmt.Sprintf("Requests lost, 64 concurrent of 1 MB, %d busy processes", size.busy), plain,
 		func(i int) float64 { return float64(crowds[i].lost) })
 	if len(behind) > 0 {
 		fmt.Fprintf(out, "\nNekton is behind in: %s.\n", strings.Join(behind, "; "))
@@ -127,11 +127,11 @@ func plain(n float64) string { return fmt.Sprintf("%.3g", n) }
 func seconds(all []float64) string {
 	show := func(d float64) string {
 		if math.IsInf(d, 1) {
-			return fmt.Sprintf("more than %d s", impatience)
+			return fmt.Sprintf("over %d s", impatience)
 		}
 		return fmt.Sprintf("%.3g s", d)
 	}
-	return fmt.Sprintf("%s, at most %s", show(median(all)), show(slices.Max(all)))
+	return fmt.Sprintf("%s (%s)", show(median(all)), show(slices.Max(all)))
 }
 
 func bytes(n float64) string {

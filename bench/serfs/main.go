@@ -19,9 +19,9 @@ func main() {
 	if len(os.Args) == 4 && os.Args[1] == "agents" {
 		exit(agents(os.Args[2:]))
 	}
-	size := flag.Int("agents", 64, "how many agents, a multiple of 8")
-	rest := flag.Duration("rest", 30*time.Second, "how long they rest, while their cost is measured")
-	hang := flag.Duration("hang", 3*time.Minute, "how long eight of them hang now and then")
+	size := flag.Int("agents", 64, "number of agents, a multiple of 8")
+	rest := flag.Duration("rest", 30*time.Second, "duration of the idle measurement")
+	hang := flag.Duration("hang", 3*time.Minute, "duration of the phase in which eight agents are paused repeatedly")
 	flag.Parse()
 	exit(compare(*size, *rest, *hang))
 }
@@ -59,16 +59,16 @@ func compare(size int, rest, hang time.Duration) error {
 			return fmt.Errorf("%s: %w", either.Libraries[i], err)
 		}
 	}
-	fmt.Printf("| %d agents of serf | memberlist | nekton |\n| --- | ---: | ---: |\n", size)
+	fmt.Printf("| %d serf agents | memberlist | nekton |\n| --- | ---: | ---: |\n", size)
 	row := func(what string, of func(*figures) string) {
 		fmt.Printf("| %s | %s | %s |\n", what, of(&f[0]), of(&f[1]))
 	}
-	row("all join through one: until all know all", func(f *figures) string { return seconds(f.joins) })
-	row("CPU at rest, where memberlist is 1", func(g *figures) string { return fmt.Sprintf("%.2f", g.cpu/f[0].cpu) })
-	row("garbage at rest, where memberlist is 1", func(g *figures) string { return fmt.Sprintf("%.2f", g.garbage/f[0].garbage) })
-	row("an event of a program: all hear it", func(f *figures) string { return seconds(f.events) })
-	row("an agent dies: all know", func(f *figures) string { return seconds(f.deaths) })
-	row(fmt.Sprintf("eight hang 8 s of every 9, for %v: agents that are well and declared dead", hang),
+	row("Convergence after a mass join, one seed", func(f *figures) string { return seconds(f.joins) })
+	row("Idle CPU time, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.cpu/f[0].cpu) })
+	row("Idle allocations, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.garbage/f[0].garbage) })
+	row("User event propagation to all agents", func(f *figures) string { return seconds(f.events) })
+	row("Detection latency, agent crash", func(f *figures) string { return seconds(f.deaths) })
+	row(fmt.Sprintf("Healthy agents declared failed while eight pause for 8 s of every 9, for %v", hang),
 		func(f *figures) string { return fmt.Sprint(f.falsely) })
 	return nil
 }
@@ -76,7 +76,7 @@ func compare(size int, rest, hang time.Duration) error {
 // seconds shows the median and the longest of some durations.
 func seconds(all []float64) string {
 	slices.Sort(all)
-	return fmt.Sprintf("%.2g s, at most %.2g s", all[len(all)/2], all[len(all)-1])
+	return fmt.Sprintf("%.2g s (max %.2g s)", all[len(all)/2], all[len(all)-1])
 }
 
 const (

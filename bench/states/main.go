@@ -22,8 +22,8 @@ import (
 )
 
 func main() {
-	nodes, size := flag.Int("nodes", 64, "how many join"), flag.Int("state", 1<<20, "how large the state of each is, in bytes")
-	runs, together := flag.Int("runs", 7, "how often, with each library in turn"), flag.Bool("together", false, "all join at once")
+	nodes, size := flag.Int("nodes", 64, "number of nodes"), flag.Int("state", 1<<20, "state size per node, in bytes")
+	runs, together := flag.Int("runs", 7, "number of runs per library"), flag.Bool("together", false, "all join at once")
 	one := flag.Bool("one", false, "measure once, with the library that this program is built with")
 	flag.Parse()
 	var err error
@@ -38,8 +38,8 @@ func main() {
 		if err == nil {
 			fmt.Printf("| %d nodes with %d bytes of state join | memberlist | nekton |\n| --- | ---: | ---: |\n", *nodes, *size)
 			row("CPU per join, ms", costs, func(c cost) float64 { return c.CPU })
-			row("states that are merged, per join", costs, func(c cost) float64 { return c.States })
-			row("until all know all, s", costs, func(c cost) float64 { return c.Took })
+			row("States merged per join", costs, func(c cost) float64 { return c.States })
+			row("Convergence time, s", costs, func(c cost) float64 { return c.Took })
 		}
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func join(nodes, size int, together bool) (c cost, err error) {
 	}
 	for slices.ContainsFunc(all, func(m *memberlist.Memberlist) bool { return m.NumMembers() < nodes }) {
 		if time.Since(began) > 2*time.Minute {
-			return c, errors.New("after two minutes, not all know all")
+			return c, errors.New("the cluster did not converge within two minutes")
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

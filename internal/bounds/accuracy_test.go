@@ -45,9 +45,9 @@ func TestLiveMembersAreSeldomCalledDead(t *testing.T) {
 				c.run(time.Minute)
 				dead := c.calledDead()
 				sum += event.perDay * float64(dead) / float64(times)
-				t.Logf("%d members, %s: %d are called dead in %d %s", size, wire.name, dead, times, event.what)
+				t.Logf("%d members, %s: %d false positives in %d %s", size, wire.name, dead, times, event.what)
 			}
-			t.Logf("%d members, %s: of 1,000 live members, %.1f are called dead each day", size, wire.name, sum)
+			t.Logf("%d members, %s: %.1f false positives per 1,000 members per day", size, wire.name, sum)
 			if sum > most {
 				t.Errorf("the bound is %v", most)
 			}

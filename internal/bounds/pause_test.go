@@ -70,7 +70,7 @@ func TestWhatAForgivenPauseCosts(t *testing.T) {
 					c.powerOff(1 + i)
 					took = append(took, c.until(time.Minute, "all know of the death", c.agreed))
 				}
-				t.Logf("of 1,000 live members, %.1f are called dead each day; all know of a dead host after %v, at most %v", dead, median(took),
+				t.Logf("%.1f false positives per 1,000 members per day; host failure detected after %v, at most %v", dead, median(took),
 					slowest(took))
 				if forgiven > 0 && slowest(took) > forgiven+2*time.Second {
 					t.Error("that is more than two periods after the pause")

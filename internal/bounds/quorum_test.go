@@ -93,7 +93,7 @@ func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
 	}
 }
 
-// After a cut through the middle, all nodes of the smaller side leave quorum. The doc comment of InMajority has these figures.
+// After a cut through the middle, all nodes of the smaller side leave quorum.
 func TestTheSmallerSideOfACutLeavesQuorum(t *testing.T) {
 	t.Parallel()
 	for _, wire := range wires {
