@@ -8,25 +8,24 @@ import (
 	"time"
 )
 
-// An Action is one line of a script: something is done to a cluster, time passes, or
-// something has to be true. [Language] lists all kinds of lines.
+// An Action is one command of a scenario: it changes the cluster, advances time, or checks an expectation. [Language] lists all commands.
 type Action struct {
 	form *form
 
-	Who, Whom  []string // names of nodes; "all" and "others" stand for more than one
+	Who, Whom  []string // node names, or the single word "all" or "others"
 	Key, Value string
 	Share      float64 // from 0 to 1
 	Number     int
-	By         time.Duration // how much
-	For        time.Duration // how long it lasts, or may take
-	Every      time.Duration // how often it happens
+	By         time.Duration // the amount of a delay or clock change
+	For        time.Duration // the duration, or the timeout of an expectation
+	Every      time.Duration // the interval at which the command repeats
 }
 
-// Parse reads a line. The error says what is wrong with it.
+// Parse parses one command. If the command is known but malformed, the error includes its syntax.
 func Parse(line string) (Action, error) {
 	words := strings.Fields(line)
 	if len(words) == 0 {
-		return Action{}, fmt.Errorf("sim: an empty line is no action")
+		return Action{}, fmt.Errorf("sim: empty command")
 	}
 	var problem error
 	fewest := len(words) // that were left when something was wrong
@@ -40,7 +39,7 @@ func Parse(line string) (Action, error) {
 		}
 	}
 	if problem == nil {
-		problem = fmt.Errorf("there is no %q; nekton sim -help lists all lines", words[0])
+		problem = fmt.Errorf("unknown command %q; see nekton sim -help", words[0])
 	}
 	return Action{}, fmt.Errorf("sim: %q: %w", line, problem)
 }
@@ -57,7 +56,7 @@ func (f *form) read(words []string) (a Action, left int, err error) {
 		}
 		if !absent {
 			if len(words) == 0 {
-				return a, 0, fmt.Errorf("something is missing")
+				return a, 0, fmt.Errorf("missing argument")
 			}
 			if err := a.take(strings.Trim(want, "[]"), words[0]); err != nil {
 				return a, len(words), err
@@ -67,7 +66,7 @@ func (f *form) read(words []string) (a Action, left int, err error) {
 		absent = absent && !strings.HasSuffix(want, "]")
 	}
 	if len(words) > 0 {
-		return a, len(words), fmt.Errorf("%q is too much", words[0])
+		return a, len(words), fmt.Errorf("unexpected %q", words[0])
 	}
 	return a, 0, nil
 }
@@ -85,12 +84,12 @@ func (a *Action) take(want, word string) (err error) {
 		a.Value = word
 	case "STATE":
 		if a.Value = word; !slices.Contains(states(), word) {
-			err = fmt.Errorf("%q is none of the states %s", word, strings.Join(states(), ", "))
+			err = fmt.Errorf("unknown state %q (valid: %s)", word, strings.Join(states(), ", "))
 		}
 	case "SHARE":
 		a.Share, err = strconv.ParseFloat(strings.TrimSuffix(word, "%"), 64)
 		if a.Share /= 100; err != nil || !(a.Share >= 0 && a.Share <= 1) || !strings.HasSuffix(word, "%") {
-			err = fmt.Errorf("%q is no share, such as 5%%", word)
+			err = fmt.Errorf("%q is not a percentage from 0%% to 100%%", word)
 		}
 	case "NUMBER":
 		a.Number, err = strconv.Atoi(word)
@@ -100,11 +99,11 @@ func (a *Action) take(want, word string) (err error) {
 		a.For, err = time.ParseDuration(word)
 	case "GAP":
 		if a.Every, err = time.ParseDuration(word); err == nil && a.Every > 0 && a.Every < shortest {
-			err = fmt.Errorf("%v is too short, and the run would never end", a.Every)
+			err = fmt.Errorf("interval %v is too short: the run would never end", a.Every)
 		}
 	default:
 		if word != want {
-			err = fmt.Errorf("%q stands for %q", word, want)
+			err = fmt.Errorf("found %q instead of %q", word, want)
 		}
 	}
 	return err
@@ -118,7 +117,7 @@ func states() []string {
 	return []string{"alive", "suspect", "listed", "dead", "left", "unknown", "gone"}
 }
 
-// String is the line that [Parse] reads.
+// String returns the command in the syntax that [Parse] accepts.
 func (a Action) String() string {
 	var line []string
 	option := -1 // where the latest brackets begin
@@ -193,7 +192,7 @@ func names(word string) ([]string, error) {
 	for _, part := range strings.Split(word, ",") {
 		first, last, several := strings.Cut(part, "..")
 		if first == "" {
-			return nil, fmt.Errorf("%q: a name is missing", word)
+			return nil, fmt.Errorf("%q has an empty name", word)
 		}
 		if !several {
 			all = append(all, first)
@@ -202,10 +201,10 @@ func names(word string) ([]string, error) {
 		stem, from := number(first)
 		stem2, to := number(last)
 		if from < 0 || to < from || stem != stem2 {
-			return nil, fmt.Errorf("%q is no range, such as n0..n9", part)
+			return nil, fmt.Errorf("%q is not a range such as n0..n9", part)
 		}
 		if to-from >= maxNames-len(all) {
-			return nil, fmt.Errorf("%q stands for more than %d nodes", word, maxNames)
+			return nil, fmt.Errorf("%q expands to more than %d nodes", word, maxNames)
 		}
 		for i := from; i <= to; i++ {
 			all = append(all, stem+strconv.Itoa(i))

@@ -14,11 +14,10 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A Cluster is a simulation of nodes. It is not safe for concurrent use; clusters share
-// nothing.
+// A Cluster is a simulated cluster. It is not safe for concurrent use, but separate clusters share no state.
 type Cluster struct {
 	network.Virtual
-	// Traffic is what all nodes have sent.
+	// Traffic is the total that all nodes have sent.
 	Traffic Traffic
 
 	ended     time.Duration   // when the end of an idle stream was noticed last
@@ -55,7 +54,7 @@ type Cluster struct {
 // An owned value is a node and a key that it has published.
 type owned struct{ name, key string }
 
-// A Traffic counts what is sent. Bytes are payload.
+// Traffic counts UDP packets, TCP connections and their payload bytes.
 type Traffic struct{ Packets, PacketBytes, Streams, StreamBytes int }
 
 // New returns a cluster without nodes.
@@ -117,13 +116,12 @@ func (c *Cluster) seeds(p *process) []netip.AddrPort {
 	return seeds
 }
 
-// Watch calls observe for all that happens at any node, from now on.
+// Watch calls observe for every later event at any node. by is the name of that node.
 func (c *Cluster) Watch(observe func(by string, e Event)) {
 	c.observers = append(c.observers, func(p *process, e Event) { observe(p.name, e) })
 }
 
-// Node is the node of a name, for questions; nil if there never was one. To change it, use
-// [Cluster.Tell].
+// Node returns the named node for inspection, or nil if it was never started. To modify it, use [Cluster.Tell].
 func (c *Cluster) Node(name string) Node {
 	if p := c.latest(name); p != nil {
 		return p.node
@@ -131,20 +129,20 @@ func (c *Cluster) Node(name string) Node {
 	return nil
 }
 
-// Running reports whether a process of a name runs.
+// Running reports whether a process with this name is running.
 func (c *Cluster) Running(name string) bool {
 	p := c.latest(name)
 	return p != nil && p.runs()
 }
 
-// Tell calls do with a node, as soon as the node runs.
+// Tell calls do with the named node: at once, or when the node resumes if it is paused. It does nothing if the node is not running.
 func (c *Cluster) Tell(name string, do func(now time.Duration, n Node)) {
 	if p := c.latest(name); p != nil {
 		p.do(func(now time.Duration) { do(now, p.node) })
 	}
 }
 
-// Leave lets a node say goodbye, and end when others have heard it, or after a patience.
+// Leave starts a graceful leave. The process exits when peers have acknowledged it, or after the timeout patience.
 func (c *Cluster) Leave(name string, patience time.Duration) {
 	p := c.latest(name)
 	if p == nil || !p.up() {
@@ -177,8 +175,7 @@ func (c *Cluster) happened(p *process, e Event) {
 	}
 }
 
-// Until lets time pass until cond holds, but not longer than limit. It reports how long that
-// took, and whether it holds.
+// Until advances time in steps of 10 ms until cond is true or limit has passed. It returns the elapsed time and whether cond is true.
 func (c *Cluster) Until(limit time.Duration, cond func() bool) (took time.Duration, ok bool) {
 	began := c.Now()
 	for !cond() {
@@ -248,7 +245,7 @@ type fault struct {
 	disturbance bool // it belongs to one
 }
 
-// Break adds a fault to the network, until mend is called or a line says heal.
+// Break injects a network fault, which lasts until mend is called or the command heal runs.
 func (c *Cluster) Break(f network.Fault) (mend func()) {
 	made := &fault{Fault: f, mend: c.net.Break(f), began: c.Now(), until: notYet}
 	c.faults = append(c.faults, made)

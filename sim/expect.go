@@ -13,26 +13,27 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Agreed reports whether all nodes that take part hold each other alive, and nobody else.
+// Agreed reports whether the cluster has converged: every running node sees exactly the running nodes as alive. Nodes that are leaving
+// do not count as running.
 func (c *Cluster) Agreed() bool { return c.lacksAgreement(nil) == "" }
 
 func (c *Cluster) lacksAgreement(*Action) string {
 	up := c.up()
 	if len(up) == 0 {
-		return "no node runs"
+		return "no node is running"
 	}
 	for _, p := range up {
 		alive := 0
 		for m := range p.node.Members() {
 			if q := c.latest(m.Name); m.State.Live() && (q == nil || !q.up() || m.State != member.Alive || m.Addr != q.host.Addr) {
-				return fmt.Sprintf("%s holds %s %v at %v", p.name, m.Name, m.State, m.Addr)
+				return fmt.Sprintf("%s sees %s as %v at %v", p.name, m.Name, m.State, m.Addr)
 			}
 			if m.State.Live() {
 				alive++
 			}
 		}
 		if alive != len(up) {
-			return fmt.Sprintf("%s holds %d alive, and there are %d", p.name, alive, len(up))
+			return fmt.Sprintf("%s sees %d members as alive, want %d", p.name, alive, len(up))
 		}
 	}
 	return ""
@@ -65,7 +66,7 @@ func (c *Cluster) witnesses(a *Action, lacks func(p *process) string) string {
 		}
 	}
 	if !heard {
-		return "none of these nodes runs"
+		return "none of these nodes is running"
 	}
 	return ""
 }
@@ -93,7 +94,7 @@ func (c *Cluster) lacksState(a *Action) string {
 		if a.Value == m.State.String() || a.Value == "listed" && m.State.Live() || a.Value == "gone" && !m.State.Live() {
 			return ""
 		}
-		return fmt.Sprintf("holds %s %v", of, m.State)
+		return fmt.Sprintf("sees %s as %v", of, m.State)
 	})
 }
 
@@ -106,7 +107,7 @@ func (c *Cluster) lacksReading(a *Action) string {
 		}
 	}
 	if !published {
-		return fmt.Sprintf("%s of %s was never published", a.Key, cmp.Or(short(a.Whom), "all"))
+		return fmt.Sprintf("key %s of %s was never published", a.Key, cmp.Or(short(a.Whom), "all"))
 	}
 	return c.lacksValue(a)
 }
@@ -117,7 +118,7 @@ func (c *Cluster) lacksValue(a *Action) string {
 		if p.read(of, a.Key) == owner.read(of, a.Key) {
 			return ""
 		}
-		return fmt.Sprintf("reads number %d of %s of %s, and the latest is %d", p.read(of, a.Key), a.Key, of, owner.read(of, a.Key))
+		return fmt.Sprintf("has version %d of key %s of %s, want %d", p.read(of, a.Key), a.Key, of, owner.read(of, a.Key))
 	})
 }
 
@@ -196,7 +197,7 @@ func (c *Cluster) doCalm(*Action) error {
 func (c *Cluster) disorder() (law, lack string) {
 	for _, p := range c.processes {
 		if p.runs() && (p.pauses > 0 || p != c.latest(p.name)) {
-			return "agreement", p.name + " is paused, or has a later twin"
+			return "agreement", p.name + " is paused, or has a newer process with the same name"
 		}
 	}
 	if lack := c.lacksAgreement(nil); lack != "" {
@@ -217,7 +218,7 @@ func (c *Cluster) disorder() (law, lack string) {
 		status := p.node.Status()
 		hasQuorum := 2*alive > all && !p.hasRival()
 		if all > 0 && (status == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM || (status == types.NODE_STATUS_UP) != hasQuorum) {
-			return "quorum returns", fmt.Sprintf("%s holds %d of %d voters alive, and is %v", p.name, alive, all, status)
+			return "quorum returns", fmt.Sprintf("%s sees %d of %d voters as alive, but is %v", p.name, alive, all, status)
 		}
 	}
 	return "", ""
@@ -252,12 +253,12 @@ func (c *Cluster) rest(span time.Duration) error {
 	}
 	sent, bound := c.Traffic.Packets-before, 2*up*int(pings+2)
 	if up > 1 && sent > bound { // a single node looks for the others
-		return &Violation{"rest", c.Now(), fmt.Sprintf("%d nodes that agree have sent %d packets in %v; the bound is %d", up, sent, span, bound)}
+		return &Violation{"rest", c.Now(), fmt.Sprintf("%d idle nodes sent %d packets in %v; the limit is %d", up, sent, span, bound)}
 	}
 	// A cut may hold up the end of an idle stream until now. Then both sides ask whether the other one is there, and open another one in
 	// the next period.
 	if c.Traffic.Streams > dials && c.ended+c.settings.ProbeInterval < began && len(c.names) == up && !c.settings.Memberlist && !c.deserted() {
-		return &Violation{"rest", c.Now(), "a stream was opened, though nobody is lost"}
+		return &Violation{"rest", c.Now(), "a TCP connection was opened although no member has failed"}
 	}
 	return nil
 }

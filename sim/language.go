@@ -24,70 +24,77 @@ type form struct {
 // forms are all kinds of lines.
 func forms() []form {
 	return []form{
-		{text: "seed NUMBER", means: "the source of all random choices: one seed gives one run", do: (*Cluster).doSeed},
-		{text: "tell NAME", means: "says what a trace shows from now on: packets, events or nothing", do: (*Cluster).doTell},
-		{text: "set NAME VALUE", means: "changes a field of sim.Settings, before the first start; Cluster also later", do: (*Cluster).doSet},
+		{text: "seed NUMBER", means: "seeds all random choices; the same seed gives the same run", do: (*Cluster).doSeed},
+		{text: "tell NAME", means: "sets what the trace shows from now on: packets, events or nothing", do: (*Cluster).doTell},
+		{text: "set NAME VALUE",
+			means: "sets a field of sim.Settings, before the first start; Cluster can also be set later", do: (*Cluster).doSet},
 		{text: "start WHO [through WHOM] [over TIME]",
-			means: "starts nodes that do not run; they join through WHOM, or the first node of all", do: (*Cluster).doStart},
-		{text: "restart WHO [over TIME] [every GAP]", means: "ends processes, and starts them again at once", do: (*Cluster).doRestart},
-		{text: "move WHO [over TIME]", means: "the same, at new addresses", do: (*Cluster).doMove},
-		{text: "twin WHO", means: "starts a second process under the name of a node, elsewhere; the first goes on", do: (*Cluster).doTwin},
-		{text: "kill WHO", means: "ends processes without a goodbye; their hosts go on", do: (*Cluster).doKill},
-		{text: "poweroff WHO", means: "ends hosts, so that nothing answers there", do: (*Cluster).doPowerOff},
-		{text: "leave WHO [over TIME]", means: "lets nodes say goodbye, and end", do: (*Cluster).doLeave},
-		{text: "pause WHO for TIME [every GAP]", means: "stops processes for a while, as SIGSTOP does", do: (*Cluster).doPause},
-		{text: "clock WHO ahead MORE", means: "sets wall clocks ahead, or back", do: (*Cluster).doClock},
+			means: "starts nodes that are not running; their seeds are WHOM, or the first node of the scenario", do: (*Cluster).doStart},
+		{text: "restart WHO [over TIME] [every GAP]", means: "kills processes and starts them again at once", do: (*Cluster).doRestart},
+		{text: "move WHO [over TIME]", means: "restarts processes at new addresses", do: (*Cluster).doMove},
+		{text: "twin WHO",
+			means: "starts a second process with the same name at another address; the first keeps running", do: (*Cluster).doTwin},
+		{text: "kill WHO", means: "crashes processes; their hosts stay up and refuse connections", do: (*Cluster).doKill},
+		{text: "poweroff WHO", means: "powers off hosts, which stop responding", do: (*Cluster).doPowerOff},
+		{text: "leave WHO [over TIME]", means: "shuts nodes down gracefully", do: (*Cluster).doLeave},
+		{text: "pause WHO for TIME [every GAP]", means: "pauses processes, as SIGSTOP does", do: (*Cluster).doPause},
+		{text: "clock WHO ahead MORE", means: "moves wall clocks forward, or back if MORE is negative", do: (*Cluster).doClock},
 
-		{text: "cut WHO to WHOM [for TIME] [every GAP]", means: "lets nothing through, one way", do: (*Cluster).doCut},
-		{text: "split WHO from WHOM [for TIME] [every GAP]", means: "lets nothing through, both ways", do: (*Cluster).doSplit},
+		{text: "cut WHO to WHOM [for TIME] [every GAP]", means: "drops all traffic in one direction", do: (*Cluster).doCut},
+		{text: "split WHO from WHOM [for TIME] [every GAP]", means: "drops all traffic in both directions", do: (*Cluster).doSplit},
+		{text: "partition WHO from WHOM [for TIME] [every GAP]", means: "is the same as split", do: (*Cluster).doSplit},
+		{text: "partition WHO to WHOM [for TIME] [every GAP]", means: "is the same as cut", do: (*Cluster).doCut},
 		{text: "block NAME [from WHO] [to WHOM] [for TIME]",
-			means: "lets no packets through, no streams, or no entry: streams that WHOM open get through", do: (*Cluster).doBlock},
-		{text: "refuse WHO to WHOM [for TIME] [every GAP]", means: "lets a filter refuse streams, one way; packets get through",
+			means: "drops packets (UDP), streams (TCP) or entry (UDP and new TCP connections, as an ingress firewall does)", do: (*Cluster).doBlock},
+		{text: "refuse WHO to WHOM [for TIME] [every GAP]", means: "refuses TCP connections in one direction; UDP still works",
 			do: (*Cluster).doRefuse},
-		{text: "lose SHARE [from WHO] [to WHOM] [for TIME]", means: "loses packets, and segments of streams", do: (*Cluster).doLose},
-		{text: "repeat SHARE [from WHO] [to WHOM] [for TIME]", means: "delivers packets twice", do: (*Cluster).doRepeat},
-		{text: "delay MORE [from WHO] [to WHOM] [for TIME]", means: "delays packets and streams, each by a random time up to this",
+		{text: "lose SHARE [from WHO] [to WHOM] [for TIME]", means: "drops a share of UDP packets and TCP segments", do: (*Cluster).doLose},
+		{text: "repeat SHARE [from WHO] [to WHOM] [for TIME]", means: "duplicates a share of UDP packets", do: (*Cluster).doRepeat},
+		{text: "delay MORE [from WHO] [to WHOM] [for TIME]", means: "delays UDP and TCP traffic by a random time of up to MORE",
 			do: (*Cluster).doDelay},
-		{text: "attack WHO with NAME for TIME [every GAP]", means: "sends forged packets: replays, strangers (who do not exist) or lies",
-			do: (*Cluster).doAttack},
+		{text: "attack WHO with NAME for TIME [every GAP]",
+			means: "sends forged packets: replays, strangers (nonexistent members) or lies (false updates)",
+			do:    (*Cluster).doAttack},
 		{text: "reset WHO [at WHOM] [every GAP]",
-			means: "resets all TCP connections of nodes; with WHOM only these see it, as when a keep-alive is rejected", do: (*Cluster).doReset},
-		{text: "close WHO [every GAP]", means: "closes all TCP connections of nodes from the middle, with FIN", do: (*Cluster).doClose},
+			means: "resets the nodes' TCP connections; with WHOM, only at those ends, as when a keep-alive is rejected", do: (*Cluster).doReset},
+		{text: "close WHO [every GAP]", means: "closes the nodes' TCP connections with FIN, as a middlebox would", do: (*Cluster).doClose},
 		{text: "reject WHO for TIME [every GAP]",
-			means: "lets the firewall of nodes REJECT all inbound TCP and UDP; what they send still arrives", do: (*Cluster).doReject},
+			means: "makes a firewall REJECT all inbound TCP and UDP; outbound packets still arrive", do: (*Cluster).doReject},
 		{text: "proxy WHO restarts for TIME [every GAP]",
-			means: "restarts a proxy for inbound TCP and UDP: it closes its connections, and refuses new ones", do: (*Cluster).doProxy},
-		{text: "heal", means: "ends all faults of the network, and what happens every GAP", do: (*Cluster).doHeal},
+			means: "restarts a proxy for inbound TCP and UDP: it closes its connections and refuses new ones", do: (*Cluster).doProxy},
+		{text: "heal", means: "ends all network faults, and all commands that repeat every GAP", do: (*Cluster).doHeal},
 
-		{text: "voters WHO", means: "says who counts for quorum, also to nodes that are started later", do: (*Cluster).doVoters},
+		{text: "voters WHO", means: "sets the voters for quorum, also on nodes that start later", do: (*Cluster).doVoters},
 		{text: "change voters to WHOM [by WHO]",
-			means: "lets a node change the voters of all, one at a time; the first that runs, if WHO are several", do: (*Cluster).doChange},
-		{text: "publish WHO KEY [of NUMBER]", means: "changes a value of nodes; NUMBER is how many bytes it has", do: (*Cluster).doPublish},
-		{text: "delete WHO KEY", means: "removes a value of nodes", do: (*Cluster).doDelete},
+			means: "changes the voters of the whole cluster, one at a time, through the first running node of WHO", do: (*Cluster).doChange},
+		{text: "publish WHO KEY [of NUMBER]", means: "sets a new metadata value; NUMBER is its size in bytes", do: (*Cluster).doPublish},
+		{text: "delete WHO KEY", means: "deletes a metadata value", do: (*Cluster).doDelete},
 
-		{text: "wait TIME", means: "lets time pass", do: func(c *Cluster, a *Action) error { return c.pass(a.For) }},
-		{text: "calm", means: "heals, starts the first node if it does not run, and expects that all agree", do: (*Cluster).doCalm},
-		{text: "expect agreed [within TIME]", means: "each node that takes part holds exactly the nodes alive that do",
+		{text: "wait TIME", means: "advances virtual time", do: func(c *Cluster, a *Action) error { return c.pass(a.For) }},
+		{text: "calm",
+			means: "heals, starts the first node if it is down, and expects the cluster to converge and go idle", do: (*Cluster).doCalm},
+		{text: "expect agreed [within TIME]", means: "every running node sees exactly the running nodes as alive",
 			lacks: (*Cluster).lacksAgreement},
 		{text: "expect WHO hold WHOM STATE [within TIME]",
-			means: "STATE is alive or suspect (both are listed), dead, left or unknown (all are gone)", lacks: (*Cluster).lacksState},
-		{text: "expect WHO read WHOM KEY [within TIME]", means: "they have the value that was published last", lacks: (*Cluster).lacksReading},
-		{text: "expect WHO in majority [within TIME]", means: "Node.InMajority is true: they have quorum",
+			means: "WHO see WHOM as alive or suspect (either: listed), or as dead, left or unknown (any: gone)", lacks: (*Cluster).lacksState},
+		{text: "expect WHO read WHOM KEY [within TIME]",
+			means: "WHO have the latest value of WHOM's metadata key", lacks: (*Cluster).lacksReading},
+		{text: "expect WHO in majority [within TIME]", means: "Node.InMajority is true: the nodes have quorum",
 			lacks: func(c *Cluster, a *Action) string { return c.lacksMajority(a, true) }},
 		{text: "expect WHO out of majority [within TIME]", means: "Node.InMajority is false: use this to time the loss of quorum",
 			lacks: func(c *Cluster, a *Action) string { return c.lacksMajority(a, false) }},
-		{text: "expect WHO in quorum [within TIME]", means: "for the legacy API of package gossip: their status is UP",
+		{text: "expect WHO in quorum [within TIME]", means: "for the legacy API, package gossip: the status is UP",
 			lacks: func(c *Cluster, a *Action) string { return c.lacksStatus(a, types.NODE_STATUS_UP) }},
 		{text: "expect WHO out of quorum [within TIME]",
-			means: "for the legacy API: their status is NOT_IN_QUORUM, which follows InMajority after QuorumTimeout (1m)",
+			means: "for the legacy API: the status is NOT_IN_QUORUM, which follows InMajority after QuorumTimeout (1m)",
 			lacks: func(c *Cluster, a *Action) string { return c.lacksStatus(a, types.NODE_STATUS_NOT_IN_QUORUM) }},
-		{text: "expect WHO have voters WHOM [within TIME]", means: "they count these, and no others", lacks: (*Cluster).lacksVoters},
-		{text: "expect no deaths [among WHO]", means: "none of these has declared one dead that was running", lacks: (*Cluster).lacksPeace},
+		{text: "expect WHO have voters WHOM [within TIME]", means: "WHO have exactly WHOM as their voter list", lacks: (*Cluster).lacksVoters},
+		{text: "expect no deaths [among WHO]",
+			means: "no false positives so far: none of WHO has declared another one dead while it was running", lacks: (*Cluster).lacksPeace},
 	}
 }
 
-// Language lists all kinds of lines, each with what it means. Words in capitals stand for
-// arguments, and what is in brackets may be left out:
+// Language returns the reference of all scenario commands. Words in capitals are arguments, and parts in brackets are optional:
 //
 //	WHO, WHOM        a   a,b   n0..n9   all   others
 //	TIME, GAP, MORE  300ms   5s   1h30m
@@ -100,8 +107,7 @@ func Language() string {
 	return b.String()
 }
 
-// Do lets the action of a line happen; args are those of fmt.Sprintf. The error says what is
-// wrong with the line, what is not as it expects, or which law is broken.
+// Do runs one command, formatted as by fmt.Sprintf. The error reports an invalid command, an unmet expectation, or a *[Violation].
 func (c *Cluster) Do(line string, args ...any) error {
 	a, err := Parse(fmt.Sprintf(line, args...))
 	if err != nil {
@@ -170,7 +176,7 @@ func (c *Cluster) doTell(a *Action) error {
 
 func (c *Cluster) doSet(a *Action) error {
 	if len(c.processes) > 0 && a.Key != "Cluster" {
-		return fmt.Errorf("%v: want it before the first start", a) // laws need one pace for all
+		return fmt.Errorf("%v: must come before the first start", a) // laws need one pace for all
 	}
 	return c.settings.set(a.Key, a.Value)
 }

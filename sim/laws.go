@@ -12,46 +12,46 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Laws are the promises that hold in every run, whatever goes wrong: name and sentence.
-// Waits begin anew for a node that was paused, whose wall clock was set, or that heard nobody.
+// Laws returns the name and description of each invariant. The invariants hold in every run, under any fault. A node's time limits
+// restart when it resumes from a pause, when its wall clock is changed, and when it stops being isolated.
 func Laws() [][2]string {
 	return [][2]string{
-		{"the dead stay dead", "A node that holds a member dead or left does not hold the same life alive again, unless the member runs, or " +
-			"something that it has sent arrived later."},
-		{"own word", "No node holds a member at a newer identity than it has ever had, or left without its goodbye. Only the member itself " +
-			"says these."},
-		{"detection", "A process that has ended, or that cannot be reached, is not listed for longer than Patience after its last news has " +
+		{"the dead stay dead", "A node that sees a member as dead or left does not see the same instance as alive again, unless the member " +
+			"is running or a message from it arrived later."},
+		{"own word", "No node sees a member at a higher version than the member has ever had, or as left without its leave message. Only " +
+			"the member itself originates these."},
+		{"detection", "A process that has exited or is unreachable stays listed for at most Patience after the last update about it " +
 			"arrived."},
-		{"no false death", "A node does not declare a process dead that runs, if the network between the two has been without faults for " +
+		{"no false death", "A node does not declare a running process dead if the network between the two has been free of faults for " +
 			"Patience."},
 		{"brief disturbance", "With the default timing, a node does not declare a running process dead because of up to 3 s of REJECT, " +
 			"reset or closed connections, or a proxy restart, even while other processes crash. This needs its own packets to arrive."},
-		{"majority", "A node is in quorum only while it holds a majority of the voters alive, and for five seconds more, in which it may " +
-			"ask their neighbours. So two sides of a partition are not both in quorum for long."},
-		{"one list", "Two lists of voters never have a majority each, unless a node starts with old ones while they change. A voter counts " +
-			"for nodes with the same list only."},
-		{"one majority", "A node is not in quorum for longer than ten periods, and ten seconds, while more than half of the voters are, and " +
-			"hold it dead or left. It learns that from their tables, so this needs streams, and no lies or replays. " +
-			"Across a cut, the laws of majority and detection hold. On memberlist's wire it " +
-			"takes one PushPullInterval more."},
-		{"verdict", "A node that may have lost its quorum knows after QuorumTimeout."},
-		{"values go forward", "Nobody reads an older value of a process after a newer one."},
-		{"values come along", "Who says that a member has joined has its values, unless the network was faulty just before."},
-		{"farewell", "In a network without faults, and among nodes that run and agree, a goodbye is heard within three ProbeTimeout."},
-		{"packet size", "No packet has more than 1400 bytes."},
-		{"traffic", "In ten periods a node sends at most two packets for each that it has read, and TrafficBound."},
-		{"agreement", "In the end, each node that takes part holds exactly the nodes alive that do."},
-		{"values arrive", "In the end, all read what was published last, and nothing that was deleted."},
-		{"quorum returns", "In the end, a node that holds a majority of the voters alive is in quorum, unless another list has a quorum too."},
-		{"rest", "After that nothing happens. Nodes send only pings and acks, and open no stream unless a member is lost. On memberlist's " +
-			"wire, they also compare tables, and a dead member may turn out to have left."},
+		{"majority", "A node has quorum only while it sees a majority of the voters as alive, plus five seconds in which it may query " +
+			"their neighbors. Two sides of a partition therefore do not both have quorum for long."},
+		{"one list", "Two different voter lists never both have a majority, unless a node starts with an old list during a change. A " +
+			"voter counts only for nodes that have the same list."},
+		{"one majority", "While more than half of the voters have quorum and see a node as dead or left, that node keeps quorum for at " +
+			"most ten periods or ten seconds, whichever is longer. It learns this by push-pull, which needs TCP and no forged or replayed " +
+			"packets. Across a partition, the invariants majority and detection apply instead. memberlist's wire protocol adds one " +
+			"PushPullInterval."},
+		{"verdict", "The legacy status SUSPECT_NOT_IN_QUORUM lasts for at most QuorumTimeout."},
+		{"values go forward", "No node reads an older metadata value of a process after a newer one."},
+		{"values come along", "A node that reports a join has the member's metadata, unless the network was faulty just before."},
+		{"farewell", "In a converged cluster without faults, a graceful leave is acknowledged within three times ProbeTimeout."},
+		{"packet size", "No UDP packet is larger than 1400 bytes."},
+		{"traffic", "In ten periods, a node sends at most two packets for each one that it received, plus TrafficBound."},
+		{"agreement", "After all faults end, every running node eventually sees exactly the running nodes as alive."},
+		{"values arrive", "After all faults end, every node eventually has the latest metadata, and no deleted values."},
+		{"quorum returns", "After all faults end, a node that sees a majority of the voters as alive eventually has quorum, unless another " +
+			"voter list has a quorum too."},
+		{"rest", "A converged cluster is idle. Nodes send only pings and acks, and open no TCP connection unless a member has failed. On " +
+			"memberlist's wire protocol, they also run push-pulls, and a dead member may turn out to have left."},
 	}
 }
 
-// Patience is how long a node may need to find out by itself that one of n is gone, in the
-// worst case:
+// Patience returns the worst-case time that a node needs to detect by itself that one of n members has failed. It is the sum of:
 //
-//	its turn to be asked      12 n periods, if wall clocks jump in each
+//	the wait for a probe      12 n periods, if wall clocks jump in each
 //	a probe                   8 periods, stretched by the worst local health
 //	the longest suspicion     6 × SuspicionMult × max(1, log10 n) periods
 func Patience(s Settings, n int) time.Duration {
@@ -59,8 +59,8 @@ func Patience(s Settings, n int) time.Duration {
 	return time.Duration((12*float64(n) + 8 + suspicion) * float64(max(s.ProbeInterval, 2*s.ProbeTimeout)))
 }
 
-// TrafficBound is how many packets a node among n sends in ten periods, beside answers. A node that
-// hears nobody asks all in each period, with two repetitions and three relays.
+// TrafficBound returns how many packets a node in a cluster of n may send in ten periods, not counting responses. The worst case is an
+// isolated node, which probes every member in each period, with two retries and three relays.
 func TrafficBound(s Settings, n int) int {
 	gossip := 0
 	if s.GossipInterval > 0 {
@@ -69,16 +69,16 @@ func TrafficBound(s Settings, n int) int {
 	return 12 * (6*n + gossip)
 }
 
-// A Violation is a law that did not hold.
+// A Violation reports a violated invariant. Law is its name in [Laws].
 type Violation struct {
 	Law   string
 	At    time.Duration
 	Facts string
 }
 
-// Error names the law, the time and the facts.
+// Error returns the invariant's name, the virtual time and the details.
 func (v *Violation) Error() string {
-	return fmt.Sprintf("law %q broken at %v: %s", v.Law, v.At, v.Facts)
+	return fmt.Sprintf("invariant %q violated at %v: %s", v.Law, v.At, v.Facts)
 }
 
 // laws watch a cluster, and change nothing.
@@ -129,7 +129,7 @@ func watch(c *Cluster) *laws {
 	return l
 }
 
-// Err is the first law that was broken, a *[Violation], or nil.
+// Err returns the first invariant violation as a *[Violation], or nil.
 func (c *Cluster) Err() error {
 	if c.laws.broken == nil {
 		return nil
@@ -154,7 +154,7 @@ func (l *laws) fails(law, format string, args ...any) {
 func (l *laws) happened(p *process, e Event) {
 	p.counts = true
 	if l.resting && e.Kind != Published && (e.Kind != Explained || !l.c.settings.Memberlist) {
-		l.fails("rest", "%s sees %q, though all agree", p.name, e)
+		l.fails("rest", "%s reported %q after the cluster had converged", p.name, e)
 	}
 	switch e.Kind {
 	case CutOff:
@@ -181,10 +181,10 @@ func (l *laws) member(see sight, failed bool) {
 	m, _ := p.node.Member(see.of)
 	own, lies := l.c.newest(see.of), l.c.attacker.lies > 0
 	if newer(m.Stamp, own) && !lies {
-		l.fails("own word", "%s holds %s at %v, and it has never had more than %v", p.name, see.of, m.Stamp, own)
+		l.fails("own word", "%s sees %s at version %v, but its highest version is %v", p.name, see.of, m.Stamp, own)
 	}
 	if m.State == member.Left && !l.saidGoodbye(see.of, m.Stamp.Life) && !lies {
-		l.fails("own word", "%s holds that %s has left, which has not said so", p.name, see.of)
+		l.fails("own word", "%s sees %s as left, but it sent no leave message", p.name, see.of)
 	}
 	if !m.State.Live() {
 		l.buried[see] = grave{m, l.c.Now()}
@@ -195,7 +195,7 @@ func (l *laws) member(see sight, failed bool) {
 	}
 	if held, dead := l.buried[see]; dead {
 		l.holds(m.Stamp.Life != held.Stamp.Life || l.maySpeak(see.of, held), "the dead stay dead",
-			"%s held %s %v at %v, and holds it %v at %v", p.name, see.of, held.State, held.Stamp, m.State, m.Stamp)
+			"%s saw %s as %v at version %v, and now as %v at %v", p.name, see.of, held.State, held.Stamp, m.State, m.Stamp)
 		delete(l.buried, see)
 	}
 	if _, lost := l.lost(p, see.of); lost {
@@ -231,9 +231,9 @@ func (l *laws) died(p, of *process, life member.Life) {
 	ran := of.up() && own.Stamp.Life == life // else it was an earlier life
 	l.deaths = append(l.deaths, death{now, p, of, ran})
 	since := now - l.c.patience()
-	l.holds(!ran || p.busy(since) || of.busy(since) || l.c.faulty(p, of, since), "no false death", "%s declares %s dead, which runs",
+	l.holds(!ran || p.busy(since) || of.busy(since) || l.c.faulty(p, of, since), "no false death", "%s declared running node %s dead",
 		p.name, of.name)
-	l.holds(!ran || !l.c.onlyBrieflyDisturbed(), "brief disturbance", "%s declares %s dead, which runs and can send", p.name, of.name)
+	l.holds(!ran || !l.c.onlyBrieflyDisturbed(), "brief disturbance", "%s declared %s dead while it could send", p.name, of.name)
 }
 
 // values checks what a node reads of another one.
@@ -242,7 +242,7 @@ func (l *laws) values(p *process, of string) {
 	for _, key := range l.c.keys {
 		see, number := reading{sight{p, of}, key, m.Stamp.Life}, p.read(of, key)
 		l.holds(number == 0 || number >= l.read[see], "values go forward",
-			"%s reads number %d of %s of %s after %d", p.name, number, key, of, l.read[see])
+			"%s read version %d of key %s of %s after version %d", p.name, number, key, of, l.read[see])
 		l.read[see] = max(l.read[see], number)
 	}
 }
@@ -256,7 +256,7 @@ func (l *laws) joined(p *process, name string) {
 	}
 	m, _ := p.node.Member(name)
 	_, ok := p.node.Value(name, Initial)
-	l.holds(ok || !m.State.Live() || l.c.attacker.lies > 0, "values come along", "%s says that %s has joined, and lacks its values",
+	l.holds(ok || !m.State.Live() || l.c.attacker.lies > 0, "values come along", "%s reported the join of %s without its metadata",
 		p.name, name)
 }
 
@@ -310,7 +310,7 @@ func (l *laws) detects(p *process, name string) {
 		return
 	}
 	took := l.c.Now() - max(since, p.hindered, l.news[sight{p, name}])
-	l.holds(took <= l.c.patience(), "detection", "%s lists %s, which was lost %v ago; the bound is %v", p.name, name, took, l.c.patience())
+	l.holds(took <= l.c.patience(), "detection", "%s still lists %s, unreachable for %v; the limit is %v", p.name, name, took, l.c.patience())
 }
 
 // divide finds out which nodes can reach each other, also through others, and in one direction at
@@ -368,7 +368,7 @@ func (l *laws) quorum(p *process) {
 	if !p.counts || p.pauses > 0 {
 		p.justified = now
 	}
-	l.holds(now-max(p.justified, p.hindered) <= 5*time.Second, "majority", "%s has been in quorum without a majority since %v", p.name,
+	l.holds(now-max(p.justified, p.hindered) <= 5*time.Second, "majority", "%s has reported quorum without a majority since %v", p.name,
 		p.justified)
 	mute := slices.ContainsFunc(l.c.faults, func(f *fault) bool { return f.until == notYet && f.Only == network.Streams && f.Lose >= 1 })
 	if status != types.NODE_STATUS_UP || p.pauses > 0 || mute || l.sides != nil || l.c.attacker.lies > 0 || !l.outvoted(p) {
@@ -380,7 +380,7 @@ func (l *laws) quorum(p *process) {
 		patience += cmp.Or(l.c.settings.PushPullInterval, 30*time.Second)
 	}
 	l.holds(now-max(p.accepted, p.hindered) <= patience, "one majority",
-		"%s has been in quorum since %v, and so is a majority that does not list it", p.name, p.accepted)
+		"%s has reported quorum since %v, and so does a majority that excludes it", p.name, p.accepted)
 	l.holds(status != types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM || p.pauses > 0 ||
 		now-max(p.doubts, p.hindered) <= l.c.settings.QuorumTimeout+time.Second,
 		"verdict", "%s has been %v since %v", p.name, status, p.doubts)
@@ -414,7 +414,7 @@ func (l *laws) traffic(p *process) {
 		return
 	}
 	bound := 2*p.got + TrafficBound(l.c.settings, len(l.c.names))
-	l.holds(p.sent <= bound || p.busy(p.counted), "traffic", "%s has sent %d packets since %v, and read %d; the bound is %d", p.name,
+	l.holds(p.sent <= bound || p.busy(p.counted), "traffic", "%s has sent %d packets since %v, and received %d; the limit is %d", p.name,
 		p.sent, p.counted, p.got, bound)
 	p.sent, p.got, p.counted = 0, 0, l.c.Now()
 }
@@ -426,5 +426,5 @@ func (l *laws) farewell(p *process) {
 		disturbed = disturbed || q.busy(p.leaving) || q.ended > p.leaving
 	}
 	l.holds(!p.agreed || disturbed || l.c.settings.Memberlist || took <= 3*l.c.settings.ProbeTimeout, "farewell",
-		"%s left, and nobody heard it for %v", p.name, took)
+		"the leave of %s was not acknowledged for %v", p.name, took)
 }

@@ -7,21 +7,21 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Passage is something on its way from one node to another.
+// A Passage is a packet, frame or connection attempt in transit between two nodes.
 type Passage struct {
 	From, To string
-	Stream   bool          // it goes on a stream, and not as a datagram
-	What     string        // what it says, in the words of a trace; "connect" if it opens a stream
-	Took     time.Duration // how long it is going to take; zero if it gets lost
-	Lost     bool          // it does not arrive; on a stream, it is sent again
-	Refused  bool          // connect: nobody accepts it
+	Stream   bool          // TCP rather than UDP
+	What     string        // a summary as in a trace; "connect" for a connection attempt
+	Took     time.Duration // the transit time; zero if it is lost
+	Lost     bool          // it is dropped; TCP retransmits it
+	Refused  bool          // the connection attempt is refused
 }
 
 // A describer also says what is in a frame of a stream, for people. It stands beside [Node], since programs may
 // have nodes of their own.
 type describer interface{ DescribeFrame(frame []byte) string }
 
-// Passages calls observe for everything that nodes send, when it sets out, from now on. There is one observer.
+// Passages calls observe for everything that nodes send from now on, at the time of sending. It replaces any earlier observer.
 func (c *Cluster) Passages(observe func(Passage)) {
 	c.net.Observe = func(p network.Passage) {
 		told := Passage{
@@ -43,20 +43,20 @@ func (c *Cluster) Passages(observe func(Passage)) {
 	}
 }
 
-// A Condition is how the latest process of a node is.
+// A Condition is the state of a node's most recent process.
 type Condition struct {
 	Started time.Duration
 	Runs    bool
-	Ended   string // how it has ended: kill, poweroff or leave
+	Ended   string // the command that ended it: kill, poweroff or leave
 	Paused  bool
-	Leaving bool // it says goodbye
-	CutOff  bool // it hears nobody
+	Leaving bool // a graceful leave is in progress
+	CutOff  bool // it is isolated: no member responds
 	Status  types.NodeStatus
 
 	InMajority bool // what nekton.Node.InMajority returns
 }
 
-// Condition returns how a node is; ok is false if it was never started.
+// Condition returns the state of the named node; ok is false if it was never started.
 func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 	p := c.latest(name)
 	if p == nil {
@@ -72,5 +72,5 @@ func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 	return now, true
 }
 
-// Names are those of all nodes, in the order in which lines have first used them.
+// Names returns the names of all nodes, in order of first use.
 func (c *Cluster) Names() []string { return append([]string(nil), c.names...) }

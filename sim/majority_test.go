@@ -30,7 +30,7 @@ func TestInMajorityTurnsFalseLongBeforeTheLegacyStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	var table strings.Builder
-	if report.Write(&table); !strings.Contains(table.String(), "majority lost") {
+	if report.Write(&table); !strings.Contains(table.String(), "quorum lost") {
 		t.Errorf("the report has no row for the loss of quorum:\n%s", &table)
 	}
 	if err := c.Do("expect d,e out of quorum within 30s"); err == nil || !strings.Contains(err.Error(), "out of majority") {

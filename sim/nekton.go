@@ -83,7 +83,7 @@ func newNode(s setup) (Node, error) {
 	return r, nil
 }
 
-// Initial is the key of the value that nodes publish from their start on.
+// Initial is the key of the metadata value that nodes publish at startup; see [Settings].
 const Initial = "initial"
 
 func wireOf(s Settings) node.Wire {
@@ -168,7 +168,7 @@ func (r *real) translate(e *node.Event) Event {
 	case node.Changed:
 		switch {
 		case e.Change.Replaced:
-			out.Kind, out.Name, out.Err = Ended, "", errors.New("a later process has this name")
+			out.Kind, out.Name, out.Err = Ended, "", errors.New("a newer process has this name")
 		case m.State == member.Suspect && e.Change.Was != member.Suspect:
 			out.Kind, out.By = Suspected, m.From
 		case m.State == member.Dead:

@@ -12,66 +12,65 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Ready is all that the owner of a node has to do.
+// Ready is the output of a node: everything that its caller must do.
 type Ready struct {
 	Packets []Packet      // datagrams to send
-	Dials   []Dial        // streams to open
-	Events  []Event       // what has happened
+	Dials   []Dial        // TCP connections to open
+	Events  []Event       // events since the last call
 	Next    time.Duration // when to call Tick
 }
 
-// A Packet is a datagram to send.
+// A Packet is a UDP datagram to send.
 type Packet struct {
 	To   netip.AddrPort
 	Data []byte
 }
 
-// A Dial is a stream to open.
+// A Dial is a TCP connection to open.
 type Dial struct {
 	Stream  uint64
 	To      netip.AddrPort
-	Frame   []byte        // the first, to be sent when it is open
-	Timeout time.Duration // from now to the end of the stream
+	Frame   []byte        // the first frame, sent once the connection is open
+	Timeout time.Duration // for the whole exchange, starting now
 }
 
-// A Node is a member without I/O. now is its own monotonic clock, wall its own wall clock, which may
-// jump. After each input the owner calls Ready.
+// A Node is a cluster member without I/O. In its methods, now is the node's monotonic clock and wall is its wall clock, which may jump.
+// A stream is a TCP connection. The caller must call Ready after each input.
 type Node interface {
-	// Receive takes a datagram.
+	// Receive handles a UDP datagram.
 	Receive(now time.Duration, from netip.AddrPort, packet []byte)
-	// Tick does what was due at or before now.
+	// Tick runs the timers that are due at or before now.
 	Tick(now time.Duration, wall time.Time)
-	// Ready is all that the owner has to do. It is valid until the next call.
+	// Ready returns the node's pending output, which is valid until the next call.
 	Ready(now time.Duration) Ready
 
-	// Accept: somebody else has opened a stream.
+	// Accept registers an inbound connection and returns its ID.
 	Accept(now time.Duration, from netip.AddrPort) (stream uint64)
-	// Frame takes a frame of a stream, ours or theirs. A reply that is nil is not sent. Without
-	// more the stream ends after the reply.
+	// Frame handles a frame from an inbound or outbound connection. A nil reply is not sent. If more is false, the connection is closed
+	// after the reply.
 	Frame(now time.Duration, stream uint64, frame []byte) (reply []byte, more bool)
-	// Broken: a stream could not be opened, or ended early. The error of a refused connection
-	// wraps syscall.ECONNREFUSED.
+	// Broken reports that a connection could not be opened, or ended early. For a refused connection, err wraps syscall.ECONNREFUSED.
 	Broken(now time.Duration, stream uint64, err error)
 
-	// Join makes addresses the seeds, and joins through them if the node knows nobody.
+	// Join sets the seed addresses, and joins through them if the node knows no other member.
 	Join(now time.Duration, seeds []netip.AddrPort)
-	// SetVoters names the members that count for quorum.
+	// SetVoters sets the members that count for quorum.
 	SetVoters(now time.Duration, names []string)
-	// Publish changes a value of the node, Delete removes one.
+	// Publish sets a metadata value of the node, and Delete removes one.
 	Publish(now time.Duration, key string, value []byte) error
 	Delete(now time.Duration, key string)
-	// Leave says goodbye. Departed follows when others have heard it, or nobody is left.
+	// Leave starts a graceful leave. A Departed event follows when peers have acknowledged it, or none remain.
 	Leave(now time.Duration)
 
-	// Members are all members that the node knows, itself and the dead included.
+	// Members returns all members that the node knows, including itself and dead members.
 	Members() iter.Seq[member.Member]
-	// Member is one of them.
+	// Member looks up a member by name.
 	Member(name string) (member.Member, bool)
-	// Value is the node's copy of a value of a member, or a value of its own.
+	// Value returns the node's copy of a member's metadata value. The member may be the node itself.
 	Value(of, key string) (value []byte, ok bool)
-	// Status is UP while the node is in quorum.
+	// Status returns the status in the legacy API, which is UP while the node has quorum.
 	Status() types.NodeStatus
-	// Describe says what is in a datagram, for people.
+	// Describe returns a human-readable summary of a datagram.
 	Describe(packet []byte) string
 }
 
@@ -87,41 +86,41 @@ type setup struct {
 	Scratch *scratch // nil: the node has its own
 }
 
-// An Event is something that has happened at a node.
+// An Event is a change that a node has observed.
 type Event struct {
 	Kind Kind
-	Name string // the member that it is about
-	By   string // of Suspected and Failed: the accuser
-	Err  error  // of Ended
+	Name string // the member concerned
+	By   string // for Suspected and Failed: the member that reported it
+	Err  error  // for Ended: the reason
 }
 
-// A Kind is what has happened.
+// A Kind is the type of an [Event].
 type Kind uint8
 
-// What happens to members, and to the node itself.
+// The kinds of events, about other members and about the node itself.
 const (
-	Joined    Kind = iota + 1 // a member is alive that was not, or began a new life
-	Suspected                 // a member has not answered
-	Refuted                   // a suspect is alive; or the node itself has said that it is
+	Joined    Kind = iota + 1 // a member has joined, returned or restarted
+	Suspected                 // a member has failed a probe
+	Refuted                   // a suspect, or the node itself, has refuted a suspicion
 	Failed                    // a suspect has not refuted in time
 	Departure                 // a member has left
 	Explained                 // a member that was dead turns out to have left
-	Published                 // a member has changed what it publishes
-	CutOff                    // the node hears nobody
-	Connected                 // and hears somebody again
-	NewStatus                 // the own status in the API of package gossip is Name now
-	Departed                  // the own goodbye was heard, or nobody is left to hear it: the process may end
-	Ended                     // the node can take no part: it was refused, or a later process has its name
+	Published                 // a member has changed its metadata
+	CutOff                    // the node is isolated: no member responds
+	Connected                 // the node is no longer isolated
+	NewStatus                 // the node's status in package gossip has changed to Name
+	Departed                  // the node's leave was acknowledged, or no peers remain: the process may exit
+	Ended                     // the node must stop: it was rejected, or a newer process has its name
 
 	MajorityLost   // nekton.Node.InMajority has turned false
 	MajorityGained // it has turned true
 )
 
-// String says what has happened to a member.
+// String returns the name of the kind as it appears in traces.
 func (k Kind) String() string {
 	return [...]string{
-		"", "alive", "suspect", "refuted", "dead", "left", "had left", "has published", "hears nobody", "hears somebody", "",
-		"has been heard", "ends", "InMajority false", "InMajority true",
+		"", "alive", "suspect", "refuted", "dead", "left", "had left", "metadata updated", "isolated", "reconnected", "",
+		"leave acknowledged", "exits", "InMajority false", "InMajority true",
 	}[k]
 }
 
@@ -129,7 +128,7 @@ func (k Kind) String() string {
 func (e Event) String() string {
 	words := strings.TrimSpace(e.Name + " " + e.Kind.String())
 	if e.By != "" {
-		words += ", says " + e.By
+		words += " (reported by " + e.By + ")"
 	}
 	if e.Err != nil {
 		words = fmt.Sprintf("%s: %v", words, e.Err)

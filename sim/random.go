@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// Random makes up a script from a seed: a few nodes, random settings, and random events. Then all
-// is calm, one says goodbye, and all is calm again. Lines that begin with set take the place of the
-// random settings. One run in eight has the default timing, and only brief disturbances, crashes and restarts.
+// Random generates a script from a seed: a few nodes, random settings and random faults. The cluster must then converge, one node leaves,
+// and it must converge again. The set commands in set override the random settings. One run in eight has the default timing, and only
+// brief disturbances, crashes and restarts.
 //
-// On memberlist's wire no clock is set, and no node has a twin, because values are ordered there by
-// the clocks of their owners, and two processes of one name are the same.
+// On memberlist's wire protocol, scripts change no clocks and start no duplicate names, because that protocol orders values by their
+// owners' clocks and cannot distinguish two processes with the same name.
 func Random(seed uint64, set ...string) Script {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	g.add("seed %d", seed)
@@ -72,8 +72,8 @@ func Random(seed uint64, set ...string) Script {
 	return g.script
 }
 
-// Search calls run for count seeds, beginning with from, on all processors. It returns the lowest
-// seed whose run fails, and its error; nil if none fails.
+// Search calls run for count consecutive seeds starting at from, in parallel on all CPUs. It returns the lowest failing seed and its
+// error, or a nil error if none fails.
 func Search(from, count uint64, run func(seed uint64) error) (seed uint64, err error) {
 	var mu sync.Mutex // guards what follows
 	next, end := from, from+count

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A Report has the figures of a run.
+// A Report collects the statistics of a run: propagation times, false positives and traffic.
 type Report struct {
 	c    *Cluster
 	news []*news
@@ -22,7 +22,7 @@ type news struct {
 	heard map[*process]time.Duration // how long it took
 }
 
-// Report measures a cluster from now on.
+// Report starts collecting statistics, and returns the report that accumulates them.
 func (c *Cluster) Report() *Report {
 	r := &Report{c: c, of: map[any]*news{}}
 	c.observers = append(c.observers, r.note)
@@ -54,7 +54,7 @@ func (r *Report) note(p *process, e Event) {
 }
 
 // majorityLost is the row for the time from a failure until InMajority is false.
-const majorityLost = "majority lost"
+const majorityLost = "quorum lost"
 
 // lastFailure is when the latest network fault or pause began, a process ended, or the voters were set.
 func (c *Cluster) lastFailure() time.Duration {
@@ -84,10 +84,11 @@ func (r *Report) hear(p *process, what string, about any, began time.Duration) {
 	}
 }
 
-// Write prints the report.
+// Write prints the report. For each kind of event, it gives the median time until the first node and until all nodes had observed it,
+// and the maximum of the latter.
 func (r *Report) Write(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "news\ttimes\tfirst knows\tall know\tslowest\t")
+	fmt.Fprintln(table, "event\tcount\tfirst node\tall nodes\tmax\t")
 	for _, what := range []string{"start", "kill", "poweroff", "leave", "publish", majorityLost} {
 		var first, last []time.Duration
 		for _, n := range r.news {
@@ -118,8 +119,8 @@ func (r *Report) Write(w io.Writer) {
 		}
 	}
 	units, t := max(1, ran.Seconds()), r.c.Traffic
-	fmt.Fprintf(w, "false deaths: %d of %d verdicts\n", wrong, len(r.c.laws.deaths))
-	fmt.Fprintf(w, "each node and second: %.1f packets of %.0f bytes, %.2f streams\n",
+	fmt.Fprintf(w, "false positives: %d of %d failure declarations\n", wrong, len(r.c.laws.deaths))
+	fmt.Fprintf(w, "per node per second: %.1f UDP packets (mean %.0f bytes), %.2f TCP connections\n",
 		float64(t.Packets)/units, float64(t.PacketBytes)/float64(max(1, t.Packets)), float64(t.Streams)/units)
-	fmt.Fprintf(w, "%v played, %d laws held\n", r.c.Now().Round(time.Millisecond), len(Laws()))
+	fmt.Fprintf(w, "%v simulated, %d invariants held\n", r.c.Now().Round(time.Millisecond), len(Laws()))
 }

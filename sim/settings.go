@@ -11,28 +11,28 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Settings are the same for all nodes of a cluster. They include every field of nekton.Timing, under the same name. QuorumTimeout
+// Settings apply to all nodes of a cluster. They include every field of nekton.Timing, under the same name. QuorumTimeout
 // only delays the status of package gossip, and has no effect on nekton.Node.InMajority.
 type Settings struct {
 	types.GossipIntervals
-	// Cluster is the id of the cluster. Nodes of another one are refused.
+	// Cluster is the cluster ID. Nodes with a different ID are rejected.
 	Cluster string
-	// Memberlist lets the nodes speak memberlist's wire.
+	// Memberlist selects memberlist's wire protocol.
 	Memberlist bool
-	// ForgivenPause is how long a suspect has to refute. Zero: SuspicionMult counts.
+	// ForgivenPause is a fixed suspicion timeout. If zero, the timeout is derived from SuspicionMult.
 	ForgivenPause time.Duration
 	// NoIdleStreams switches off the idle TCP connections that reveal a process crash at once.
 	NoIdleStreams bool
-	// Keys lets the nodes believe each other as if they had keys. Nothing is encrypted.
+	// Keys makes nodes trust each other's reports as they do with encryption. Traffic is not actually encrypted.
 	Keys bool
-	// Domains makes quorum a matter of failure domains: see [types.QUORUM_PROVIDER_FAILURE_DOMAINS].
-	// The domain of a node is what stands before the slash in its name.
+	// Domains bases quorum on failure domains: see [types.QUORUM_PROVIDER_FAILURE_DOMAINS].
+	// A node's domain is the part of its name before the slash.
 	Domains bool
-	// Values is how many bytes each node publishes from its start on. Zero: none.
+	// Values is the size in bytes of a metadata value that each node publishes at startup. If zero, there is none.
 	Values int
 }
 
-// LAN is the pace of one site.
+// LAN returns nekton's default timing, for a local network.
 func LAN() Settings {
 	return Settings{Cluster: "sim", GossipIntervals: types.GossipIntervals{
 		GossipInterval: 200 * time.Millisecond, PushPullInterval: 30 * time.Second,
@@ -41,7 +41,7 @@ func LAN() Settings {
 	}}
 }
 
-// Original is the pace of libopenstorage/gossip: its DEFAULT_ constants.
+// Original returns the default timing of libopenstorage/gossip: its DEFAULT_ constants.
 func Original() Settings {
 	return Settings{Cluster: "sim", GossipIntervals: types.GossipIntervals{
 		GossipInterval: types.DEFAULT_GOSSIP_INTERVAL, PushPullInterval: types.DEFAULT_PUSH_PULL_INTERVAL,
@@ -60,7 +60,7 @@ func (s *Settings) set(name, value string) error {
 				names = append(names, f.Name)
 			}
 		}
-		return fmt.Errorf("there is no setting %q, but %s", name, strings.Join(names, ", "))
+		return fmt.Errorf("unknown setting %q (valid: %s)", name, strings.Join(names, ", "))
 	}
 	var err error
 	switch field.Interface().(type) {
@@ -77,7 +77,7 @@ func (s *Settings) set(name, value string) error {
 		var n int
 		n, err = strconv.Atoi(value)
 		if name == "Values" && n > store.DefaultMaxValue {
-			return fmt.Errorf("%s is %d, and a node publishes %d bytes at most", name, n, store.DefaultMaxValue)
+			return fmt.Errorf("%s is %d, but a value is limited to %d bytes", name, n, store.DefaultMaxValue)
 		}
 		field.SetInt(int64(n))
 	case bool:

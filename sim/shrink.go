@@ -8,11 +8,10 @@ import (
 	"time"
 )
 
-// Shrink makes a script smaller while it still fails in the same way. It runs at most as many
-// scripts as tries says. It returns the smallest that was found.
+// Shrink minimizes a failing script. It tries at most tries candidates, and returns the smallest that still fails in the same way.
 func (s Script) Shrink(tries int) Script { return s.ShrinkContext(context.Background(), tries) }
 
-// ShrinkContext does the same until ctx ends. Then it soon returns the smallest that it has found.
+// ShrinkContext is like [Script.Shrink], but stops soon after ctx is done and returns the smallest script found so far.
 func (s Script) ShrinkContext(ctx context.Context, tries int) Script {
 	want := failure(s.RunContext(ctx))
 	return s.reduce(tries, func(s Script) bool { return failure(s.RunContext(ctx)) == want && ctx.Err() == nil })

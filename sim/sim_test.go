@@ -26,18 +26,18 @@ func TestALineIsWrittenAsItIsRead(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"":                             "no action",
-		"jump a":                       `there is no "jump"`,
-		"kill":                         "something is missing; want: kill WHO",
-		"kill a b":                     `"b" is too much`,
-		"lose 20":                      "no share",
-		"start n9..n1":                 "no range",
+		"":                             "empty command",
+		"jump a":                       `unknown command "jump"`,
+		"kill":                         "missing argument; want: kill WHO",
+		"kill a b":                     `unexpected "b"`,
+		"lose 20":                      "not a percentage",
+		"start n9..n1":                 "not a range",
 		"pause a for a while":          "invalid duration",
 		"restart a every 1ns":          "never end",
 		"start n0..n99999999":          "more than 1048576 nodes",
-		"lose NaN%":                    "no share",
-		"expect a hold b alvie":        "none of the states alive, suspect",
-		"expect a hold c dead by noon": `"by" is too much`,
+		"lose NaN%":                    "not a percentage",
+		"expect a hold b alvie":        `unknown state "alvie" (valid: alive, suspect`,
+		"expect a hold c dead by noon": `unexpected "by"`,
 	} {
 		if _, err := Parse(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v; want %q", line, err, want)
@@ -55,13 +55,13 @@ func TestWhatIsExpectedIsThere(t *testing.T) {
 		"expect b hold a,zzz alive":               "zzz was never started",
 		"expect a,all in quorum":                  "all was never started",
 		"expect no deaths among zzz":              "zzz was never started",
-		"expect a hold a dead":                    "a holds a alive",
+		"expect a hold a dead":                    "a sees a as alive",
 		"attack zzz with lies for 1s":             "zzz was never started",
 		"expect all read all colour":              "",
 		"expect all read a colour":                "",
 		"expect a hold a alive":                   "",
 		"expect a,b,late hold a,b alive":          "", // late is going to be started
-		"expect c hold a gone":                    "none of these nodes runs",
+		"expect c hold a gone":                    "none of these nodes is running",
 		"attack late with replays for 1s":         "",
 		"expect b hold d dead within 2562047h47m": "",
 	} {
@@ -71,6 +71,30 @@ func TestWhatIsExpectedIsThere(t *testing.T) {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", line, err, want)
 		}
+	}
+}
+
+// The command partition gives the same run as split or cut, packet for packet.
+func TestPartitionIsSplitOrCut(t *testing.T) {
+	trace := func(line string) string {
+		var out strings.Builder
+		c := New(LAN())
+		c.Trace(&out)
+		if err := c.Play("start a,b,c,d\nwait 1s\ntell packets\n"+line+"\nwait 4s", io.Discard); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		return out.String()
+	}
+	for args, same := range map[string]string{
+		"a from b": "split", "a,b from c,d": "split", "a from others for 1s every 2s": "split",
+		"a to b": "cut", "others to a for 1s every 2s": "cut",
+	} {
+		if got := trace("partition " + args); got != trace(same+" "+args) || !strings.Contains(got, " -x ") {
+			t.Errorf("partition %s drops no packet, or differs from %s:\n%s", args, same, got)
+		}
+	}
+	if _, err := Parse("partition a b"); err == nil || !strings.Contains(err.Error(), "want: partition WHO from WHOM") {
+		t.Errorf("partition a b: got %v, want an error with the syntax", err)
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A Script is what happens in one run, line after line. The same script always gives the same run.
+// A Script is a parsed scenario: the commands of one run, in order. The same script always gives the same run.
 type Script []Action
 
-// String is the script as text.
+// String returns the script as text, one command per line.
 func (s Script) String() string {
 	var b strings.Builder
 	for _, a := range s {
@@ -24,11 +24,10 @@ func (s Script) String() string {
 	return b.String()
 }
 
-// Run lets a script happen on a new cluster. The error is the first thing that is not as a
-// line expects, a *[Violation], or what has panicked.
+// Run runs the script on a new cluster. It returns the first failed command or expectation, *[Violation] or panic as an error.
 func (s Script) Run() error { return s.RunContext(context.Background()) }
 
-// RunContext does the same until ctx ends. Then it soon returns the error of ctx.
+// RunContext is like [Script.Run], but stops soon after ctx is done and returns ctx.Err().
 func (s Script) RunContext(ctx context.Context) error {
 	c := New(LAN())
 	c.ctx = ctx
@@ -53,24 +52,22 @@ func (c *Cluster) try(a Action) (err error) {
 // The line that stands above a trace in a story.
 const traceBelow = "----"
 
-// Stories are texts for [Cluster.Play], in the folder stories: exchanges of the protocol with
-// their traces, and famous failures, which are named after the public report.
+// Stories holds the built-in scenarios for [Cluster.Play], in the directory stories. Some show a protocol exchange with its trace. Most
+// others reproduce a failure reported for another library, and are named after the report.
 //
 //go:embed stories/*.txt
 var Stories embed.FS
 
-// Play lets a story happen, and writes it to out again as it happens. A story is a text with
-// an action in each line, remarks after #, and traces. A trace begins below a line of four dashes,
-// ends at the next empty line, and has what has happened since the last one. Play replaces each
-// trace by a new one, so that the text stays the same if all is as before.
+// Play runs a scenario and echoes it to out. A scenario has one command per line, comments after #, and optional traces. A trace starts
+// after a line of four dashes, ends at the next empty line, and lists the events since the previous trace. Play replaces each trace
+// with the actual one, so the output equals the input if the behavior has not changed.
 //
-// The error names the line, and says what is wrong with it or what it expects in vain. The last
-// events before it are written, too.
+// The error gives the line number and the reason. When a valid command fails, the last 50 lines of the trace are written to out as well.
 func (c *Cluster) Play(story string, out io.Writer) error {
 	return c.PlayContext(context.Background(), story, out)
 }
 
-// PlayContext does the same until ctx ends. Then it soon returns the error of ctx.
+// PlayContext is like [Cluster.Play], but stops soon after ctx is done and returns ctx.Err().
 func (c *Cluster) PlayContext(ctx context.Context, story string, out io.Writer) error {
 	defer func(before context.Context) { c.ctx = before }(c.ctx)
 	c.ctx = ctx
@@ -106,7 +103,7 @@ func (c *Cluster) PlayContext(ctx context.Context, story string, out io.Writer) 
 	return nil
 }
 
-// Trace tells what happens, as it happens: all events, and what a line with tell says.
+// Trace writes events to w as they happen. The command tell adds packets to the trace, or silences it.
 func (c *Cluster) Trace(w io.Writer) {
 	c.trace = w
 	if c.tells == "" {

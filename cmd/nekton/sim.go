@@ -19,46 +19,47 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
-const simHelp = `Simulates a cluster: the code of every node as it is, on a virtual clock and a virtual
-network. Hours take seconds, and one seed gives one run, on every machine.
+const simHelp = `Runs nekton's protocol code on a virtual clock and a virtual network. Hours of cluster time
+take seconds, and the same seed gives the same run on every machine.
 
-  nekton sim -nodes 64 -loss 5%                    a usual day: what happens?
-  nekton sim -set ProbeInterval=2s                 ... with my settings
+  nekton sim -nodes 64 -loss 5%                    run the default scenario: an update, a crash, a host failure
+  nekton sim -set ProbeInterval=2s                 the same with other settings
   nekton sim "start a,b,c" "wait 5s" "kill a" "wait 10s"
-                                                   any lines of the language below
-  nekton sim "start a,b,c" "voters all" "wait 10s" "split a from b,c" "expect a out of majority within 10s"
-                                                   when does InMajority turn false in a partition?
-  nekton sim story.txt                             lines from a file; - is the standard input
-  nekton sim -list                                 stories: exchanges and famous failures
-  nekton sim memberlist-222                        one of them, and what happens here
-  nekton sim -random 10000                         does anything that may happen break a law?
-  nekton sim -seed 42                              a random run once more, with all that happens
+                                                   run the given commands
+  nekton sim "start a,b,c" "voters all" "wait 10s" "partition a from b,c" "expect a out of majority within 10s"
+                                                   measure the time to lose quorum in a partition
+  nekton sim scenario.txt                          run a scenario file; - reads standard input
+  nekton sim -list                                 list the built-in scenarios
+  nekton sim memberlist-222                        run a built-in scenario
+  nekton sim -random 10000                         check the invariants in random scenarios
+  nekton sim -seed 42                              replay one random scenario, with a trace
 
-The exit status is 0 if all is as the lines expect and no law is broken, else 1. Ctrl-C ends
-a run, and prints what it has shown until then.
+The exit status is 0 if all expectations and invariants hold, and 1 otherwise. Ctrl-C stops
+the run and prints the results so far.
 
-The lines. What is in brackets may be left out. WHO and WHOM are names such as a or a,b or
-n0..n9, all or others; a TIME is 300ms, 5s or 1h30m, a SHARE 20%. With "over TIME" the
-nodes follow each other evenly, and "every GAP" repeats the line until heal.
+The scenario commands follow. Parts in brackets are optional. WHO and WHOM are node names
+(a, a,b or n0..n9), all or others. TIME, GAP and MORE are durations (300ms, 5s, 1h30m), and
+SHARE is a percentage (20%). "over TIME" spreads a command evenly over that time, node by
+node, and "every GAP" repeats it until heal.
 
 `
 
 // simulate is nekton sim.
 func simulate(ctx context.Context, c *command) error {
-	r := simRun{out: c.out}
-	c.IntVar(&r.nodes, "nodes", 64, "on a usual day: how many nodes there are")
-	c.StringVar(&r.loss, "loss", "0%", "on a usual day: the `share` of packets that get lost")
-	c.Func("set", "`NAME=VALUE` of any field of Timing or sim.Settings; may be repeated. A wrong name lists them all", func(s string) error {
+	r := simRun{out: c.out, err: c.err}
+	c.IntVar(&r.nodes, "nodes", 64, "number of nodes in the default scenario")
+	c.StringVar(&r.loss, "loss", "0%", "packet loss in the default scenario, as a `percentage`")
+	c.Func("set", "set a field of Timing or sim.Settings, as `NAME=VALUE`; repeatable. An unknown name lists all", func(s string) error {
 		r.set = append(r.set, s)
 		return nil
 	})
-	c.BoolVar(&r.trace, "trace", false, "print all that happens at each node")
-	c.BoolVar(&r.packets, "packets", false, "print what -trace does, and every packet")
-	c.BoolVar(&r.list, "list", false, "list the stories, and end")
-	c.Uint64Var(&r.random, "random", 0, "how many random runs to make; or how often to play a story, each time with the next seed")
-	c.Uint64Var(&r.from, "from", 1, "the seed of the first of these runs; the next one has the next number")
-	c.Uint64Var(&r.seed, "seed", 0, "play the random run of this seed, with all that happens; or a story with it")
-	c.IntVar(&r.shrink, "shrink", 1000, "if a random run fails, how many more to spend on finding a smaller one")
+	c.BoolVar(&r.trace, "trace", false, "print the events at every node")
+	c.BoolVar(&r.packets, "packets", false, "like -trace, and also print every packet")
+	c.BoolVar(&r.list, "list", false, "list the built-in scenarios and exit")
+	c.Uint64Var(&r.random, "random", 0, "number of random scenarios to run; with a scenario, the number of seeds to run it with")
+	c.Uint64Var(&r.from, "from", 1, "first seed for -random; further runs use consecutive seeds")
+	c.Uint64Var(&r.seed, "seed", 0, "replay the random scenario of this seed with a trace; with a scenario, run it with this seed")
+	c.IntVar(&r.shrink, "shrink", 1000, "maximum number of runs to spend on minimizing a failing random scenario")
 	args, err := c.parse(simHelp + sim.Language())
 	if err != nil {
 		return err
@@ -77,14 +78,14 @@ func (r *simRun) sayIgnored(c *command, story bool) {
 	}
 	c.Visit(func(f *flag.Flag) {
 		if now, depends := counts[f.Name]; depends && !now && !r.list {
-			fmt.Fprintf(c.err, "nekton sim: -%s does not count beside the other arguments; see nekton sim -help\n", f.Name)
+			fmt.Fprintf(c.err, "nekton sim: -%s has no effect with these arguments; see nekton sim -help\n", f.Name)
 		}
 	})
 }
 
 // simRun is one run of the command.
 type simRun struct {
-	out                  io.Writer
+	out, err             io.Writer
 	nodes                int
 	loss                 string
 	set                  []string
@@ -99,7 +100,7 @@ const day = `start n0..n%d
 expect agreed within 5m
 lose %s
 wait 1m
-publish n1 colour
+publish n1 color
 wait 1m
 kill n2
 wait 2m
@@ -111,6 +112,9 @@ wait 2m
 
 func (r *simRun) run(ctx context.Context, args []string) error {
 	story, err := r.story(ctx, args)
+	if err == nil && len(args) > 0 && !r.list && !hasCommands(story) {
+		fmt.Fprintln(r.err, "nekton sim: warning: the scenario has no commands, so nothing was tested")
+	}
 	switch {
 	case err != nil:
 		return err
@@ -122,7 +126,7 @@ func (r *simRun) run(ctx context.Context, args []string) error {
 		r.trace = true
 		return r.play(ctx, sim.Random(r.seed, r.settings()...).String())
 	case len(args) == 0 && r.nodes < 4:
-		return usageError{errors.New("-nodes: a usual day needs 4 at least")}
+		return usageError{errors.New("-nodes: the default scenario needs at least 4 nodes")}
 	case len(args) == 0:
 		return r.play(ctx, append(r.settings(), fmt.Sprintf(day, r.nodes-1, r.loss))...)
 	case r.replay:
@@ -151,9 +155,23 @@ func (r *simRun) story(ctx context.Context, args []string) (string, error) {
 	case errors.Is(err, errInterrupted):
 		return "", err
 	case err != nil:
-		return "", usageError{fmt.Errorf("no such story, and no such file; nekton sim -list lists the stories: %w", err)}
+		return "", usageError{fmt.Errorf("not a built-in scenario (see nekton sim -list) or a readable file: %w", err)}
 	}
 	return plain(story), nil
+}
+
+// hasCommands reports whether a scenario has more than blank lines, comments and traces.
+func hasCommands(story string) bool {
+	inTrace := false
+	for _, line := range strings.Split(story, "\n") {
+		text, _, _ := strings.Cut(line, "#")
+		text = strings.TrimSpace(text)
+		inTrace = text == "----" || inTrace && line != ""
+		if text != "" && !inTrace {
+			return true
+		}
+	}
+	return false
 }
 
 func isFile(name string) bool {
@@ -239,11 +257,11 @@ func (r *simRun) search(ctx context.Context, story string, args []string) error 
 		return err
 	})
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		fmt.Fprintf(r.out, "%d random runs of %d, and every law held\n", held.Load(), r.random)
+		fmt.Fprintf(r.out, "%d of %d random runs completed, all invariants held\n", held.Load(), r.random)
 		return errInterrupted
 	}
 	if err == nil {
-		fmt.Fprintf(r.out, "%d random runs, and every law held\n", r.random)
+		fmt.Fprintf(r.out, "%d random runs, all invariants held\n", r.random)
 		return nil
 	}
 	again := []string{"nekton", "sim"}
@@ -257,7 +275,7 @@ func (r *simRun) search(ctx context.Context, story string, args []string) error 
 	fmt.Fprintf(r.out, "%v\nreplay with: %s\n", err, strings.Join(again, " "))
 	if r.shrink > 0 && len(args) == 0 {
 		small := sim.Random(seed, r.settings()...).ShrinkContext(ctx, r.shrink)
-		fmt.Fprintf(r.out, "\nThe smallest that was found, for nekton sim -trace FILE; %v:\n\n%s", small.Run(), small)
+		fmt.Fprintf(r.out, "\nMinimized scenario, for nekton sim -trace FILE. It fails with: %v\n\n%s", small.Run(), small)
 	}
 	return errTold
 }

@@ -16,7 +16,8 @@ func TestSimAnswersAQuestion(t *testing.T) {
 	if code != exitOK || errs != "" {
 		t.Fatalf("exit %d: %s%s", code, out, errs)
 	}
-	for _, want := range []string{"set ProbeInterval 2s\nstart n0..n7\n", "lose 5%\n", "all know", "false deaths: 0 of", "laws held"} {
+	for _, want := range []string{"set ProbeInterval 2s\nstart n0..n7\n", "lose 5%\n", "all nodes", "false positives: 0 of",
+		"invariants held"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in\n%s", want, out)
 		}
@@ -33,18 +34,19 @@ func TestSimPlaysLinesFilesAndStories(t *testing.T) {
 		want string
 		code int
 	}{
-		{[]string{"start a,b", "wait 1s", "expect a hold b alive"}, "laws held", exitOK},
-		{[]string{"start a"}, "each node and second: 0.0 packets", exitOK},
-		{[]string{"start a,b", "expect a hold b dead"}, "line 2: expect a hold b dead: a holds b unknown", exitFailed},
+		{[]string{"start a,b", "wait 1s", "expect a hold b alive"}, "invariants held", exitOK},
+		{[]string{"start a"}, "per node per second: 0.0 UDP packets", exitOK},
+		{[]string{"start a,b", "expect a hold b dead"}, "line 2: expect a hold b dead: a sees b as unknown", exitFailed},
+		{[]string{"start a,b", "wait 1s", "partition a from b", "expect a hold b dead within 10s"}, "invariants held", exitOK},
 		{[]string{"-trace", file}, "a: b alive", exitOK},
 		{[]string{"memberlist-157"}, "expect agreed within 1s", exitOK},
 		{[]string{"nothing"}, "nekton sim -list", exitUsage},
-		{[]string{"-list"}, "memberlist-222      Halves of a cluster", exitOK},
-		{[]string{"-list"}, "and never do both sides have a majority.\n", exitOK},
-		{[]string{"-loss", "50%", "crash"}, "-loss does not count", exitOK},
-		{[]string{"-seed", "7", "-random", "2"}, "-seed does not count", exitOK},
-		{[]string{"-random", "20"}, "20 random runs, and every law held", exitOK},
-		{[]string{"-random", "9", "start a,b", "wait 1s", "expect agreed"}, "9 random runs, and every law held", exitOK},
+		{[]string{"-list"}, "memberlist-222      Healing a long partition.\n", exitOK},
+		{[]string{"-list"}, "voters              Changing voters during a partition.\n", exitOK},
+		{[]string{"-loss", "50%", "crash"}, "-loss has no effect", exitOK},
+		{[]string{"-seed", "7", "-random", "2"}, "-seed has no effect", exitOK},
+		{[]string{"-random", "20"}, "20 random runs, all invariants held", exitOK},
+		{[]string{"-random", "9", "start a,b", "wait 1s", "expect agreed"}, "9 random runs, all invariants held", exitOK},
 		{[]string{"-random", "9", "-from", "5", "lose 50%", "start a,b", "wait 1s", "expect a hold b dead"},
 			`nekton sim -seed 5 "lose 50%" "start a,b" "wait 1s" "expect a hold b dead"`, exitFailed},
 		{[]string{"-random", "9", "nothing"}, "nekton sim -list", exitUsage},
@@ -53,7 +55,7 @@ func TestSimPlaysLinesFilesAndStories(t *testing.T) {
 		{[]string{"-seed", "7", "start a,b", "wait 1s"}, "seed 7\nstart a,b\n", exitOK},
 		{[]string{"-set", "ProbeInterval=1ns"}, "never end", exitFailed},
 		{[]string{"-set", "GossipInterval=1ns"}, "never end", exitFailed},
-		{[]string{"-set", "Values=99999999999"}, "a node publishes 2097152 bytes at most", exitFailed},
+		{[]string{"-set", "Values=99999999999"}, "a value is limited to 2097152 bytes", exitFailed},
 	} {
 		code, out, errs := runs(t, append([]string{"sim"}, test.args...)...)
 		if code != test.code || !strings.Contains(out+errs, test.want) {
@@ -65,6 +67,7 @@ func TestSimPlaysLinesFilesAndStories(t *testing.T) {
 // A story means the same, whatever editor has saved it. Without its line ends, it would be one long comment that holds.
 func TestSimReadsStoriesAsEditorsSaveThem(t *testing.T) {
 	const story = "# Two nodes\nstart a,b\nwait 1s\nexpect a hold b dead\n"
+	const want = "line 4: expect a hold b dead: a sees b as alive"
 	little, big := []byte("\xff\xfe"), []byte("\xfe\xff")
 	for _, unit := range utf16.Encode([]rune(story)) {
 		little, big = binary.LittleEndian.AppendUint16(little, unit), binary.BigEndian.AppendUint16(big, unit)
@@ -77,8 +80,27 @@ func TestSimReadsStoriesAsEditorsSaveThem(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, _, errs := runs(t, "sim", file); code != exitFailed || !strings.Contains(errs, "line 4: expect a hold b dead: a holds b alive") {
+		if code, _, errs := runs(t, "sim", file); code != exitFailed || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit %d, %s", what, code, errs)
+		}
+	}
+}
+
+// A truncated file must not pass unnoticed. The exit status stays 0, as in the released commits.
+func TestSimWarnsOfAnEmptyScenario(t *testing.T) {
+	for text, empty := range map[string]bool{
+		"": true, "\n \t\r\n": true, "\ufeff": true, "\xff\xfe": true, "# start a\n": true, "----\n 0.001  a: b alive\n": true,
+		"# One node\nstart a": false, "----\n 0.001  a: b alive\n\nstart a\n": false,
+	} {
+		file := filepath.Join(t.TempDir(), "scenario.txt")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range [][]string{{"sim", file}, {"sim", "-random", "2", file}, {"sim", "-set", "Keys=on", "-seed", "7", file}} {
+			code, _, errs := runs(t, args...)
+			if code != exitOK || strings.Contains(errs, "warning: the scenario has no commands") != empty {
+				t.Errorf("%q with %q: exit %d, stderr %q; want exit 0, and a warning: %v", args, text, code, errs, empty)
+			}
 		}
 	}
 }
@@ -89,8 +111,8 @@ func TestSimEndsWhenItIsToldTo(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"-random", "1000000000"}, "random runs of 1000000000, and every law held"},
-		{[]string{"start a,b", "wait 1000000h"}, "laws held"},
+		{[]string{"-random", "1000000000"}, "of 1000000000 random runs completed, all invariants held"},
+		{[]string{"start a,b", "wait 1000000h"}, "invariants held"},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
@@ -106,8 +128,8 @@ func TestSimEndsWhenItIsToldTo(t *testing.T) {
 // breaks a law.
 func TestSimTellsHowToReplayWhatBreaksALaw(t *testing.T) {
 	code, out, _ := runs(t, "sim", "-random", "2", "-set", "Memberlist=on", "-set", "ProbeInterval=0s", "-shrink", "100")
-	for _, want := range []string{"law \"", "replay with: nekton sim -set Memberlist=on -set ProbeInterval=0s -seed ",
-		"The smallest that was found", "\ncalm\n"} {
+	for _, want := range []string{"invariant \"", "replay with: nekton sim -set Memberlist=on -set ProbeInterval=0s -seed ",
+		"Minimized scenario", "\ncalm\n"} {
 		if code != exitFailed || !strings.Contains(out, want) {
 			t.Errorf("exit %d: %q is missing in\n%s", code, want, out)
 		}

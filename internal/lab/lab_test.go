@@ -117,10 +117,10 @@ func TestThePageIsToldWhoHasAValue(t *testing.T) {
 
 func TestWhatIsWrongWithALine(t *testing.T) {
 	for line, want := range map[string]string{
-		"kil a":                       `there is no "kil"`,
+		"kil a":                       `unknown command "kil"`,
 		"kill x":                      "x was never started",
 		"start n0..n200":              "at most 200 nodes",
-		"expect a hold b dead":        "a holds b alive",
+		"expect a hold b dead":        "a sees b as alive",
 		"set Nothing 1":               "before the first start",
 		"publish a colour of 1000000": "",
 	} {

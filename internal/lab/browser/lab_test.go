@@ -116,8 +116,8 @@ func breaksACluster(r *reader) {
 
 	// Any line can be typed. One that makes no sense changes nothing.
 	r.do(chromedp.SendKeys(chromedp.CSS("#line input"), "kil n5\r"))
-	r.sees("#problem", `there is no "kil"`)
-	r.do(chromedp.SetValue(chromedp.CSS("#line input"), ""), chromedp.SendKeys(chromedp.CSS("#line input"), "split n5 from others\r"))
+	r.sees("#problem", `unknown command "kil"`)
+	r.do(chromedp.SetValue(chromedp.CSS("#line input"), ""), chromedp.SendKeys(chromedp.CSS("#line input"), "partition n5 from others\r"))
 	r.sees("[data-name=n5]", "isolated")
 	r.sees("#lines", "kill n3")
 }

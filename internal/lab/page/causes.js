@@ -34,7 +34,7 @@ export function motion(record, m) {
 
 // cuts are the ways that a line of a story closes, from its words and the names of all nodes. They are drawn like packets that are lost.
 export function cuts(m, text, names) {
-  const [, verb, some, rest] = /^(cut|split) (\S+) (?:to|from) (\S+)/.exec(text) || []
+  const [, verb, some, rest] = /^(cut|split|partition) (\S+) (?:to|from) (\S+)/.exec(text) || []
   if (!verb) return []
   const from = some.split(','), to = rest === 'others' ? names.filter(name => !from.includes(name)) : rest.split(',')
   const all = from.flatMap(a => to.map(b => ({...m, from: a, to: b, what: '', fate: 'lost'})))

@@ -2,15 +2,15 @@
 // code (source.go). They use the words of that page.
 
 export const sections = {
-  member: ['Who is a member (SWIM §4.2)', 'who-is-a-member-swim-42'],
-  probe: ['Is it there (SWIM §3.1)', 'is-it-there-swim-31'],
+  member: ['Membership (SWIM §4.2)', 'membership-swim-42'],
+  probe: ['Failure detection (SWIM §3.1)', 'failure-detection-swim-31'],
   suspicion: ['Suspicion (SWIM §4.2, Lifeguard §IV-B)', 'suspicion-swim-42-lifeguard-iv-b'],
-  crash: ['A crash', 'a-crash'],
-  news: ['What is news (SWIM §4.1)', 'what-is-news-swim-41'],
-  tables: ['Do our tables agree', 'do-our-tables-agree'],
-  cutOff: ['Being cut off', 'being-cut-off'],
+  crash: ['Crash detection', 'crash-detection'],
+  news: ['Dissemination (SWIM §4.1)', 'dissemination-swim-41'],
+  tables: ['Anti-entropy', 'anti-entropy'],
+  cutOff: ['Isolated nodes', 'isolated-nodes'],
   voters: ['Voters', 'voters'],
-  leaving: ['Leaving', 'leaving'],
+  leaving: ['Graceful leave', 'graceful-leave'],
 }
 
 // prose joins the lines of each paragraph.
@@ -132,10 +132,10 @@ export const beliefs = {
 
 // events explain what else happens at a node.
 export const events = [
-  [/hears nobody/, ({by}) => say('cutOff', 'distrust', `${by} is isolated`, `
+  [/^isolated/, ({by}) => say('cutOff', 'distrust', `${by} is isolated`, `
     No member responds to ${by}, so its own network is the likely cause. It does not gossip its suspicions, because they would only harm
     healthy members.`)],
-  [/hears somebody/, ({by}) => say('cutOff', 'take back', `${by} is reconnected`, `
+  [/^reconnected/, ({by}) => say('cutOff', 'take back', `${by} is reconnected`, `
     A member has responded, so ${by} withdraws the suspicions that it raised while it was isolated.`)],
   [/InMajority false/, ({by}) => say('voters', 'core', `${by} loses quorum`, `
     ${by} no longer reaches more than half of the voters, and Node.InMajority returns false. An application should reject writes now,
@@ -149,11 +149,11 @@ export const events = [
   [/STATUS_UP/, ({by}) => say('voters', 'core', `${by} has legacy status UP`, `
     This is the status of a node with quorum in the legacy API, package gossip.`)],
   [/STATUS_DOWN/, ({by}) => say('member', 'apply', `${by} has legacy status DOWN`)],
-  [/has been heard/, ({by}) => say('leaving', 'leave', `${by} has completed its leave`, `
+  [/^leave acknowledged/, ({by}) => say('leaving', 'leave', `${by} has completed its leave`, `
     Enough members have acknowledged the leave message, so the process can exit.`)],
-  [/has published/, ({by, of}) => say('news', 'round', `${by} ${by === of ? 'updates its metadata' : `receives metadata from ${of}`}`, `
+  [/metadata updated/, ({by, of}) => say('news', 'round', `${by} ${by === of ? 'updates its metadata' : `receives metadata from ${of}`}`, `
     Each member can publish metadata as key-value pairs, which spread to all other members.`)],
-  [/ends/, ({by}) => say('member', 'apply', `${by} exits`, `
+  [/^exits/, ({by}) => say('member', 'apply', `${by} exits`, `
     A newer process has the same name. When both respond, the newer one keeps the name and the older one is evicted.`)],
 ]
 
@@ -171,6 +171,7 @@ export const lines = {
   leave: who => `${who} shuts down gracefully.`,
   cut: (who, _, whom, __, time) => `${lasts(time)}, all traffic from ${who} to ${whom} is dropped. The reverse direction still works.`,
   split: (who, _, whom, __, time) => `${lasts(time)}, all traffic between ${who} and ${whom} is dropped.`,
+  partition: (who, direction, ...rest) => lines[direction === 'to' ? 'cut' : 'split'](who, direction, ...rest),
   heal: () => 'All network faults end.',
   publish: (who, key) => `${who} sets a new value for the metadata key "${key}", which then spreads to the other members.`,
   lose: (share, ...where) => `${share} of packets${scope(where)} are dropped.`,
