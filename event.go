@@ -67,7 +67,7 @@ func (e Event) news() (list []string) {
 type EventKind int
 
 const (
-	Joined         EventKind = iota + 1 // a member joined; its metadata is present unless that takes over five seconds to arrive
+	Joined         EventKind = iota + 1 // a member joined; its metadata is present unless that takes several seconds to arrive
 	Updated                             // its metadata, address or version changed, or it became Suspect or Alive again
 	Gone                                // it failed or left; Member.State says which
 	MajorityGained                      // this node gained quorum

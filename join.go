@@ -69,8 +69,11 @@ func (n *Node) expectsOthers() bool {
 	return found.Open || found.Err != nil || found.Others
 }
 
-// whyAlone explains why the node has no peer.
-func (n *Node) whyAlone() error {
+// whyAlone explains why the node has no peer. It is called with the engine's lock held.
+func (n *Node) whyAlone(us *node.Node) error {
+	if us.Core().View().Others() > 0 {
+		return errors.New("members have responded and their metadata is still in transit; the link may be slow")
+	}
 	if found := n.seeds.Outcome(); found.Err != nil || !found.Others {
 		return found.Err
 	}

@@ -88,7 +88,7 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 			return
 		}
 		if n.alone() && n.expectsOthers() {
-			add("cannot reach any other member; retrying", "error", n.whyAlone())
+			add("cannot reach any other member; retrying", "error", n.whyAlone(node))
 		}
 		if rival := node.ConflictingVoters(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
