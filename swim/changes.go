@@ -163,6 +163,9 @@ func (c *Core) suspectMember(now time.Duration, v probe.Verdict) {
 	if v.Refused {
 		c.members.Refused(now, claim.Name)
 	}
+	if v.Refused && !c.cfg.IgnoreRefusals && now > c.probes.LastHeard()+pingOverdue*c.cfg.ProbeInterval {
+		c.members.NoGossip(claim.Name)
+	}
 	if v.Crashed {
 		c.members.CrashedAt(now, claim.Name)
 	}

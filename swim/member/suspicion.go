@@ -21,6 +21,7 @@ type Suspicion struct {
 	Declared bool  // somebody says that it is dead already
 	Crowd    bool  // there were other suspects at the same time; only for reports
 	Crashed  bool  // it has closed its idle connection to us, refuses new ones, and has not pinged us since
+	NoGossip bool  // it refuses connections, and no confirmation can reach us because UDP does not
 	CutOff   bool  // nobody answered us when it was declared dead
 }
 
@@ -68,8 +69,8 @@ func (t *Table) expectedConfirmations(m *Member) (count int) {
 // deadline is when a suspect is dead, if it has not refuted. The first accuser has begun the suspicion, and all others confirm it.
 func (t *Table) deadline(m *Member) time.Duration {
 	s, k := &m.Suspicion, t.expectedConfirmations(m)
-	if s.Declared || t.CutOff || s.Refused > 0 && t.cfg.BelieveRefusals {
-		k = 0 // nobody has to confirm, or nobody can. Confirmations guard against our own slowness, which causes no refusal
+	if s.Declared || t.CutOff || s.NoGossip {
+		k = 0 // nobody has to confirm, or nobody can
 	}
 	end := s.Start + t.cfg.SuspicionTimeout(len(t.ring), len(s.Accusers)-1, k)
 	if s.Declared && s.Silent > 0 && t.cfg.BelieveDeaths {
@@ -102,12 +103,14 @@ func (t *Table) nextQuestion(m *Member) time.Duration {
 		}
 	}
 	switch {
-	case s.Declared || t.CutOff || t.hasCrashed(m) || t.isReplaced(m):
+	case s.Declared || t.hasCrashed(m) || t.isReplaced(m):
 		return Never
-	case s.Silent > 0 && s.Silent+2*t.cfg.ProbeInterval <= end:
+	case s.Silent > 0 && s.Silent+2*t.cfg.ProbeInterval <= end && !t.CutOff:
 		return s.Silent + t.cfg.ProbeInterval
 	case s.Silent > 0 && s.Refused > 0 && t.cfg.BelieveRefusals && s.Silent+t.cfg.ProbeInterval/2 <= end:
 		return max(s.Silent+t.cfg.ProbeInterval/4, end-t.cfg.ProbeInterval) // its host is up, and the firewall may open at any moment
+	case t.CutOff:
+		return Never
 	case t.cfg.ForgivenPause > 0 && s.Silent == 0 && s.Asked == 0:
 		return max(s.Start, end-t.cfg.ProbeInterval) // so that the answer is here in time
 	case s.Silent == 0 && s.Asked == 0 && len(s.Accusers) <= t.expectedConfirmations(m):
@@ -205,6 +208,13 @@ func (t *Table) Refused(now time.Duration, name string) {
 func (t *Table) CrashedAt(now time.Duration, name string) {
 	if m := t.members[name]; m != nil && m.State == Suspect && !m.Suspicion.Crashed {
 		m.Suspicion.Crashed, m.Suspicion.Refused = true, now
+	}
+}
+
+// NoGossip notes that the suspicion of a member cannot be confirmed, so that it lasts the minimum timeout.
+func (t *Table) NoGossip(name string) {
+	if m := t.members[name]; m != nil && m.State == Suspect {
+		m.Suspicion.NoGossip = true
 	}
 }
 

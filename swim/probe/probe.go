@@ -89,6 +89,9 @@ func (q *probe) lastSeq() uint32 {
 // Health is the local health score: 0 is healthy.
 func (p *Prober) Health() int { return p.health.score }
 
+// LastHeard is when the latest probe began that got an ack or a nack over UDP.
+func (p *Prober) LastHeard() time.Duration { return p.heard }
+
 // Meeting reports whether there are strangers who have not answered yet.
 func (p *Prober) Meeting() bool { return p.meets+p.strangers.line.len > 0 }
 
@@ -153,15 +156,14 @@ func (p *Prober) ask(now time.Duration, m member.Claim, why Reason) {
 	if why.IsStranger() {
 		q.life = m.Stamp.Life
 	}
-	for _, o := range p.probes {
+	for i, o := range p.probes {
 		same := o.why == why || o.why.isRegular() && why.isRegular() || o.why.IsStranger() && why.IsStranger()
 		if o.member.Name == m.Name && o.member.Addr == m.Addr && o.member.Stamp.Life == m.Stamp.Life && o.life == q.life && same {
-			o.member = m // we know more about it now
-			if why == StreamEnded && o.why != StreamEnded {
-				o.why, o.dialed, o.refused, o.indirect = why, false, false, false // only what follows the FIN counts
-				o.start, o.timeout = now, now+o.timeout-o.start
-				p.askSoon(now, o)
+			if why == StreamEnded && o.why != StreamEnded { // only what follows the FIN counts, so the probe begins anew
+				p.probes = slices.Delete(p.probes, i, i+1)
+				break
 			}
+			o.member = m // we know more about it now
 			return
 		}
 	}
