@@ -36,6 +36,7 @@ type Repairer struct {
 	rng    *rand.Rand
 	seeds  []netip.AddrPort
 	peer   netip.AddrPort // the member whose fingerprint differed; zero: any
+	last   netip.AddrPort // the previous partner
 	theirs uint64         // that fingerprint
 	next   time.Duration  // when to compare with it
 	pause  time.Duration
@@ -74,7 +75,8 @@ func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uin
 		}
 		return
 	}
-	if r.next == member.Never || r.theirs > 0 { // else we know who has what we lack
+	again := peer == r.last && r.peer.IsValid() && r.peer != peer // a difference that persists must not keep other members waiting
+	if r.next == member.Never || r.theirs > 0 && !again {         // else we know who has what we lack
 		r.peer, r.theirs = peer, theirs
 	}
 	if r.next == member.Never {
@@ -147,6 +149,7 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 			peer = m.Addr
 		}
 	}
+	r.last = peer
 	return peer
 }
 
