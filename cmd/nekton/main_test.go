@@ -54,7 +54,7 @@ func TestWhatMakesNoSenseIsSaid(t *testing.T) {
 		{"agent -networks 127.0.0.1,10.0.0.0/40", "10.0.0.0/40"}, // and not the first
 		{"agent -networks ,", "want prefixes such as 10.0.0.0/8"},
 		{"agent -log loud", "see nekton agent -help"},
-		{"sim -nodes 3", "a usual day needs 4 at least"},
+		{"sim -nodes 3", "the default scenario needs at least 4 nodes"},
 		{"lab crahs", `unknown scenario "crahs"`},
 		{"lab -listen 0.0.0.0:7901", "want a loopback address"},
 	} {
