@@ -123,10 +123,11 @@ func (w *world) checkClustersApart() {
 }
 
 // checkOwners: the documented sharding recipe gives all nodes the same members, and so the same owners. Nodes learn of a failure
-// some seconds apart, so nothing is checked while one is about to age out.
+// some seconds apart, so nothing is checked while one is about to age out. A sole survivor needs some seconds to confirm its
+// verdicts before it passes them on.
 func (w *world) checkOwners() {
 	const grace, skew = time.Minute, 10 * time.Second
-	if w.since(max(w.lastFault, w.lastAmnesia)) < grace+settling || w.since(w.lastDisagree) < 3*time.Second {
+	if w.since(max(w.lastFault, w.lastAmnesia)) < grace+settling || w.since(w.lastDisagree) < 5*time.Second {
 		return
 	}
 	lists := map[string][]*process{}

@@ -84,9 +84,25 @@ func (w *world) checkResponse(index int, response []byte, err error) {
 	if !r.listed || !w.wereConnected(r.from, r.to.process, took+10*time.Second) {
 		return
 	}
+	if r.topic == fastTopic && errors.Is(err, nekton.ErrBusy) && w.burstSize(r) > handlerQueue {
+		return
+	}
 	overloaded := errors.Is(err, nekton.ErrBusy) || errors.Is(err, context.DeadlineExceeded)
 	w.check(askIsolated, r.topic == fastTopic && (err == nil && took < time.Second) || r.topic == slowTopic && (err == nil || overloaded),
 		"a %s request of %s to %s ends after %v with %v", r.topic, r.from, r.to, took, err)
+}
+
+// handlerQueue is how many messages may wait for one handler.
+const handlerQueue = 1000
+
+// burstSize counts the requests for the same handler as r that were sent within a second of it.
+func (w *world) burstSize(r *request) (count int) {
+	for _, other := range w.requests {
+		if other.to == r.to && other.topic == r.topic && (other.at-r.at).Abs() < time.Second {
+			count++
+		}
+	}
+	return count
 }
 
 // checkRequests runs when all processes have ended: a request is handled at most once, by the member that it names, and not at all if
