@@ -59,11 +59,11 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 // Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
 // [ErrLost] if the lease ended before f returned; call Hold again to stand for election again.
 //
-// The name is any string of at most 255 bytes. The term is the lease's TTL, from one second to [MaxTerm]. If the holder crashes, another
+// The name is any string of at most 255 bytes. The TTL is from one second to [MaxTerm]. If the holder crashes, another
 // candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down when it has had no quorum of renewals
 // for nine tenths of the TTL.
 //
-// The number passed to f is the fencing token. Send it with every write, and have the storage system reject any token lower than the
+// The token passed to f is a fencing token. Send it with every write, and have the storage system reject any token lower than the
 // highest it has seen.
 //
 // The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the TTL to stop before another node can
@@ -73,16 +73,16 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 //
 // If Hold keeps failing for any reason other than another holder, the node logs the reason once a minute. If ctx ends while Hold waits,
 // the error says why the last attempt failed.
-func (l *Leases) Hold(ctx context.Context, name string, term time.Duration, f func(ctx context.Context, number int64) error) error {
+func (l *Leases) Hold(ctx context.Context, name string, ttl time.Duration, f func(ctx context.Context, token int64) error) error {
 	switch {
 	case len(name) > maxName:
 		return fmt.Errorf("lease: hold %.20q…: the name has %d bytes, the limit is %d", name, len(name), maxName)
-	case term < time.Second || term > MaxTerm:
-		return fmt.Errorf("lease: hold %q: TTL %v is not between 1s and %v", name, term, MaxTerm)
+	case ttl < time.Second || ttl > MaxTerm:
+		return fmt.Errorf("lease: hold %q: TTL %v is not between 1s and %v", name, ttl, MaxTerm)
 	case f == nil:
 		return fmt.Errorf("lease: hold %q: the function is nil", name)
 	}
-	c, err := l.acquire(ctx, name, term)
+	c, err := l.acquire(ctx, name, ttl)
 	if err != nil {
 		return fmt.Errorf("lease: hold %q: %w", name, err)
 	}
