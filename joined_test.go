@@ -163,7 +163,9 @@ func (c trickleConn) Read(b []byte) (int, error) {
 
 func TestWaitJoinedBlamesASlowLinkAndNotAdvertise(t *testing.T) {
 	virtual(t, 1, func(config *nekton.Config) { config.Values = map[string]any{"large": make([]byte, 50_000)} }, func(c *cluster) {
-		n := c.start(func(config *nekton.Config) { config.Network, config.Join = trickle{config.Network}, []string{"10.0.0.1"} })
+		n := c.start(func(config *nekton.Config) {
+			config.Network, config.Join = trickle{config.Network}, []string{"10.0.0.1"}
+		})
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
 		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "the link may be slow") {

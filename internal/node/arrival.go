@@ -57,7 +57,7 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 		}
 		if n.Values.Lacks(types.NodeId(name)) {
 			end = min(max(a.since, m.Since)+longestArrival, n.pull.slowAt()) // on a slow link, membership goes first
-			if m.State == member.Suspect { // it does not answer now, and may be the only one that has them
+			if m.State == member.Suspect {                                   // it does not answer now, and may be the only one that has them
 				end = member.Never
 			}
 			if now >= end { // if we stood still, the values may be here in a moment
