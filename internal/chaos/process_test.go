@@ -43,7 +43,6 @@ type process struct {
 	ctx   context.Context
 	end   context.CancelFunc
 	tasks sync.WaitGroup
-	close sync.Once
 
 	// The world's lock guards what follows.
 	killed     bool
