@@ -86,8 +86,8 @@ func (w *world) checkEnd(h *holder, lost bool) {
 	}
 }
 
-// checkTakeover: while a lease has no holder, and a candidate is connected to a quorum of voters that have had their list for MaxTerm,
-// some candidate acquires it within 1.5 TTL.
+// checkTakeover: while a lease has no holder, and a candidate is connected to a quorum of voters that have had their list for MaxTerm
+// without a conflict, some candidate acquires it within 1.5 TTL.
 func (w *world) checkTakeover() {
 	for _, p := range w.running() {
 		for name, waiting := range p.candidates {
@@ -113,5 +113,5 @@ func (w *world) canAcquire(p *process) bool {
 		o := m.process.observed
 		return o.quorum && slices.Equal(o.voters, p.observed.voters) && w.since(o.votersSince) >= lease.MaxTerm
 	}
-	return p.observed.quorum && !w.conflict && w.since(max(w.lastChange, w.lastExposure)) >= lease.MaxTerm && w.isMajority(p, grants)
+	return p.observed.quorum && w.since(max(w.lastChange, w.lastConflict)) >= lease.MaxTerm && w.isMajority(p, grants)
 }

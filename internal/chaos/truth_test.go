@@ -26,6 +26,7 @@ type truth struct {
 	lastChange   time.Duration                 // ChangeVoters was under way
 	lastDisagree time.Duration                 // some node did not list exactly the running processes
 	lastQuorum   time.Duration                 // some node had quorum
+	lastConflict time.Duration                 // a stale voter list was in use
 	lastExposure time.Duration                 // conflicting voter lists had no contact
 	lastAmnesia  time.Duration                 // a process ended that was too young to be known to all, or while nodes disagreed
 
@@ -41,7 +42,7 @@ type truth struct {
 
 func newTruth() truth {
 	return truth{
-		lastFault: longAgo, lastLoss: longAgo, lastChange: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
+		lastFault: longAgo, lastLoss: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
 		lastApart: map[[2]*machine]time.Duration{}, lastContact: map[[2]*machine]time.Duration{},
 		lastHolder: map[string]*holder{},
 	}
@@ -60,6 +61,9 @@ func (w *world) noteDisturbances() {
 	now := w.now()
 	if w.changing > 0 {
 		w.lastChange = now
+	}
+	if w.conflict {
+		w.lastConflict = now
 	}
 	if w.faults.lossy() {
 		w.lastLoss = now
