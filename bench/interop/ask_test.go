@@ -48,7 +48,7 @@ func TestTheCommandListsMembersOfMemberlist(t *testing.T) {
 			}
 		}
 		out, err = exec.CommandContext(ctx, command, "why", at, "ours").CombinedOutput()
-		if err == nil || !strings.Contains(string(out), "nobody can tell why") {
+		if err == nil || !strings.Contains(string(out), "supports only nekton members") {
 			t.Errorf("%v: %s", err, out)
 		}
 	}
