@@ -29,9 +29,14 @@ func lose(t *testing.T, members int) (took time.Duration) {
 
 // When all members are lost at once, each costs the same, however many there are. Meanwhile the node has its lock, and all calls wait.
 func TestManyLostMembersCostWhatEachDoes(t *testing.T) {
+	// Twenty small clusters are timed together. A single one fits into a time slice, and would escape the load of the machine.
 	few, many := time.Hour, time.Hour
 	for range 3 {
-		few, many = min(few, lose(t, 200)), min(many, lose(t, 4000))
+		var sum time.Duration
+		for range 20 {
+			sum += lose(t, 200)
+		}
+		few, many = min(few, sum/20), min(many, lose(t, 4000))
 	}
 	if many > 150*few {
 		t.Errorf("4,000 members that are lost at once take %v, and 200 take %v", many, few)
