@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-// Under the race detector, this fails whenever a message can reach a node that is not completely set up.
+// A connection that already waits when Create is called is served, and its message reaches the delegate.
 func TestAMessageThatArrivesDuringCreateIsDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w wire
