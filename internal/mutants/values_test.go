@@ -1,0 +1,12 @@
+package mutants
+
+// Bugs in the store and the encoding of values.
+var valuesMutants = []mutant{
+	{"an older value takes the place of a newer one", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",
+		"held.version >= version ||", "held.version < 0 ||"},
+	{"what was missed counts as known", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",
+		"	known, follows := r.whole, d.from <= r.whole", "	known, follows := r.whole, true"},
+	{"a large value is not announced", "internal/bounds.TestALargeValueIsSoonEverywhere", "store/delta.go",
+		"news || !told.Empty()", "news && !told.Empty()"},
+	{"a value may take any memory", ".TestAValueTakesLimitedMemory", "weigh.go", "s.value(t); s.left < 0", "s.value(t); false"},
+}
