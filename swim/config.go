@@ -15,6 +15,8 @@ type Config struct {
 	Rand *rand.Rand
 	Wire Wire
 
+	Rules Rules // which protocol to run; zero: Nekton
+
 	ProbeInterval    time.Duration  // the protocol period; zero: members are never probed
 	ProbeTimeout     time.Duration  // how long a member may take to answer; zero: half the ProbeInterval
 	SuspicionMult    int            // how many periods a suspect has to refute
@@ -24,9 +26,9 @@ type Config struct {
 	GossipNodes      int            // how many members a round goes to
 	RetransmitMult   int            // λ: how often news is told
 	PushPullInterval time.Duration  // the longest pause between two comparisons of tables that differ; zero: 30 s
-	HealInterval     time.Duration  // all members together look for the lost once per interval; not zero
+	HealInterval     time.Duration  // all members together look for the lost once per interval; zero: 6 s
 	TombstoneTTL     time.Duration  // how long the dead are remembered
-	MaxMembers       int            // further members are not listed
+	MaxMembers       int            // further members are not listed; zero: 16,384
 	Budget           int            // bytes of a packet
 	Networks         []netip.Prefix // where members may live; none: anywhere
 
@@ -44,6 +46,16 @@ type Config struct {
 	Partners int  // with how many members at a time tables are compared; zero: one
 	Moves    bool // Ready.Rivals also has the claims that other live members are at another address
 }
+
+// Rules selects the protocol that a member runs. Its text forms are "swim", "lifeguard" and "nekton".
+type Rules = member.Rules
+
+// The values of Config.Rules.
+const (
+	Nekton    = member.Nekton
+	PlainSWIM = member.PlainSWIM
+	Lifeguard = member.Lifeguard
+)
 
 // A Wire says how many bytes each part of a packet takes.
 type Wire interface {

@@ -42,6 +42,8 @@ type Core struct {
 func New(cfg Config) *Core {
 	between := cfg.speakMemberlist()
 	cfg.ProbeTimeout = cmp.Or(cfg.ProbeTimeout, cfg.ProbeInterval/2)
+	cfg.HealInterval = cmp.Or(cfg.HealInterval, 6*time.Second)
+	cfg.MaxMembers = cmp.Or(cfg.MaxMembers, MaxRows/2)
 	c := &Core{
 		cfg: cfg, dialect: between,
 		members: member.New(member.Config{
