@@ -3,11 +3,16 @@
 package nekton_test
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -58,5 +63,398 @@ func TestManyLargeQuestionsAtOnceAreAnswered(t *testing.T) {
 			})
 		}
 		all.Wait()
+	})
+}
+
+func TestAskReturnsTheAnswer(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		asker, other := c.nodes[0], c.nodes[1]
+		for _, n := range c.nodes {
+			n.Handle("echo", func(m nekton.Message) ([]byte, error) { return append([]byte(m.From+" "), m.Body...), nil })
+			n.Handle("fail", func(nekton.Message) ([]byte, error) { return nil, errors.New("no disk") })
+			n.Handle("close", func(nekton.Message) ([]byte, error) { return nil, net.ErrClosed }) // of another connection
+			n.Handle("hang", func(nekton.Message) ([]byte, error) { time.Sleep(5 * time.Second); return nil, nil })
+		}
+		large := bytes.Repeat([]byte{7}, nekton.MaxMessage-3)
+		for _, body := range [][]byte{nil, []byte("hello"), large} {
+			for _, n := range []*nekton.Node{other, asker} {
+				answer, err := asker.Ask(c.Context(), n.Name(), "echo", body)
+				if err != nil || !bytes.Equal(answer, append([]byte("n0 "), body...)) {
+					c.Errorf("%s, asked with %d bytes, answers %d: %v", n.Name(), len(body), len(answer), err)
+				}
+			}
+		}
+		for _, topic := range []string{"fail", "close", "unknown"} {
+			for _, n := range []*nekton.Node{other, asker} {
+				var answered *nekton.AnswerError
+				_, err := asker.Ask(c.Context(), n.Name(), topic, nil)
+				if !errors.As(err, &answered) || answered.Member != n.Name() || errors.Is(err, nekton.ErrNoHandler) != (topic == "unknown") {
+					c.Errorf("%s, asked to %s: %v", n.Name(), topic, err)
+				}
+			}
+		}
+		if _, err := asker.Ask(c.Context(), "nobody", "echo", nil); !errors.Is(err, nekton.ErrNoMember) {
+			c.Errorf("nobody was asked: %v", err)
+		}
+		if _, err := asker.Ask(c.Context(), "n1", "echo", append(large, large...)); !errors.Is(err, nekton.ErrTooLarge) {
+			c.Errorf("a message above the limit: %v", err)
+		}
+		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		if _, err := asker.Ask(ctx, "n1", "hang", nil); !errors.Is(err, context.DeadlineExceeded) {
+			c.Errorf("a handler takes longer than we wait: %v", err)
+		}
+	})
+}
+
+// Whoever asks a member that is restarting gets the answer of the next process. No one is told that a process has answered
+// which was not meant.
+func TestAskOutlivesARestart(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"at once": 0, "after half a second": 500 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 4, nil, func(c *cluster) {
+				stop, done := make(chan struct{}), make(chan struct{})
+				c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { return []byte("old"), nil })
+				asker, last, lost := c.nodes[0], "", 0
+				go func() {
+					defer close(done)
+					for ; ; time.Sleep(10 * time.Millisecond) {
+						select {
+						case <-stop:
+							return
+						default:
+						}
+						answer, err := asker.Ask(c.Context(), "n1", "topic", nil)
+						if last = string(answer); errors.As(err, new(*nekton.AnswerError)) {
+							c.Error(err)
+						} else if err != nil {
+							lost++
+						}
+					}
+				}()
+				time.Sleep(time.Second)
+				c.nodes[1].Kill()
+				time.Sleep(pause)
+				c.nodes[1] = c.start(func(config *nekton.Config) { config.Name, config.Network = "n1", c.Host("n1") })
+				c.nodes = c.nodes[:4]
+				c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { return []byte("new"), nil })
+				time.Sleep(5 * time.Second)
+				close(stop)
+				if <-done; last != "new" || lost > 1 { // one may have been under way when the process ended
+					c.Errorf("the last answer is %q; %d were lost", last, lost)
+				}
+			})
+		})
+	}
+}
+
+// Another cluster may get the address of a member that has just died. Its answers are none.
+func TestAnotherClusterDoesNotAnswer(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.nodes[1].Kill()
+		c.nodes[1] = c.start(func(config *nekton.Config) { config.Name, config.Network, config.Cluster = "x", c.Host("n1"), "other" })
+		c.nodes = c.nodes[:3]
+		if _, err := c.nodes[0].Ask(c.Context(), "n1", "topic", nil); !errors.Is(err, nekton.ErrNoMember) {
+			c.Error(err)
+		}
+	})
+}
+
+// Thousands of questions at once take turns. If a thousand wait for a slow handler, its node is busy, which is no answer.
+func TestManyQuestionsAtOnce(t *testing.T) {
+	virtual(t, 4, nil, func(c *cluster) {
+		asked := c.nodes[0]
+		asked.Handle("topic", func(nekton.Message) ([]byte, error) { time.Sleep(time.Millisecond); return nil, nil })
+		ask := func(n *nekton.Node, times int) (busy int) {
+			var group sync.WaitGroup
+			var mu sync.Mutex
+			for range times {
+				group.Go(func() {
+					_, err := n.Ask(c.Context(), asked.Name(), "topic", nil)
+					mu.Lock()
+					defer mu.Unlock()
+					if errors.Is(err, nekton.ErrBusy) && !errors.As(err, new(*nekton.AnswerError)) {
+						busy++
+					} else if err != nil {
+						c.Error(err)
+					}
+				})
+			}
+			group.Wait()
+			return busy
+		}
+		if busy := ask(c.nodes[1], 3000); busy > 0 {
+			c.Errorf("%d of 3000 questions found the node busy", busy)
+		}
+		if busy := ask(asked, 1500); busy < 450 || busy > 500 {
+			c.Errorf("%d of 1500 questions to itself found the node busy", busy)
+		}
+	})
+}
+
+// A node that asks itself waits no longer than its context allows, as with others.
+func TestAskingOneselfEndsInTime(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		n := c.nodes[0]
+		n.Handle("topic", func(nekton.Message) ([]byte, error) {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			defer cancel()
+			return n.Ask(ctx, n.Name(), "topic", nil) // its handler is busy
+		})
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		_, err := n.Ask(ctx, n.Name(), "topic", nil)
+		if took := time.Since(began); took > 2*time.Second {
+			c.Errorf("it took %v: %v", took, err)
+		}
+		n.Handle("late", func(nekton.Message) ([]byte, error) { c.Error("nobody waits for this answer"); return nil, nil })
+		ended, end := context.WithCancel(ctx)
+		end()
+		_, err = n.Ask(ended, n.Name(), "late", nil)
+		if synctest.Wait(); !errors.Is(err, context.Canceled) {
+			c.Errorf("the context has ended before: %v", err)
+		}
+		n.Kill()
+		if _, err := n.Ask(ctx, n.Name(), "topic", nil); !errors.Is(err, net.ErrClosed) {
+			c.Errorf("after the end of the node: %v", err)
+		}
+	})
+}
+
+// Handlers that never return take no streams from others.
+func TestStuckHandlersLeaveStreamsFree(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		n, never := c.nodes[0], make(chan struct{})
+		defer close(never)
+		for i := range 2 {
+			n.Handle(fmt.Sprint("stuck", i), func(nekton.Message) ([]byte, error) { <-never; return nil, nil })
+		}
+		n.Handle("topic", func(nekton.Message) ([]byte, error) { return nil, nil })
+		var group sync.WaitGroup
+		for i := range 1200 {
+			group.Go(func() { _, _ = c.nodes[1].Ask(c.Context(), "n0", fmt.Sprint("stuck", i%2), nil) })
+			time.Sleep(20 * time.Millisecond)
+		}
+		group.Wait()
+		if _, err := c.nodes[1].Ask(c.Context(), "n0", "topic", nil); err != nil {
+			c.Error(err)
+		}
+	})
+}
+
+// A node that ends while it is asked has not answered.
+func TestANodeThatEndsDoesNotAnswer(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		stop, answers := make(chan struct{}), make(chan error)
+		c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { <-stop; return nil, nil })
+		for range 500 {
+			go func() {
+				_, err := c.nodes[0].Ask(c.Context(), "n1", "topic", nil)
+				answers <- err
+			}()
+		}
+		time.Sleep(time.Second)
+		go c.nodes[1].Kill()
+		wrong := 0
+		for range 500 {
+			var answered *nekton.AnswerError
+			if errors.As(<-answers, &answered) {
+				wrong++
+			}
+		}
+		close(stop)
+		if wrong > 0 {
+			c.Errorf("%d of 500 have got an answer", wrong)
+		}
+	})
+}
+
+// A handler may use the memory of its answers again.
+func TestAnAnswerBelongsToTheAsker(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		n, memory := c.nodes[0], []byte(nil)
+		n.Handle("echo", func(m nekton.Message) ([]byte, error) {
+			memory = append(memory[:0], m.Body...)
+			return memory, nil
+		})
+		first, _ := n.Ask(c.Context(), n.Name(), "echo", []byte("first"))
+		other, _ := n.Ask(c.Context(), n.Name(), "echo", []byte("other"))
+		if string(first) != "first" || string(other) != "other" {
+			c.Errorf("the answers are %q and %q", first, other)
+		}
+	})
+}
+
+func TestAskAllYieldsEachAnswerAsItComes(t *testing.T) {
+	virtual(t, 5, nil, func(c *cluster) {
+		for i, n := range c.nodes {
+			if i == 4 {
+				continue // it has no handler
+			}
+			n.Handle("wait", func(m nekton.Message) ([]byte, error) {
+				time.Sleep(time.Duration(5-i) * time.Second)
+				return append(m.Body, n.Name()...), nil
+			})
+		}
+		began := time.Now()
+		var order []string
+		for a := range c.nodes[0].AskAll(context.Background(), c.nodes[0].Members(), "wait", []byte("I am ")) {
+			var refused *nekton.AnswerError
+			if want := "I am " + a.Member.Name; a.Member.Name == c.nodes[4].Name() && !errors.As(a.Err, &refused) ||
+				a.Member.Name != c.nodes[4].Name() && string(a.Body) != want {
+				c.Errorf("%s answers %q, %v", a.Member.Name, a.Body, a.Err)
+			}
+			order = append(order, a.Member.Name)
+		}
+		want := []string{c.nodes[4].Name(), c.nodes[3].Name(), c.nodes[2].Name(), c.nodes[1].Name(), c.nodes[0].Name()}
+		if took := time.Since(began); !slices.Equal(order, want) || took > 6*time.Second {
+			c.Errorf("%v answer in %v, want %v", order, took, want)
+		}
+
+		for range c.nodes[0].AskAll(context.Background(), c.nodes[0].Members(), "wait", nil) {
+			break // the others need not be waited for
+		}
+		if took := time.Since(began); took > 7*time.Second {
+			c.Errorf("a loop that ends at once has taken %v", took)
+		}
+	})
+}
+
+func answerAtOnce(nekton.Message) ([]byte, error) { return nil, nil }
+
+// flood sends requests in the background, and passes each result to done.
+func flood(c *cluster, group *sync.WaitGroup, from *nekton.Node, to, topic string, count int, done func(error)) {
+	for range count {
+		group.Go(func() {
+			_, err := from.Ask(c.Context(), to, topic, nil)
+			done(err)
+		})
+	}
+}
+
+func (c *cluster) answersAtOnce(from *nekton.Node, to, topic string) {
+	c.Helper()
+	began := time.Now()
+	if _, err := from.Ask(c.Context(), to, topic, nil); err != nil || time.Since(began) > 100*time.Millisecond {
+		c.Errorf("%s answers on %q after %v: %v", to, topic, time.Since(began), err)
+	}
+}
+
+func TestStalledMembersDoNotDelayRequestsToOthers(t *testing.T) {
+	virtual(t, 14, nil, func(c *cluster) {
+		var group sync.WaitGroup
+		defer group.Wait()
+		c.nodes[1].Handle("get", answerAtOnce)
+		var stalled []string
+		for _, n := range c.nodes[2:] {
+			stalled = append(stalled, n.Name())
+		}
+		c.Split(stalled)
+		for _, name := range stalled {
+			flood(c, &group, c.nodes[0], name, "get", 200, func(error) {})
+			time.Sleep(10 * time.Millisecond)
+		}
+		c.answersAtOnce(c.nodes[0], "n1", "get")
+	})
+}
+
+func TestPendingRequestsEndTwoSecondsAfterTheMemberHasFailed(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		never := make(chan struct{})
+		defer close(never)
+		c.nodes[2].Handle("get", func(nekton.Message) ([]byte, error) { <-never; return nil, nil })
+		var group sync.WaitGroup
+		flood(c, &group, c.nodes[0], "n2", "get", 1, func(err error) {
+			if err == nil || errors.Is(err, nekton.ErrNoMember) {
+				c.Errorf("a request that the handler has seen ends with %v", err)
+			}
+		})
+		time.Sleep(time.Millisecond)
+		c.Split([]string{"n2"})
+		flood(c, &group, c.nodes[0], "n2", "get", 300, func(err error) {
+			if !errors.Is(err, nekton.ErrNoMember) {
+				c.Errorf("a request that was never sent ends with %v", err)
+			}
+		})
+		group.Wait()
+		if gone := c.nodes[0].Gone(); len(gone) != 1 || time.Since(gone[0].Since) != 2*time.Second {
+			c.Errorf("the requests ended at %v; gone: %+v", time.Now(), gone)
+		}
+	})
+}
+
+// Twelve members send more than the receiver has connections. It still answers on other topics, also after its queues are full.
+func TestAnOverloadedMemberAnswersErrBusy(t *testing.T) {
+	virtual(t, 13, nil, func(c *cluster) {
+		var group sync.WaitGroup
+		var busy atomic.Int64
+		target, release := c.nodes[0], make(chan struct{})
+		target.Handle("slow", func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+		target.Handle("also slow", func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+		target.Handle("fast", answerAtOnce)
+		for _, n := range c.nodes[1:] {
+			flood(c, &group, n, "n0", "also slow", 4, func(error) {})
+		}
+		time.Sleep(time.Second)
+		for _, n := range c.nodes[1:] {
+			flood(c, &group, n, "n0", "slow", 120, func(err error) {
+				if errors.Is(err, nekton.ErrBusy) {
+					busy.Add(1)
+				} else if err != nil {
+					c.Error(err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		c.answersAtOnce(c.nodes[1], "n0", "fast")
+		close(release)
+		group.Wait()
+		if got, queue := int(busy.Load()), 1000; got != 12*120-queue && got != 12*120-queue-1 { // the handler may have taken one
+			c.Errorf("%d requests got ErrBusy", got)
+		}
+	})
+}
+
+func TestARequestThatTimesOutBeforeItIsSentIsErrBusy(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		var group sync.WaitGroup
+		release := make(chan struct{})
+		c.nodes[0].Handle("slow", func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+		flood(c, &group, c.nodes[1], "n0", "slow", 128, func(error) {})
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		if _, err := c.nodes[1].Ask(ctx, "n0", "slow", nil); !errors.Is(err, nekton.ErrBusy) || !errors.Is(err, context.DeadlineExceeded) {
+			c.Error(err)
+		}
+		close(release)
+		group.Wait()
+	})
+}
+
+// The application fills all of the sender's slots and all of the receiver's memory for messages.
+func TestApplicationTrafficLeavesInternalTopicsAlone(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		var group sync.WaitGroup
+		target, release := c.nodes[0], make(chan struct{})
+		target.Handle("nekton/lease", answerAtOnce)
+		const topics = 700
+		for i := range topics {
+			target.Handle(fmt.Sprint(i), func(nekton.Message) ([]byte, error) { <-release; return nil, nil })
+			flood(c, &group, c.nodes[1], "n0", fmt.Sprint(i), 1, func(error) {})
+			flood(c, &group, target, "n0", fmt.Sprint(i), 1, func(error) {})
+		}
+		time.Sleep(time.Second) // each handler has taken a request, and takes no more
+		for i := range topics {
+			flood(c, &group, target, "n0", fmt.Sprint(i), 6, func(error) {})
+		}
+		time.Sleep(time.Second)
+		if _, err := target.Ask(c.Context(), "n0", "0", nil); !errors.Is(err, nekton.ErrBusy) {
+			c.Errorf("the queues are not full: %v", err)
+		}
+		c.answersAtOnce(c.nodes[1], "n0", "nekton/lease")
+		close(release)
+		group.Wait()
 	})
 }

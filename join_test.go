@@ -6,8 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +20,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/status"
 )
 
 // names is a network whose host names are looked up by a function.
@@ -298,4 +305,301 @@ func TestANodeStaysWhereItListens(t *testing.T) {
 	if self, _ := nodes[1].Member("n1"); !self.Addr.Addr().IsLoopback() {
 		t.Errorf("it listens on 127.0.0.1, and says that it is at %v", self.Addr)
 	}
+}
+
+// brittle is a network whose first connection breaks after the node has read a given number of bytes. If once is set, it opens no
+// other connection, and those that it accepts break after its first reply.
+type brittle struct {
+	nekton.Network
+	bytes  int
+	once   bool
+	dialed atomic.Bool
+	broke  atomic.Bool
+}
+
+func (b *brittle) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	first := !b.dialed.Swap(true)
+	if !first && b.once {
+		return nil, io.ErrClosedPipe
+	}
+	conn, err := b.Network.Dial(ctx, network, address)
+	if first && err == nil {
+		conn = &brittleConn{conn, b}
+	}
+	return conn, err
+}
+
+func (b *brittle) Listen(network, address string) (net.Listener, error) {
+	l, err := b.Network.Listen(network, address)
+	if b.once {
+		l = hangsUp{l}
+	}
+	return l, err
+}
+
+type hangsUp struct{ net.Listener }
+
+func (l hangsUp) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return oneReply{conn}, err
+}
+
+type oneReply struct{ net.Conn }
+
+func (c oneReply) Write(b []byte) (int, error) {
+	defer c.Close()
+	return c.Conn.Write(b)
+}
+
+type brittleConn struct {
+	net.Conn
+	network *brittle
+}
+
+func (c *brittleConn) Read(b []byte) (int, error) {
+	if c.network.bytes == 0 {
+		c.network.broke.Store(true)
+		return 0, io.EOF
+	}
+	n, err := c.Conn.Read(b[:min(len(b), c.network.bytes)])
+	c.network.bytes -= n
+	return n, err
+}
+
+func (c *cluster) waitJoined(n *nekton.Node, limit time.Duration) {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(), limit)
+	defer cancel()
+	if err := n.WaitJoined(ctx); err != nil {
+		c.Fatalf("%s lists %v: %v", n, n.Members(), err)
+	}
+	ready := httptest.NewRecorder()
+	if status.Handler(n).ServeHTTP(ready, httptest.NewRequest("GET", "/ready", nil)); ready.Code != http.StatusOK {
+		c.Fatalf("/ready of %s: %d %s", n, ready.Code, ready.Body)
+	}
+}
+
+func TestWaitJoinedReturnsWhereverTheFirstConnectionBreaks(t *testing.T) {
+	publish := func(config *nekton.Config) { config.Values = map[string]any{"role": "web"} }
+	for _, size := range []int{1, 2} {
+		for bytes, broke := 0, true; broke; bytes += 13 {
+			virtual(t, size, publish, func(c *cluster) {
+				time.Sleep(3 * time.Second) // gossip has nothing more to say
+				network := &brittle{bytes: bytes}
+				n := c.start(func(config *nekton.Config) {
+					network.Network, config.Network, config.Join = config.Network, network, []string{"10.0.0.1"}
+				})
+				c.waitJoined(n, 5*time.Second)
+				for _, other := range c.nodes[:size] {
+					if role := read[string](n, other, "role"); role != "web" {
+						c.Errorf("after a break at byte %d, WaitJoined returned before the value of %s was known", bytes, other)
+					}
+				}
+				broke = network.broke.Load()
+			})
+		}
+	}
+}
+
+// No push-pull completes. The two meet through a ping over TCP, and probes show that they have the same membership list.
+func TestWaitJoinedNeedsNoSecondConnectionIfTheListsAgree(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		c.waitJoined(c.start(func(config *nekton.Config) {
+			config.Network, config.Join = &brittle{Network: config.Network, once: true}, []string{"10.0.0.1"}
+		}), 5*time.Second)
+	})
+}
+
+func TestWaitJoinedReturnsWhenNodesStartTogether(t *testing.T) {
+	for range 40 {
+		virtual(t, 0, nil, func(c *cluster) {
+			for i := range 5 {
+				if err := c.start(nil).Set("id", fmt.Sprint(i)); err != nil {
+					c.Fatal(err)
+				}
+			}
+			for _, n := range c.nodes {
+				c.waitJoined(n, 5*time.Second)
+			}
+		})
+	}
+}
+
+func TestANodeThatIsIsolatedLaterHasStillJoined(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		time.Sleep(time.Second)
+		c.Split([]string{"n0"})
+		c.until(time.Minute, "each is alone", func() bool { return c.all(1) })
+		c.waitJoined(c.nodes[1], time.Second)
+	})
+}
+
+// trickle is a network on which the node reads 10 kB a second from the connections that it opens.
+type trickle struct{ nekton.Network }
+
+func (t trickle) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := t.Network.Dial(ctx, network, address)
+	return trickleConn{conn}, err
+}
+
+type trickleConn struct{ net.Conn }
+
+func (c trickleConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b[:min(len(b), 1000)])
+	time.Sleep(time.Duration(n) * 100 * time.Microsecond)
+	return n, err
+}
+
+func TestWaitJoinedBlamesASlowLinkAndNotAdvertise(t *testing.T) {
+	virtual(t, 1, func(config *nekton.Config) { config.Values = map[string]any{"large": make([]byte, 50_000)} }, func(c *cluster) {
+		n := c.start(func(config *nekton.Config) {
+			config.Network, config.Join = trickle{config.Network}, []string{"10.0.0.1"}
+		})
+		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+		defer cancel()
+		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "the link may be slow") {
+			c.Error(err)
+		}
+		c.waitJoined(n, 2*time.Second)
+	})
+}
+
+// A neighborhood has several clusters with the default Config on one network.
+type neighborhood struct {
+	t       *testing.T
+	network nektontest.Network
+	log     journal
+}
+
+func (s *neighborhood) start(name, host string, seeds ...string) *nekton.Node {
+	s.t.Helper()
+	time.Sleep(time.Millisecond) // instance IDs are made from the clock
+	n, err := nekton.Start(nekton.Config{
+		Name: name, Join: seeds, Network: s.network.Host(host), Logger: slog.New(slog.NewTextHandler(&s.log, nil)),
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(n.Kill)
+	return n
+}
+
+// expectCluster fails unless the nodes run, and each lists exactly these nodes.
+func (s *neighborhood) expectCluster(nodes ...*nekton.Node) {
+	s.t.Helper()
+	var want []string
+	for _, n := range nodes {
+		self, _ := n.Member(n.Name())
+		want = append(want, fmt.Sprint(self.Name, "@", self.Addr))
+	}
+	slices.Sort(want)
+	for _, n := range nodes {
+		var got []string
+		for _, m := range n.Members() {
+			got = append(got, fmt.Sprint(m.Name, "@", m.Addr))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			s.t.Errorf("%s lists %v, want %v", n.Name(), got, want)
+		}
+	}
+}
+
+func TestClustersDoNotMergeThroughAReusedAddress(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		heir     string        // the name of the process of y that gets the address of app-2 of x
+		pause    time.Duration // until it does
+		powerOff bool          // x sees no connection end, and goes on sending to app-2
+		survivor bool          // x has one member left
+		seed     bool          // the address is a seed of x
+	}{
+		{name: "another name, at once", heir: "app-3"},
+		{name: "the same name, at once", heir: "app-2"},
+		{name: "another name, later", heir: "app-3", pause: 70 * time.Second},
+		{name: "the same name, later", heir: "app-2", pause: 70 * time.Second},
+		{name: "another name, while the member is listed", heir: "app-3", powerOff: true},
+		{name: "the same name, while the member is listed", heir: "app-2", powerOff: true},
+		{name: "a sole survivor", heir: "app-2", survivor: true},
+		{name: "a seed that DNS still returns", heir: "app-3", seed: true, pause: time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &neighborhood{t: t}
+				seeds := []string{"x0"}
+				if c.seed {
+					seeds = append(seeds, "reused")
+				}
+				x := []*nekton.Node{s.start("app-0", "x0", seeds...)}
+				if !c.survivor {
+					x = append(x, s.start("app-1", "x1", seeds...))
+				}
+				y := []*nekton.Node{s.start("app-0", "y0"), s.start("app-1", "y1", "y0")}
+				old := s.start("app-2", "reused", "x0")
+				time.Sleep(5 * time.Second)
+				if c.powerOff || c.seed { // the heir joins y before x can reach it
+					s.network.Split([]string{"x0", "x1"})
+				}
+				old.Kill()
+				time.Sleep(c.pause)
+				y = append(y, s.start(c.heir, "reused", "y0"))
+				time.Sleep(50 * time.Millisecond)
+				s.network.Split()
+				time.Sleep(40 * time.Second)
+				s.expectCluster(x...)
+				s.expectCluster(y...)
+				if s.log.count("process of another cluster") == 0 {
+					t.Error("the log does not mention the foreign process")
+				}
+			})
+		})
+	}
+}
+
+// A request for a member that has just crashed reaches the foreign process, which says that it is not meant.
+func TestAskDoesNotMergeClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &neighborhood{t: t}
+		x, old, y := s.start("app-0", "x0"), s.start("app-1", "reused", "x0"), s.start("web-0", "y0")
+		time.Sleep(5 * time.Second)
+		old.Kill()
+		heir := s.start("web-1", "reused", "y0")
+		time.Sleep(time.Millisecond)
+		if _, err := x.Ask(t.Context(), "app-1", "topic", nil); !errors.Is(err, nekton.ErrNoMember) {
+			t.Error(err)
+		}
+		s.expectCluster(x)
+		s.expectCluster(y, heir)
+	})
+}
+
+func TestMembersThatRestartWithoutAReachableSeedAreTakenBack(t *testing.T) {
+	for _, pause := range []time.Duration{0, 10 * time.Second} {
+		t.Run(fmt.Sprint("alone, after ", pause), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &neighborhood{t: t}
+				a, b, c := s.start("a", "a"), s.start("b", "b", "a"), s.start("c", "c", "a")
+				time.Sleep(5 * time.Second)
+				c.Kill()
+				time.Sleep(pause)
+				c = s.start("c", "c")
+				time.Sleep(15 * time.Second)
+				s.expectCluster(a, b, c)
+			})
+		})
+	}
+	t.Run("two that find each other first", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &neighborhood{t: t}
+			a, b, c := s.start("a", "a"), s.start("b", "b", "a"), s.start("c", "c", "a")
+			time.Sleep(5 * time.Second)
+			s.network.Split([]string{"a"})
+			b.Kill()
+			c.Kill()
+			b, c = s.start("b", "b"), s.start("c", "c", "b")
+			time.Sleep(10 * time.Second)
+			s.network.Split()
+			time.Sleep(15 * time.Second)
+			s.expectCluster(a, b, c)
+		})
+	})
 }

@@ -3,9 +3,9 @@
 package nekton_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A broadcast reaches all of 64 nodes within two seconds, though a fifth of the packets is lost, and
@@ -226,132 +227,6 @@ func TestBroadcastsHoldUpNoValue(t *testing.T) {
 	})
 }
 
-func TestAskReturnsTheAnswer(t *testing.T) {
-	virtual(t, 3, nil, func(c *cluster) {
-		asker, other := c.nodes[0], c.nodes[1]
-		for _, n := range c.nodes {
-			n.Handle("echo", func(m nekton.Message) ([]byte, error) { return append([]byte(m.From+" "), m.Body...), nil })
-			n.Handle("fail", func(nekton.Message) ([]byte, error) { return nil, errors.New("no disk") })
-			n.Handle("close", func(nekton.Message) ([]byte, error) { return nil, net.ErrClosed }) // of another connection
-			n.Handle("hang", func(nekton.Message) ([]byte, error) { time.Sleep(5 * time.Second); return nil, nil })
-		}
-		large := bytes.Repeat([]byte{7}, nekton.MaxMessage-3)
-		for _, body := range [][]byte{nil, []byte("hello"), large} {
-			for _, n := range []*nekton.Node{other, asker} {
-				answer, err := asker.Ask(c.Context(), n.Name(), "echo", body)
-				if err != nil || !bytes.Equal(answer, append([]byte("n0 "), body...)) {
-					c.Errorf("%s, asked with %d bytes, answers %d: %v", n.Name(), len(body), len(answer), err)
-				}
-			}
-		}
-		for _, topic := range []string{"fail", "close", "unknown"} {
-			for _, n := range []*nekton.Node{other, asker} {
-				var answered *nekton.AnswerError
-				_, err := asker.Ask(c.Context(), n.Name(), topic, nil)
-				if !errors.As(err, &answered) || answered.Member != n.Name() || errors.Is(err, nekton.ErrNoHandler) != (topic == "unknown") {
-					c.Errorf("%s, asked to %s: %v", n.Name(), topic, err)
-				}
-			}
-		}
-		if _, err := asker.Ask(c.Context(), "nobody", "echo", nil); !errors.Is(err, nekton.ErrNoMember) {
-			c.Errorf("nobody was asked: %v", err)
-		}
-		if _, err := asker.Ask(c.Context(), "n1", "echo", append(large, large...)); !errors.Is(err, nekton.ErrTooLarge) {
-			c.Errorf("a message above the limit: %v", err)
-		}
-		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
-		defer cancel()
-		if _, err := asker.Ask(ctx, "n1", "hang", nil); !errors.Is(err, context.DeadlineExceeded) {
-			c.Errorf("a handler takes longer than we wait: %v", err)
-		}
-	})
-}
-
-// Whoever asks a member that is restarting gets the answer of the next process. No one is told that a process has answered
-// which was not meant.
-func TestAskOutlivesARestart(t *testing.T) {
-	for name, pause := range map[string]time.Duration{"at once": 0, "after half a second": 500 * time.Millisecond} {
-		t.Run(name, func(t *testing.T) {
-			virtual(t, 4, nil, func(c *cluster) {
-				stop, done := make(chan struct{}), make(chan struct{})
-				c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { return []byte("old"), nil })
-				asker, last, lost := c.nodes[0], "", 0
-				go func() {
-					defer close(done)
-					for ; ; time.Sleep(10 * time.Millisecond) {
-						select {
-						case <-stop:
-							return
-						default:
-						}
-						answer, err := asker.Ask(c.Context(), "n1", "topic", nil)
-						if last = string(answer); errors.As(err, new(*nekton.AnswerError)) {
-							c.Error(err)
-						} else if err != nil {
-							lost++
-						}
-					}
-				}()
-				time.Sleep(time.Second)
-				c.nodes[1].Kill()
-				time.Sleep(pause)
-				c.nodes[1] = c.start(func(config *nekton.Config) { config.Name, config.Network = "n1", c.Host("n1") })
-				c.nodes = c.nodes[:4]
-				c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { return []byte("new"), nil })
-				time.Sleep(5 * time.Second)
-				close(stop)
-				if <-done; last != "new" || lost > 1 { // one may have been under way when the process ended
-					c.Errorf("the last answer is %q; %d were lost", last, lost)
-				}
-			})
-		})
-	}
-}
-
-// Another cluster may get the address of a member that has just died. Its answers are none.
-func TestAnotherClusterDoesNotAnswer(t *testing.T) {
-	virtual(t, 3, nil, func(c *cluster) {
-		c.nodes[1].Kill()
-		c.nodes[1] = c.start(func(config *nekton.Config) { config.Name, config.Network, config.Cluster = "x", c.Host("n1"), "other" })
-		c.nodes = c.nodes[:3]
-		if _, err := c.nodes[0].Ask(c.Context(), "n1", "topic", nil); !errors.Is(err, nekton.ErrNoMember) {
-			c.Error(err)
-		}
-	})
-}
-
-// Thousands of questions at once take turns. If a thousand wait for a slow handler, its node is busy, which is no answer.
-func TestManyQuestionsAtOnce(t *testing.T) {
-	virtual(t, 4, nil, func(c *cluster) {
-		asked := c.nodes[0]
-		asked.Handle("topic", func(nekton.Message) ([]byte, error) { time.Sleep(time.Millisecond); return nil, nil })
-		ask := func(n *nekton.Node, times int) (busy int) {
-			var group sync.WaitGroup
-			var mu sync.Mutex
-			for range times {
-				group.Go(func() {
-					_, err := n.Ask(c.Context(), asked.Name(), "topic", nil)
-					mu.Lock()
-					defer mu.Unlock()
-					if errors.Is(err, nekton.ErrBusy) && !errors.As(err, new(*nekton.AnswerError)) {
-						busy++
-					} else if err != nil {
-						c.Error(err)
-					}
-				})
-			}
-			group.Wait()
-			return busy
-		}
-		if busy := ask(c.nodes[1], 3000); busy > 0 {
-			c.Errorf("%d of 3000 questions found the node busy", busy)
-		}
-		if busy := ask(asked, 1500); busy < 450 || busy > 500 {
-			c.Errorf("%d of 1500 questions to itself found the node busy", busy)
-		}
-	})
-}
-
 // withoutUDP is a network that has connections only.
 type withoutUDP struct{ nekton.Network }
 
@@ -477,36 +352,6 @@ func TestABroadcastDoesNotComeBack(t *testing.T) {
 	})
 }
 
-// A node that asks itself waits no longer than its context allows, as with others.
-func TestAskingOneselfEndsInTime(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		n := c.nodes[0]
-		n.Handle("topic", func(nekton.Message) ([]byte, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			defer cancel()
-			return n.Ask(ctx, n.Name(), "topic", nil) // its handler is busy
-		})
-		began := time.Now()
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		_, err := n.Ask(ctx, n.Name(), "topic", nil)
-		if took := time.Since(began); took > 2*time.Second {
-			c.Errorf("it took %v: %v", took, err)
-		}
-		n.Handle("late", func(nekton.Message) ([]byte, error) { c.Error("nobody waits for this answer"); return nil, nil })
-		ended, end := context.WithCancel(ctx)
-		end()
-		_, err = n.Ask(ended, n.Name(), "late", nil)
-		if synctest.Wait(); !errors.Is(err, context.Canceled) {
-			c.Errorf("the context has ended before: %v", err)
-		}
-		n.Kill()
-		if _, err := n.Ask(ctx, n.Name(), "topic", nil); !errors.Is(err, net.ErrClosed) {
-			c.Errorf("after the end of the node: %v", err)
-		}
-	})
-}
-
 // Messages that wait for a handler go to the one that replaces it.
 func TestAnotherHandlerTakesWhatWaits(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
@@ -534,70 +379,6 @@ func TestAnotherHandlerTakesWhatWaits(t *testing.T) {
 			}
 		case <-time.After(time.Minute):
 			c.Error("nobody answers")
-		}
-	})
-}
-
-// Handlers that never return take no streams from others.
-func TestStuckHandlersLeaveStreamsFree(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		n, never := c.nodes[0], make(chan struct{})
-		defer close(never)
-		for i := range 2 {
-			n.Handle(fmt.Sprint("stuck", i), func(nekton.Message) ([]byte, error) { <-never; return nil, nil })
-		}
-		n.Handle("topic", func(nekton.Message) ([]byte, error) { return nil, nil })
-		var group sync.WaitGroup
-		for i := range 1200 {
-			group.Go(func() { _, _ = c.nodes[1].Ask(c.Context(), "n0", fmt.Sprint("stuck", i%2), nil) })
-			time.Sleep(20 * time.Millisecond)
-		}
-		group.Wait()
-		if _, err := c.nodes[1].Ask(c.Context(), "n0", "topic", nil); err != nil {
-			c.Error(err)
-		}
-	})
-}
-
-// A node that ends while it is asked has not answered.
-func TestANodeThatEndsDoesNotAnswer(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		stop, answers := make(chan struct{}), make(chan error)
-		c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { <-stop; return nil, nil })
-		for range 500 {
-			go func() {
-				_, err := c.nodes[0].Ask(c.Context(), "n1", "topic", nil)
-				answers <- err
-			}()
-		}
-		time.Sleep(time.Second)
-		go c.nodes[1].Kill()
-		wrong := 0
-		for range 500 {
-			var answered *nekton.AnswerError
-			if errors.As(<-answers, &answered) {
-				wrong++
-			}
-		}
-		close(stop)
-		if wrong > 0 {
-			c.Errorf("%d of 500 have got an answer", wrong)
-		}
-	})
-}
-
-// A handler may use the memory of its answers again.
-func TestAnAnswerBelongsToTheAsker(t *testing.T) {
-	virtual(t, 1, nil, func(c *cluster) {
-		n, memory := c.nodes[0], []byte(nil)
-		n.Handle("echo", func(m nekton.Message) ([]byte, error) {
-			memory = append(memory[:0], m.Body...)
-			return memory, nil
-		})
-		first, _ := n.Ask(c.Context(), n.Name(), "echo", []byte("first"))
-		other, _ := n.Ask(c.Context(), n.Name(), "echo", []byte("other"))
-		if string(first) != "first" || string(other) != "other" {
-			c.Errorf("the answers are %q and %q", first, other)
 		}
 	})
 }
@@ -666,37 +447,35 @@ func TestABurstOfBroadcastsArrivesSoon(t *testing.T) {
 	})
 }
 
-func TestAskAllYieldsEachAnswerAsItComes(t *testing.T) {
-	virtual(t, 5, nil, func(c *cluster) {
-		for i, n := range c.nodes {
-			if i == 4 {
-				continue // it has no handler
+// At 50 kB a second, copies of messages from before the join are still in the gossip queues, and reach the new node in any order.
+func TestANodeThatJoinsDuringBroadcastsHandlesThemInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, startQuietly, "a", "b", "c", "d", "e")
+		c.WaitAgreed()
+		time.Sleep(time.Second)
+		var mu sync.Mutex
+		var got []uint16
+		const before, total = 30, 50
+		for i := range uint16(total) {
+			if i == before {
+				c.Start("new").Handle("count", func(m nekton.Message) ([]byte, error) {
+					mu.Lock()
+					defer mu.Unlock()
+					got = append(got, binary.BigEndian.Uint16(m.Body))
+					return nil, nil
+				})
+				c.WaitAgreed()
 			}
-			n.Handle("wait", func(m nekton.Message) ([]byte, error) {
-				time.Sleep(time.Duration(5-i) * time.Second)
-				return append(m.Body, n.Name()...), nil
-			})
-		}
-		began := time.Now()
-		var order []string
-		for a := range c.nodes[0].AskAll(context.Background(), c.nodes[0].Members(), "wait", []byte("I am ")) {
-			var refused *nekton.AnswerError
-			if want := "I am " + a.Member.Name; a.Member.Name == c.nodes[4].Name() && !errors.As(a.Err, &refused) ||
-				a.Member.Name != c.nodes[4].Name() && string(a.Body) != want {
-				c.Errorf("%s answers %q, %v", a.Member.Name, a.Body, a.Err)
+			if err := c.Running()["a"].Broadcast("count", append(binary.BigEndian.AppendUint16(nil, i), make([]byte, 1000)...)); err != nil {
+				t.Fatal(err)
 			}
-			order = append(order, a.Member.Name)
+			time.Sleep(20 * time.Millisecond)
 		}
-		want := []string{c.nodes[4].Name(), c.nodes[3].Name(), c.nodes[2].Name(), c.nodes[1].Name(), c.nodes[0].Name()}
-		if took := time.Since(began); !slices.Equal(order, want) || took > 6*time.Second {
-			c.Errorf("%v answer in %v, want %v", order, took, want)
-		}
-
-		for range c.nodes[0].AskAll(context.Background(), c.nodes[0].Members(), "wait", nil) {
-			break // the others need not be waited for
-		}
-		if took := time.Since(began); took > 7*time.Second {
-			c.Errorf("a loop that ends at once has taken %v", took)
+		time.Sleep(5 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		if first := slices.Index(got, before); !slices.IsSorted(got) || first < 0 || len(got)-first != total-before {
+			t.Errorf("the new node has handled %v; want increasing numbers, and all from %d to %d", got, before, total-1)
 		}
 	})
 }

@@ -4,145 +4,19 @@ package nekton_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
 )
-
-func TestValuesReachAll(t *testing.T) {
-	type load struct{ CPU, Memory float64 }
-	with := func(c *nekton.Config) { c.Values = map[string]any{"name": c.Name} }
-	virtual(t, 5, with, func(c *cluster) {
-		first := c.nodes[0]
-		large := strings.Repeat("x", nekton.MaxValue)
-		for key, value := range map[string]any{"load": load{0.5, 3}, "large": large, "raw": []byte{1, 0, 2}} {
-			if err := first.Set(key, value); err != nil {
-				c.Fatal(err)
-			}
-		}
-		late := c.start(with)
-		c.until(3*time.Second, "all can read them", func() bool {
-			for _, n := range c.nodes {
-				if read[load](n, first, "load") != (load{0.5, 3}) || read[string](n, first, "large") != large ||
-					len(read[[]byte](n, first, "raw")) != 3 {
-					return false
-				}
-			}
-			return read[string](late, c.nodes[4], "name") == "n4" && read[string](first, late, "name") == "n5"
-		})
-
-		if err := first.Set("large", large+"x"); !errors.Is(err, nekton.ErrTooLarge) ||
-			!strings.HasSuffix(err.Error(), ": value too large: 1048577 bytes, the limit is 1048576") {
-			c.Errorf("a value above the limit: %v", err)
-		}
-		if err := first.Set("func", func() {}); err == nil {
-			c.Error("a function was published")
-		}
-		if err := first.Delete("load"); err != nil {
-			c.Error(err)
-		}
-		c.until(time.Second, "it is deleted everywhere", func() bool {
-			return !slices.ContainsFunc(c.nodes, func(n *nekton.Node) bool {
-				m, _ := n.Member("n0")
-				_, err := nekton.Get[load](m, "load")
-				return !errors.Is(err, nekton.ErrNoValue)
-			})
-		})
-		m, _ := late.Member("n0")
-		if _, err := nekton.Get[int](m, "large"); err == nil || errors.Is(err, nekton.ErrNoValue) {
-			c.Errorf("a string was read as a number: %v", err)
-		}
-	})
-}
-
-// A census is a value that calls a method of its node while it is encoded.
-type census struct{ node *nekton.Node }
-
-func (c census) MarshalText() ([]byte, error) { return fmt.Append(nil, c.node.Stats().Alive), nil }
-
-func TestAValueMayUseItsNode(t *testing.T) {
-	virtual(t, 1, nil, func(c *cluster) {
-		n := c.nodes[0]
-		if err := n.Set("members", census{n}); err != nil || read[string](n, n, "members") != "1" {
-			c.Errorf("%q, %v", read[string](n, n, "members"), err)
-		}
-	})
-}
-
-func TestEventsTellWhatHappens(t *testing.T) {
-	voters := func(c *nekton.Config) { c.Voters = strings.Split("n0,n1,n2,", ",") }
-	virtual(t, 3, voters, func(c *cluster) {
-		ctx, cancel := context.WithCancel(c.Context())
-		defer cancel()
-		var got []string
-		step := make(chan struct{})
-		go func() {
-			defer close(step)
-			for e := range c.nodes[0].Events(ctx) {
-				got = append(got, e.String())
-				if _, err := nekton.Get[string](e.Was, "key"); e.String() == "n1 updated: key" && (e.Was.Name != "n1" || err == nil) {
-					c.Errorf("%v, and it was %v, with the key: %v", e, e.Was, err)
-				}
-			}
-		}()
-		time.Sleep(time.Second)
-		_ = c.nodes[1].Set("key", "value")
-		time.Sleep(time.Second)
-		_ = c.nodes[1].Delete("key")
-		time.Sleep(time.Second)
-		_ = c.nodes[1].Close()
-		time.Sleep(time.Second)
-		c.nodes[2].Kill()
-		time.Sleep(10 * time.Second)
-		cancel()
-		<-step
-		want := []string{
-			"n0 joined", "n1 joined", "n2 joined", "n0 gained the majority", "n1 updated: key", "n1 updated: no key",
-			"n1 gone: left", "n2 updated: suspect", "n2 gone: failed", "n0 lost the majority",
-		}
-		if !slices.Equal(got, want) {
-			c.Errorf("got %q", got)
-		}
-	})
-}
-
-// A loop that is busy for long skips events, but never the last.
-func TestASlowLoopHoldsUpNobody(t *testing.T) {
-	virtual(t, 3, nil, func(c *cluster) {
-		var last string
-		for e := range c.nodes[0].Events(c.Context()) {
-			if e.Member.Name != "n1" {
-				continue
-			}
-			if e.Kind == nekton.Joined {
-				for i := range 100 {
-					_ = c.nodes[1].Set("count", i)
-					time.Sleep(100 * time.Millisecond)
-				}
-				c.nodes[1].Kill()
-				time.Sleep(20 * time.Second)
-			}
-			if last += fmt.Sprint(e.Kind, " "); e.Kind == nekton.Gone {
-				break
-			}
-		}
-		if last != "joined gone " {
-			c.Errorf("got %s", last)
-		}
-	})
-}
 
 func TestStartSaysAllThatIsWrong(t *testing.T) {
 	_, err := nekton.Start(nekton.Config{
@@ -277,42 +151,6 @@ func TestALaterProcessTakesTheName(t *testing.T) {
 	})
 }
 
-// The log names errors in a Config that show only when the node runs.
-func TestTheLogNamesWhatIsWrongWithTheConfig(t *testing.T) {
-	elsewhere := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
-	for about, change := range map[string]func(*nekton.Config){
-		"list it; check Config.Advertise\" addr=10.0.0.3:99": func(c *nekton.Config) { c.Advertise = "n2:99" },
-		"takes node names, not addresses\" voters=[web]":     func(c *nekton.Config) { c.Voters = []string{"web"} },
-		"Config.Advertise is a wildcard address":             func(c *nekton.Config) { c.Advertise = "0.0.0.0" },
-		"Config.Voters has only empty names":                 func(c *nekton.Config) { c.Voters = strings.Split("", ",") },
-		"10.0.0.1:7946 is not in":                            func(c *nekton.Config) { c.Networks = elsewhere },
-	} {
-		virtual(t, 2, nil, func(c *cluster) {
-			c.start(change)
-			c.until(time.Minute, about, func() bool { return c.log.count(about) == 1 })
-			time.Sleep(5 * time.Minute)
-			if n := c.log.count(about); n != 1 {
-				c.Errorf("%s: the log has it %d times", about, n)
-			}
-		})
-	}
-}
-
-// If connections open and then carry nothing, as on a path that loses packets of full size, the
-// log says so, but not each time.
-func TestStreamsThatGetStuckAreLogged(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		if _, err := c.Host("silent").Listen("tcp", ":7946"); err != nil {
-			c.Fatal(err)
-		}
-		n := c.start(func(config *nekton.Config) { config.Join = []string{"silent"} })
-		time.Sleep(50 * time.Second)
-		if count := c.log.count("the peer may be hung"); count != 1 || len(n.Members()) != 1 {
-			c.Errorf("it was logged %d times", count)
-		}
-	})
-}
-
 // On real sockets, too, a crash is found within seconds.
 func TestOnTheSystemsNetwork(t *testing.T) {
 	var nodes []*nekton.Node
@@ -349,22 +187,6 @@ func TestOnTheSystemsNetwork(t *testing.T) {
 	}
 }
 
-func TestAStatusPageShowsWhatMembersPublish(t *testing.T) {
-	values := map[string]any{"service": struct{ Port int }{80}, "names": map[int]string{7: "seven"}, "list": []any{1, "two", nil}}
-	virtual(t, 1, func(c *nekton.Config) { c.Values = values }, func(c *cluster) {
-		page, err := json.Marshal(c.nodes[0].Members())
-		if err != nil {
-			c.Fatal(err)
-		}
-		for _, part := range []string{`"name":"n0"`, `"state":"alive"`, `"service":{"Port":80}`, `"names":{"7":"seven"}`,
-			`"list":[1,"two",null]`} {
-			if !strings.Contains(string(page), part) {
-				c.Errorf("the page lacks %s: %.300s", part, page)
-			}
-		}
-	})
-}
-
 // The release of a member is there when others hear that it has joined.
 func TestMembersSeeEachOthersRelease(t *testing.T) {
 	virtual(t, 1, nil, func(c *cluster) {
@@ -386,35 +208,6 @@ func TestMembersSeeEachOthersRelease(t *testing.T) {
 				return slices.ContainsFunc(n.Members(), func(m nekton.Member) bool { return m.Release != want })
 			})
 		})
-	})
-}
-
-// The values of a node's Config are there when others hear that it has joined.
-func TestTheValuesOfANodeComeWithIt(t *testing.T) {
-	with := func(c *nekton.Config) { c.Values = map[string]any{"name": c.Name} }
-	virtual(t, 8, with, func(c *cluster) {
-		var joined, absent atomic.Int32
-		for _, n := range c.nodes[:7] {
-			go func() {
-				for e := range n.Events(c.Context()) {
-					if e.Kind == nekton.Joined && e.Member.Name == "n7" {
-						joined.Add(1)
-						if _, err := nekton.Get[string](e.Member, "name"); err != nil {
-							absent.Add(1)
-						}
-					}
-				}
-			}()
-		}
-		for range 10 {
-			_ = c.nodes[7].Close()
-			c.nodes = c.nodes[:7]
-			c.start(with)
-			time.Sleep(1077 * time.Millisecond)
-		}
-		if joined.Load() < 50 || absent.Load() > 0 { // it may be back before all have heard that it went
-			c.Errorf("%d of %d times the value was absent", absent.Load(), joined.Load())
-		}
 	})
 }
 
@@ -475,36 +268,6 @@ func TestCloseEndsTheEventsOfAHandler(t *testing.T) {
 		time.Sleep(time.Second)
 		if _ = n.Close(); ctx.Err() != nil {
 			c.Error("they wait for each other")
-		}
-	})
-}
-
-// Equal maps are equal values, whatever order they are encoded in.
-func TestAnEqualMapIsNoChange(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		events := eventsOf(c, c.nodes[1], func() {
-			for range 50 {
-				if err := c.nodes[0].Set("labels", map[string]string{"zone": "a", "rack": "7", "role": "web", "version": "3"}); err != nil {
-					c.Fatal(err)
-				}
-				time.Sleep(time.Second)
-			}
-		})
-		if len(events) != 3 {
-			c.Errorf("events are %q", events)
-		}
-	})
-}
-
-// A map with other keys is another value, also if they print alike.
-func TestAMapWithKeysOfAnotherTypeIsAChange(t *testing.T) {
-	virtual(t, 1, nil, func(c *cluster) {
-		n := c.nodes[0]
-		if err := errors.Join(n.Set("shards", map[int]string{1: "a"}), n.Set("shards", map[string]string{"1": "a"})); err != nil {
-			c.Fatal(err)
-		}
-		if got := read[map[string]string](n, n, "shards"); got["1"] != "a" {
-			c.Errorf("the second map is read as %v", got)
 		}
 	})
 }

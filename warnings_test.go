@@ -30,6 +30,7 @@ type logger struct {
 }
 
 func (l logger) Enabled(context.Context, slog.Level) bool { return true }
+
 func (l logger) Handle(_ context.Context, r slog.Record) error {
 	text := r.Message
 	r.Attrs(func(a slog.Attr) bool { text += " " + a.String(); return true })
@@ -337,6 +338,42 @@ func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		if listed, told := len(c.nodes[0].Members()), c.log.count("member limit reached"); listed != most || told != 1 {
 			c.Errorf("it lists %d, and has said %d times that there are more", listed, told)
+		}
+	})
+}
+
+// The log names errors in a Config that show only when the node runs.
+func TestTheLogNamesWhatIsWrongWithTheConfig(t *testing.T) {
+	elsewhere := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+	for about, change := range map[string]func(*nekton.Config){
+		"list it; check Config.Advertise\" addr=10.0.0.3:99": func(c *nekton.Config) { c.Advertise = "n2:99" },
+		"takes node names, not addresses\" voters=[web]":     func(c *nekton.Config) { c.Voters = []string{"web"} },
+		"Config.Advertise is a wildcard address":             func(c *nekton.Config) { c.Advertise = "0.0.0.0" },
+		"Config.Voters has only empty names":                 func(c *nekton.Config) { c.Voters = strings.Split("", ",") },
+		"10.0.0.1:7946 is not in":                            func(c *nekton.Config) { c.Networks = elsewhere },
+	} {
+		virtual(t, 2, nil, func(c *cluster) {
+			c.start(change)
+			c.until(time.Minute, about, func() bool { return c.log.count(about) == 1 })
+			time.Sleep(5 * time.Minute)
+			if n := c.log.count(about); n != 1 {
+				c.Errorf("%s: the log has it %d times", about, n)
+			}
+		})
+	}
+}
+
+// If connections open and then carry nothing, as on a path that loses packets of full size, the
+// log says so, but not each time.
+func TestStreamsThatGetStuckAreLogged(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		if _, err := c.Host("silent").Listen("tcp", ":7946"); err != nil {
+			c.Fatal(err)
+		}
+		n := c.start(func(config *nekton.Config) { config.Join = []string{"silent"} })
+		time.Sleep(50 * time.Second)
+		if count := c.log.count("the peer may be hung"); count != 1 || len(n.Members()) != 1 {
+			c.Errorf("it was logged %d times", count)
 		}
 	})
 }

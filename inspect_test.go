@@ -4,13 +4,16 @@ package nekton_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"net"
 	"net/http/httptest"
 	"net/netip"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +25,7 @@ import (
 	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/status"
 	"github.com/nekton-go/nekton/swim"
@@ -195,6 +199,7 @@ func (l sidecarListener) Accept() (net.Conn, error) {
 }
 
 func (c sidecarConn) LocalAddr() net.Addr { return c.local }
+
 func (sidecarConn) RemoteAddr() net.Addr {
 	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 6), Port: 40000}
 }
@@ -254,6 +259,163 @@ func TestAnErrorQuotesOnlyTheBeginningOfALongKey(t *testing.T) {
 	virtual(t, 1, nil, func(c *cluster) {
 		if err := c.nodes[0].Set(strings.Repeat("k", 1<<20), 1); !errors.Is(err, nekton.ErrTooLarge) || len(err.Error()) > 500 {
 			c.Errorf("got %.600v", err)
+		}
+	})
+}
+
+// greeted is a network on which a request already waits when Listen returns.
+type greeted struct {
+	nekton.Network
+	request func(address string)
+}
+
+func (g greeted) Listen(network, address string) (net.Listener, error) {
+	l, err := g.Network.Listen(network, address)
+	if err == nil {
+		go g.request(l.Addr().String())
+		synctest.Wait()
+	}
+	return l, err
+}
+
+// Under the race detector, this fails whenever a request can reach a node that is not completely set up.
+func TestAQueryThatArrivesDuringStartIsAnswered(t *testing.T) {
+	virtual(t, 0, nil, func(c *cluster) {
+		for range 20 {
+			answered := make(chan string)
+			n := c.start(func(config *nekton.Config) {
+				config.Join, config.Logger = nil, slog.New(slog.DiscardHandler)
+				config.Network = greeted{config.Network, func(address string) {
+					a, err := nekton.Config{Network: c.Host("operator")}.Inspect(c.Context(), address, report.Question{})
+					if err != nil {
+						c.Error(err)
+					}
+					answered <- a.Name
+				}}
+			})
+			if name := <-answered; name != n.Name() {
+				c.Errorf("%q answered at the address of %s", name, n)
+			}
+		}
+	})
+}
+
+// deaf is a network on which nobody reads what comes.
+type deaf struct{ nekton.Network }
+
+type deafConn struct {
+	net.Conn
+	ctx context.Context
+}
+
+func (d deaf) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.Network.Dial(ctx, network, address)
+	return deafConn{conn, ctx}, err
+}
+
+func (c deafConn) Read([]byte) (int, error) {
+	<-c.ctx.Done()
+	return 0, net.ErrClosed
+}
+
+// Strangers who ask all the time, and do not even read the answers, do not lock out the operator who is logged in on the host of a
+// member. They are not told what programs write.
+func TestStrangersDoNotLockOutTheOperator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network nektontest.Network
+		for _, name := range []string{"a", "b"} {
+			n, err := nekton.Start(nekton.Config{Name: name, Network: network.Host(name), Join: []string{"a"}, Values: map[string]any{"load": 1}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer n.Kill()
+		}
+		time.Sleep(5 * time.Second)
+		laptop := nekton.Config{Network: network.Host("laptop")}
+		a, err := laptop.Inspect(t.Context(), "a", report.Question{})
+		if err != nil || len(a.Members) != 2 || len(a.Members[0].Values) > 0 || !a.Stranger {
+			t.Errorf("a stranger gets %+v, %v", a, err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		for range 500 {
+			go func() {
+				for ctx.Err() == nil {
+					_, _ = nekton.Config{Network: deaf{network.Host("x")}}.Inspect(ctx, "a", report.Question{Try: true})
+				}
+			}()
+		}
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		a, err = nekton.Config{Network: network.Host("b")}.Inspect(t.Context(), "a", report.Question{})
+		if took := time.Since(began); err != nil || took > time.Second || len(a.Members) != 2 || len(a.Members[0].Values) != 1 {
+			t.Errorf("after %v, the operator gets %+v, %v", took, a, err)
+		}
+		cancel()
+		time.Sleep(3 * time.Second) // until all strangers are gone
+	})
+}
+
+// The host of one address may be down, and its error hides nothing about the others.
+func TestOneAddressThatAnswersIsEnoughToAsk(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		c.Split([]string{"n1"})
+		visitor := nekton.Config{Network: c.Host("laptop"), Join: []string{"", "n1", "n0"}}
+		ctx, cancel := context.WithTimeout(c.Context(), 4*time.Second)
+		defer cancel()
+		began := time.Now()
+		if a, err := visitor.Inspect(ctx, "", report.Question{}); err != nil || a.Name != "n0" || time.Since(began) > time.Second {
+			c.Errorf("after %v, %q answers: %v", time.Since(began), a.Name, err)
+		}
+		c.nodes[0].Kill()
+		_, err := visitor.Inspect(ctx, "", report.Question{})
+		if !errors.Is(err, report.ErrEnded) || !errors.Is(err, report.ErrNoHost) {
+			c.Errorf("the process of one has ended, and the host of the other is down: %v", err)
+		}
+		visitor.Join = []string{""}
+		if _, err := visitor.Inspect(ctx, "", report.Question{}); !strings.Contains(fmt.Sprint(err), "Config.Join is empty") {
+			c.Errorf("no address is given: %v", err)
+		}
+	})
+}
+
+// The ways to a dead process say nothing about the next one of its name.
+func TestTriedPathsAreThoseOfOneProcess(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		path := func() report.Path {
+			a, err := c.nodes[0].Inspect(c.Context(), "", report.Question{Try: true})
+			i := slices.IndexFunc(a.Members, func(m report.Member) bool { return m.Name == "n2" })
+			if err != nil || i < 0 {
+				c.Fatalf("%+v, %v", a, err)
+			}
+			return a.Members[i].Path
+		}
+		c.nodes[2].Kill()
+		c.until(time.Minute, "it is gone", func() bool { return len(c.nodes[0].Members()) == 2 })
+		if p := path(); !p.Bad() {
+			c.Errorf("a dead process is reached: %v", p)
+		}
+		c.nodes = c.nodes[:2]
+		c.start(func(cfg *nekton.Config) { cfg.Network = c.Host("n2") })
+		c.until(time.Second, "it is back", func() bool { return c.all(3) })
+		time.Sleep(time.Second) // the cached answer expires, but the paths are not tried again yet
+		if p := path(); p.Bad() {
+			c.Errorf("the next one is not reached: %v", p)
+		}
+	})
+}
+
+func TestAStatusPageShowsWhatMembersPublish(t *testing.T) {
+	values := map[string]any{"service": struct{ Port int }{80}, "names": map[int]string{7: "seven"}, "list": []any{1, "two", nil}}
+	virtual(t, 1, func(c *nekton.Config) { c.Values = values }, func(c *cluster) {
+		page, err := json.Marshal(c.nodes[0].Members())
+		if err != nil {
+			c.Fatal(err)
+		}
+		for _, part := range []string{`"name":"n0"`, `"state":"alive"`, `"service":{"Port":80}`, `"names":{"7":"seven"}`,
+			`"list":[1,"two",null]`} {
+			if !strings.Contains(string(page), part) {
+				c.Errorf("the page lacks %s: %.300s", part, page)
+			}
 		}
 	})
 }

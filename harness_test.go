@@ -3,9 +3,11 @@
 package nekton_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"net/netip"
@@ -14,10 +16,128 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport"
 )
+
+func TestMain(m *testing.M) { leak.Main(m) }
+
+// virtual runs a test in virtual time with nodes that know each other. change may alter the
+// Config of each node.
+func virtual(t *testing.T, size int, change func(*nekton.Config), test func(*cluster)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{T: t}
+		defer func() {
+			for _, n := range c.nodes {
+				n.Kill()
+			}
+		}()
+		for range size {
+			c.start(change)
+		}
+		c.until(10*time.Second, "all know each other", func() bool { return c.all(size) })
+		test(c)
+	})
+}
+
+// A cluster is a group of nodes on a network in memory, called n0, n1 and so on.
+type cluster struct {
+	*testing.T
+	nektontest.Network
+	nodes []*nekton.Node
+	log   journal
+}
+
+// journal is what all nodes have logged.
+type journal struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (j *journal) Write(b []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.Write(b)
+}
+
+func (j *journal) count(text string) int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return strings.Count(j.text.String(), text)
+}
+
+// start starts one more node, which joins through the first.
+func (c *cluster) start(change func(*nekton.Config)) *nekton.Node {
+	c.Helper()
+	name := fmt.Sprint("n", len(c.nodes))
+	config := nekton.Config{
+		Name: name, Join: []string{"n0"}, Network: c.Host(name),
+		Logger: slog.New(slog.NewTextHandler(&c.log, nil)),
+	}
+	if change != nil {
+		change(&config)
+	}
+	n, err := nekton.Start(config)
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.nodes = append(c.nodes, n)
+	return n
+}
+
+// all reports whether every node knows that many members.
+func (c *cluster) all(members int) bool {
+	for _, n := range c.nodes {
+		if len(n.Members()) != members {
+			return false
+		}
+	}
+	return true
+}
+
+// until waits until something holds, and returns how long that took.
+func (c *cluster) until(limit time.Duration, what string, holds func() bool) time.Duration {
+	c.Helper()
+	began := time.Now()
+	for ; !holds(); time.Sleep(time.Millisecond) {
+		if time.Since(began) > limit {
+			c.Fatalf("%v later it does not hold that %s", limit, what)
+		}
+	}
+	return time.Since(began)
+}
+
+// read returns a value of one node as another one knows it.
+func read[T any](at, of *nekton.Node, key string) (value T) {
+	m, _ := at.Member(of.Name())
+	value, _ = nekton.Get[T](m, key)
+	return value
+}
+
+// eventsOf returns what a node tells while something happens.
+func eventsOf(c *cluster, n *nekton.Node, happens func()) (events []string) {
+	ctx, cancel := context.WithCancel(c.Context())
+	done := make(chan bool)
+	go func() {
+		defer close(done)
+		for e := range n.Events(ctx) {
+			events = append(events, e.String())
+		}
+	}()
+	time.Sleep(time.Second)
+	happens()
+	time.Sleep(10 * time.Second)
+	cancel()
+	<-done
+	return events
+}
 
 // A machine is a host with any number of interfaces, on which a node listens everywhere, as on the network of the
 // system. Each network is a [transport.Network] of its own, since two of them may use the same addresses.
@@ -194,9 +314,11 @@ func (m *machine) InterfaceAddrs() (addrs []net.Addr, err error) {
 }
 
 func (m *machine) Listen(_, address string) (net.Listener, error) { return m, everywhere(address) }
+
 func (m *machine) ListenPacket(_, address string) (net.PacketConn, error) {
 	return socket{m}, everywhere(address)
 }
+
 func (m *machine) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6unspecified, Port: 7946} }
 
 func everywhere(address string) error {
@@ -252,7 +374,10 @@ func (s socket) WriteTo(b []byte, to net.Addr) (int, error) {
 	return len(b), card.WritePacket(b, netip.AddrPortFrom(at.Addr().WithZone(""), at.Port()))
 }
 
-func (s socket) LocalAddr() net.Addr              { return &net.UDPAddr{IP: net.IPv6unspecified, Port: 7946} }
-func (s socket) SetDeadline(time.Time) error      { return errors.ErrUnsupported }
-func (s socket) SetReadDeadline(time.Time) error  { return errors.ErrUnsupported }
+func (s socket) LocalAddr() net.Addr { return &net.UDPAddr{IP: net.IPv6unspecified, Port: 7946} }
+
+func (s socket) SetDeadline(time.Time) error { return errors.ErrUnsupported }
+
+func (s socket) SetReadDeadline(time.Time) error { return errors.ErrUnsupported }
+
 func (s socket) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }
