@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-quick lint ci random chaos mutants alone compat released lab picture release
+.PHONY: help demo test race fuzz micro bench bench-quick lint ci random chaos mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -60,10 +60,13 @@ lint: ## run gofmt, go vet and staticcheck
 	go vet work
 	go run honnef.co/go/tools/cmd/staticcheck@v0.6.1 work
 
-release: ## write VERSION into all files, commit, and tag each module
+pins: ## make the nested modules require the current commit, and commit that
+	.ci/pins
+
+release: ## replace the pins with VERSION, commit, and tag each module
 	.ci/release $(VERSION)
 
-alone: ## release to a throw-away repository, and install all modules from there
+alone: ## try all documented installs from a throw-away repository, with and without tags
 	.ci/alone
 
 compat: ## run the tests of serf, Alertmanager and others on nekton, or on memberlist with WITH=memberlist
