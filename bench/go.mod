@@ -14,8 +14,8 @@ replace hashicorp.example/memberlist2016 => github.com/hashicorp/memberlist v0.0
 require (
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
-	github.com/nekton-go/nekton v0.0.0-20261226051211-a66a97283271
-	github.com/nekton-go/nekton/memberlist v0.0.0-20261226051211-a66a97283271
+	github.com/nekton-go/nekton v0.0.0-20261226051227-d3f0ec76bcfc
+	github.com/nekton-go/nekton/memberlist v0.0.0-20261226051227-d3f0ec76bcfc
 	golang.org/x/sync v0.23.0
 	gonum.org/v1/plot v0.17.0
 	hashicorp.example/memberlist2016 v0.0.0-20160526233940-7c7d6bae440f
