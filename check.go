@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/types"
@@ -32,7 +33,7 @@ const (
 // A member with a Check has a problem from its start until its first Check has passed.
 func (m Member) Problem() (text string) {
 	if b, ok := m.values.Get(checkKey); ok {
-		_ = unmarshal(b, &text)
+		text, _ = codec.Decode[string](b)
 	}
 	return text
 }
@@ -102,7 +103,7 @@ func (n *Node) publishProblem(text string) {
 	if self, _ := n.Member(n.name); self.Problem() == text {
 		return
 	}
-	b, _ := encode(text) // a string can always be encoded
+	b, _ := codec.Encode(text) // a string can always be encoded
 	_ = n.change("set", "check", func(values *store.Store) error {
 		if text == "" {
 			values.Delete(time.Now(), checkKey)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
@@ -63,7 +64,7 @@ func FuzzTypedAndReportedValues(f *testing.F) {
 		Extra    any
 	}
 	for _, value := range []any{"text", state{Children: []*state{{}}, ByZone: map[int16][]shard{-1: {{ID: 255}}}, Extra: []any{1.5}}} {
-		b, _ := encode(value)
+		b, _ := codec.Encode(value)
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -15,6 +15,7 @@ import (
 	"github.com/nekton-go/nekton/internal/carrier"
 	"github.com/nekton-go/nekton/internal/wirev2"
 
+	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
@@ -105,7 +106,7 @@ func (n *Node) run(t transport.Transport) error {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		b, err := encode(values[key])
+		b, err := codec.Encode(values[key])
 		if err == nil {
 			err = explain(us.Values.Set(time.Now(), types.StoreKey(key), b))
 		}

@@ -32,6 +32,7 @@ var below = map[string][]string{
 	"swim/repair":      {"swim/member"},
 	"internal/dialect": {"swim/member", "swim/repair"},
 	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
+	"internal/codec":   {},
 	"internal/fields":  {},
 	"internal/logs":    {},
 	"internal/tree":    {},
@@ -58,7 +59,7 @@ var below = map[string][]string{
 	"lease":             {""}, // so it shows what a program can do with the public API
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
 		"internal/carrier", "report",
 	},
 	"gossip": {

@@ -8,5 +8,6 @@ var valuesMutants = []mutant{
 		"	known, follows := r.whole, d.from <= r.whole", "	known, follows := r.whole, true"},
 	{"a large value is not announced", "internal/bounds.TestALargeValueIsSoonEverywhere", "store/delta.go",
 		"news || !told.Empty()", "news && !told.Empty()"},
-	{"a value may take any memory", ".TestAValueTakesLimitedMemory", "weigh.go", "s.value(t); s.left < 0", "s.value(t); false"},
+	{"a value may take any memory", "internal/codec.TestAValueTakesLimitedMemory", "internal/codec/weigh.go",
+		"s.value(t); s.left < 0", "s.value(t); false"},
 }

@@ -1,4 +1,4 @@
-package nekton
+package codec
 
 import (
 	"bytes"
@@ -11,26 +11,29 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// maxDecoded is the memory limit of a decoded value, in bytes. One encoded byte can expand to a whole struct of the reader, so a
-// value of MaxValue could take gigabytes. Typical values take about 10 times their encoded size.
-const maxDecoded = 32 << 20
+// MaxDecoded is the memory limit of a decoded value, in bytes. One encoded byte can expand to a whole struct of the reader, so a
+// value of 1 MiB could take gigabytes. Typical values take about 10 times their encoded size.
+const MaxDecoded = 32 << 20
 
-// weigh returns an error if decoding b as a t would take more than maxDecoded, or would overflow an integer. b must come from tame.
+// ErrTooLarge means that a decoded value would exceed [MaxDecoded].
+var ErrTooLarge = fmt.Errorf("decoding would take more than %d MiB of memory", MaxDecoded>>20)
+
+// weigh returns an error if decoding b as a t would take more than MaxDecoded, or would overflow an integer. b must come from sanitize.
 func weigh(b []byte, t reflect.Type) error {
-	s := scale{d: msgpack.NewDecoder(bytes.NewReader(b)), left: maxDecoded}
+	s := scale{d: msgpack.NewDecoder(bytes.NewReader(b)), left: MaxDecoded}
 	if s.value(t); s.left < 0 {
-		return fmt.Errorf("%w: decoding would take more than %d MiB of memory", ErrTooLarge, maxDecoded>>20)
+		return ErrTooLarge
 	}
-	return s.lost
+	return s.overflow
 }
 
 // A scale estimates the memory of a value from the types that it is decoded into.
 type scale struct {
-	d       *msgpack.Decoder
-	left    int
-	err     error // from d: the value does not match the type
-	lost    error // an integer overflows its type
-	structs map[reflect.Type]fields
+	d        *msgpack.Decoder
+	left     int
+	err      error // from d: the value does not match the type
+	overflow error // an integer overflows its type
+	structs  map[reflect.Type]fields
 }
 
 // fields holds the field types of a struct, by msgpack name and in declaration order.
@@ -42,7 +45,7 @@ type fields struct {
 // take counts n elements of the given size.
 func (s *scale) take(n int, size uintptr) { s.left -= n * int(size) }
 
-func (s *scale) done() bool { return s.left < 0 || s.err != nil || s.lost != nil }
+func (s *scale) done() bool { return s.left < 0 || s.err != nil || s.overflow != nil }
 
 // value counts the memory that the next value references, excluding its own slot. t is nil if the decoder skips the value.
 func (s *scale) value(t reflect.Type) {
@@ -86,9 +89,9 @@ func (s *scale) number(t reflect.Type, unsigned bool) {
 	switch {
 	case fits || reflect.PointerTo(t).Implements(reflect.TypeFor[msgpack.CustomDecoder]()):
 	case unsigned:
-		s.lost = fmt.Errorf("%d overflows %v", uint64(n), t)
+		s.overflow = fmt.Errorf("%d overflows %v", uint64(n), t)
 	default:
-		s.lost = fmt.Errorf("%d overflows %v", n, t)
+		s.overflow = fmt.Errorf("%d overflows %v", n, t)
 	}
 }
 

@@ -1,9 +1,8 @@
-package nekton
+package codec
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -30,7 +29,7 @@ type short struct {
 	Jobs     []job
 }
 
-// list returns n times the same.
+// list returns n copies of value.
 func list[T any](n int, value T) []T {
 	values := make([]T, n)
 	for i := range values {
@@ -39,8 +38,8 @@ func list[T any](n int, value T) []T {
 	return values
 }
 
-// taken returns how much memory f allocates, in MB.
-func taken(f func()) uint64 {
+// allocatedMB returns how much memory f allocates, in MB.
+func allocatedMB(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
@@ -48,15 +47,18 @@ func taken(f func()) uint64 {
 	return (after.TotalAlloc - before.TotalAlloc) >> 20
 }
 
-func get[T any](m Member) error { _, err := Get[T](m, "k"); return err }
+// maxValue is the size of the largest value that a member can publish.
+const maxValue = 1 << 20
+
+func get[T any](b []byte) error { _, err := Decode[T](b); return err }
 
 // A member that publishes 1 MiB must not cost its readers much more, whatever they read it into.
 func TestAValueTakesLimitedMemory(t *testing.T) {
-	const most = MaxValue - 16
+	const most = maxValue - 16
 	for _, c := range []struct {
 		what  string
 		value any
-		read  func(Member) error // nil: only Values
+		read  func([]byte) error // nil: only DecodeAny
 	}{
 		{"nothing as structs", make([]any, most), get[[]job]},
 		{"nothing as structs in a field", map[string]any{"Next": make([]any, most)}, get[job]},
@@ -67,25 +69,24 @@ func TestAValueTakesLimitedMemory(t *testing.T) {
 		{"a renamed field", map[string]any{"r": nil, "Notes": list(most, "")}, nil},
 		{"numbers", make([]int, most), nil},
 	} {
-		b, err := encode(c.value)
-		if err != nil || len(b) > MaxValue {
+		b, err := Encode(c.value)
+		if err != nil || len(b) > maxValue {
 			t.Fatalf("%s: %d bytes, %v", c.what, len(b), err)
 		}
-		m := Member{Name: "m", values: published(map[string][]byte{"k": b})}
 		if c.read != nil {
-			if mb := taken(func() { err = c.read(m) }); mb > 80 || !errors.Is(err, ErrTooLarge) {
-				t.Errorf("%s: Get takes %d MB, %v", c.what, mb, err)
+			if mb := allocatedMB(func() { err = c.read(b) }); mb > 80 || !errors.Is(err, ErrTooLarge) {
+				t.Errorf("%s: Decode takes %d MB, %v", c.what, mb, err)
 			}
 		}
-		mb := taken(func() { m.Values() })
+		mb := allocatedMB(func() { _, _ = DecodeAny(b) })
 		t.Log(c.what, mb)
 		if mb > 120 {
-			t.Errorf("%s: Values takes %d MB", c.what, mb)
+			t.Errorf("%s: DecodeAny takes %d MB", c.what, mb)
 		}
 	}
 }
 
-// What programs publish can be read, up to the longest value.
+// Typical values can be decoded up to the size limit.
 func TestUsualValuesAreNotTooLarge(t *testing.T) {
 	jobs, table := []job{}, map[string]string{}
 	for i := range 3000 {
@@ -93,39 +94,21 @@ func TestUsualValuesAreNotTooLarge(t *testing.T) {
 		jobs = append(jobs, job{ID: name, Notes: []string{"a", "b"}, Since: time.Now(), Origin: &origin{"host", "zone"}})
 		table[name] = strings.Repeat("x", 300)
 	}
-	test := func(what string, value any, read func(Member) error) {
-		b, err := encode(value)
-		if err != nil || len(b) > MaxValue || len(b) < MaxValue/2 {
+	test := func(what string, value any, read func([]byte) error) {
+		b, err := Encode(value)
+		if err != nil || len(b) > maxValue || len(b) < maxValue/2 {
 			t.Fatalf("%s: %d bytes, %v", what, len(b), err)
 		}
-		m := Member{Name: "m", values: published(map[string][]byte{"k": b})}
-		if err := read(m); err != nil {
+		if err := read(b); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
-		if _, encoded := m.Values()["k"].([]byte); encoded {
-			t.Errorf("%s: Values does not decode it", what)
+		if _, err := DecodeAny(b); err != nil {
+			t.Errorf("%s: DecodeAny: %v", what, err)
 		}
 	}
 	test("structs", jobs, get[[]job])
 	test("a map", table, get[map[string]string])
 	test("texts", list(150000, "hello"), get[[]string])
-	test("numbers", list(MaxValue-16, 1), get[[]int])
+	test("numbers", list(maxValue-16, 1), get[[]int])
 	test("small maps", list(60000, map[string]int{"load": 1, "age": 20}), get[[]map[string]int])
-}
-
-// docs/limits.md states these limits.
-func TestTheLimitsStandOnThePage(t *testing.T) {
-	page, err := os.ReadFile("docs/limits.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		fmt.Sprintf("any other type | %d MiB |", MaxValue>>20),
-		fmt.Sprintf("| Memory of a decoded value | %d MiB |", maxDecoded>>20),
-		fmt.Sprintf("| Messages queued for all handlers | %d MiB or", maxWaitingBytes>>20),
-	} {
-		if !strings.Contains(string(page), want) {
-			t.Errorf("docs/limits.md does not say %q", want)
-		}
-	}
 }

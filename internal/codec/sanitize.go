@@ -1,0 +1,54 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// sanitize re-encodes an untrusted value so that msgpack can decode it safely. msgpack allocates the announced length before it reads
+// the content, and recurses for each nested array or map. A custom encoder may write several values for one.
+func sanitize(b []byte) (safe []byte, err error) {
+	r := bytes.NewReader(b)
+	for d := msgpack.NewDecoder(r); err == nil && (len(safe) == 0 || r.Len() > 0); {
+		safe, err = appendSanitized(safe, d, 0)
+	}
+	return safe, err
+}
+
+// maxDepth is the maximum nesting depth of arrays and maps in a value.
+const maxDepth = 1000
+
+func appendSanitized(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
+	code, err := d.PeekCode()
+	if err != nil {
+		return nil, err
+	}
+	if depth > maxDepth {
+		return nil, fmt.Errorf("arrays and maps are nested more than %d levels deep", maxDepth)
+	}
+	var parts int
+	switch {
+	case msgpcode.IsFixedArray(code), code == msgpcode.Array16, code == msgpcode.Array32:
+		parts, err = d.DecodeArrayLen()
+		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Array32), uint32(parts))
+	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
+		parts, err = d.DecodeMapLen()
+		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Map32), uint32(parts))
+		parts *= 2
+	case msgpcode.IsExt(code): // a time; msgpack can mistake other forms of it for a map
+		at, err := d.DecodeTime()
+		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Ext8, 12, 0xff), uint32(at.Nanosecond()))
+		return binary.BigEndian.AppendUint64(b, uint64(at.Unix())), err
+	default:
+		raw, err := d.DecodeRaw()
+		return append(b, raw...), err
+	}
+	for ; err == nil && parts > 0; parts-- {
+		b, err = appendSanitized(b, d, depth+1)
+	}
+	return b, err
+}
