@@ -5,7 +5,7 @@ nekton=github.com/nekton-go/nekton
 
 # published_modules lists the directories of the modules that users install.
 published_modules() {
-	sed -n 's|^\t\(\.[^ ]*\)$|\1|p' go.work
+	git ls-files go.mod '*/go.mod' ':!bench' ':!internal' | xargs -n1 dirname
 }
 
 # required_versions lists the distinct versions in which the published modules require each other.
