@@ -40,7 +40,7 @@ func (m Member) Problem() (text string) {
 
 // validateKey rejects a key that the application may not set or delete.
 func validateKey(key string) error {
-	if types.StoreKey(key) == checkKey {
+	if isReservedKey(types.StoreKey(key)) {
 		return ErrReservedKey
 	}
 	return nil

@@ -46,6 +46,10 @@ type Answer struct {
 	// ConflictingVoters is another voter list that a quorum of its own members has. While there is one, this node has no quorum.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
+	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Older nodes omit it, and so do summaries and
+	// answers to strangers.
+	Leases []Lease `json:"leases,omitempty"`
+
 	Joined  bool          `json:"joined"`            // the node has joined the cluster, or has no seeds to join
 	Health  int           `json:"health"`            // the local health score: 0 is healthy, 7 the worst
 	Late    time.Duration `json:"late,omitempty"`    // the longest delay of its timers in the last one to two minutes

@@ -74,6 +74,7 @@ type Streams struct {
 	turns     *semaphore.Weighted // outbound slots
 	rejected  atomic.Uint64
 	sent      atomic.Uint64 // bytes
+	received  atomic.Uint64 // bytes
 	strange   atomic.Int64  // unauthenticated bytes beyond strangerBytes, plus their decompressed size
 
 	left chan struct{}   // signals that a slot has become free
@@ -190,6 +191,9 @@ func (s *Streams) Limits() Limits { return s.cfg.Limits }
 
 // Sent returns the total number of bytes sent over all connections.
 func (s *Streams) Sent() uint64 { return s.sent.Load() }
+
+// Received returns the total number of bytes received over all connections.
+func (s *Streams) Received() uint64 { return s.received.Load() }
 
 // Rejected returns the number of inbound connections that were rejected or evicted for lack of slots.
 func (s *Streams) Rejected() uint64 { return s.rejected.Load() }
@@ -385,6 +389,9 @@ func (c *streamConn) Read(b []byte) (int, error) {
 	c.waits.Store(time.Now().UnixNano())
 	n, err := c.Conn.Read(b)
 	c.waits.Store(0)
+	if c.pool != nil {
+		c.pool.received.Add(uint64(n))
+	}
 	if n > 0 && c.stranger.Load() {
 		c.came += int64(n)
 		if more := min(int64(n), c.came-strangerBytes); more > 0 && !c.fits(more) {
