@@ -90,7 +90,7 @@ func (c *Core) spreadChange(now time.Duration, change member.Change) {
 	if c.selection != nil && m.State.Live() && !change.Was.Live() {
 		c.news.Add(c.cfg.Self.Name, false) // others may not be allowed to tell it that we are here
 	}
-	if m.State == member.Suspect && m.From == c.cfg.Self.Name {
+	if m.State == member.Suspect && m.From == c.cfg.Self.Name && c.cfg.Rules == Nekton {
 		// Members that know it are told at once. Newcomers do not, and pass nothing on.
 		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, func(o member.Member) bool {
 			return o.State == member.Alive && o.Came < m.Heard
@@ -147,7 +147,7 @@ func (c *Core) handleVerdict(now time.Duration, v probe.Verdict) {
 // suspectMember begins a suspicion of a member that has not answered (SWIM §4.2), or confirms one. If neither the member
 // nor anybody who was asked for help has answered anything, we are cut off.
 func (c *Core) suspectMember(now time.Duration, v probe.Verdict) {
-	if c.lastAnswer < v.Start && !c.members.CutOff && c.view.Others() > 0 {
+	if c.lastAnswer < v.Start && !c.members.CutOff && c.view.Others() > 0 && c.cfg.Rules == Nekton {
 		c.cutOffSince = now
 		c.handleChanges(now, c.members.Distrust(now)...)
 		c.seekSurvivors()

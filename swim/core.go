@@ -32,10 +32,11 @@ type Core struct {
 	counts      Stats
 	programNews bool // the program has something to gossip, too
 
-	lastInput   time.Duration
-	lastAnswer  time.Duration // of anybody to a question of ours
-	cutOffSince time.Duration // if members.CutOff
-	wantedTick  time.Duration
+	lastInput             time.Duration
+	lastAnswer            time.Duration // of anybody to a question of ours
+	cutOffSince           time.Duration // if members.CutOff
+	wantedTick            time.Duration
+	stallEnd, stallLength time.Duration
 }
 
 // New makes a member that knows nobody else.
@@ -44,24 +45,32 @@ func New(cfg Config) *Core {
 	cfg.ProbeTimeout = cmp.Or(cfg.ProbeTimeout, cfg.ProbeInterval/2)
 	cfg.HealInterval = cmp.Or(cfg.HealInterval, 6*time.Second)
 	cfg.MaxMembers = cmp.Or(cfg.MaxMembers, MaxRows/2)
+	if cfg.Rules != Nekton {
+		cfg.IgnoreRefusals = true
+	}
+	if cfg.Rules == PlainSWIM {
+		cfg.Confirmations = -1
+	}
 	c := &Core{
 		cfg: cfg, dialect: between,
 		members: member.New(member.Config{
+			Rules:         cfg.Rules,
 			ProbeInterval: cfg.ProbeInterval, SuspicionMult: cfg.SuspicionMult, ForgivenPause: cfg.ForgivenPause,
 			Confirmations:   max(0, cmp.Or(cfg.Confirmations, 3)),
 			BelieveRefusals: !cfg.IgnoreRefusals, BelieveDeaths: cfg.BelieveDeaths, TombstoneTTL: cfg.TombstoneTTL,
 			MaxMembers: cfg.MaxMembers, Networks: cfg.Networks,
 		}, cfg.Self),
 		probes: probe.New(probe.Config{
+			Rules:         cfg.Rules,
 			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, IndirectProbes: cfg.IndirectProbes,
 			DialSoon: !cfg.IgnoreRefusals, TellAll: cfg.Payloads,
 		}, cfg.Rand),
 		news:   gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes),
 		rounds: gossip.NewRounds(cfg.GossipInterval, cfg.GossipNodes, cfg.Rand),
 		repairs: repair.New(repair.Config{PushPullInterval: cfg.PushPullInterval, HealInterval: cfg.HealInterval,
-			WholeTables: cfg.WholeTables}, cfg.Rand),
+			WholeTables: cfg.WholeTables, Rules: cfg.Rules}, cfg.Rand),
 	}
-	c.view = c.members.View()
+	c.view, c.rounds.Rules = c.members.View(), cfg.Rules
 	return c
 }
 
@@ -81,7 +90,7 @@ func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
 	if c.hasNews() {
 		next = min(next, c.rounds.Next())
 	}
-	if c.view.Others() > 0 {
+	if c.view.Others() > 0 && c.cfg.Rules == Nekton {
 		next = min(next, c.reach.next(c.cfg.ProbeInterval))
 	}
 	c.wantedTick = max(next, now)
@@ -114,13 +123,19 @@ func (c *Core) Tick(now time.Duration, wall time.Duration) {
 func (c *Core) forgiveStall(now time.Duration) {
 	if now-c.wantedTick > c.cfg.ProbeTimeout {
 		stall := now - c.lastInput
-		c.members.Forgive(now, stall)
-		c.probes.Forgive(now, stall)
+		c.stallEnd, c.stallLength = now, stall
+		if c.cfg.Rules == Nekton {
+			c.members.Forgive(now, stall)
+			c.probes.Forgive(now, stall)
+		}
 		c.reach.pinged = min(now, c.reach.pinged+stall)
 		c.wantedTick = now
 	}
 	c.lastInput = now
 }
+
+// LastStall returns when this process last resumed after a stall, and how long it had been stalled. Both are zero if there was none.
+func (c *Core) LastStall() (end, length time.Duration) { return c.stallEnd, c.stallLength }
 
 // hasLeft reports whether we have left, or lost our name to another process.
 func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
@@ -149,7 +164,7 @@ func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
 		return first
 	}
 	return append(first, c.view.Pick(c.cfg.Rand, k-len(first), func(m member.Member) bool {
-		return m.State == member.Alive && c.selection.Allows(m.Name) &&
+		return (m.State == member.Alive || c.cfg.Rules != Nekton) && c.selection.Allows(m.Name) &&
 			!slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
 	})...)
 }

@@ -37,7 +37,7 @@ const (
 // StreamStays says that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
 // has not answered over UDP yet is probed.
 func (c *Core) StreamStays(now time.Duration, name string) {
-	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 {
+	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 && c.cfg.Rules == Nekton {
 		c.handleOutcome(now, c.probes.Ask(now, m, probe.Doubt))
 	}
 }
@@ -54,7 +54,7 @@ func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
 // StreamEnded says that a member has closed its idle connection with FIN, and has not said that it has outlived it. It is probed.
 func (c *Core) StreamEnded(now time.Duration, name string) {
 	c.forgiveStall(now)
-	if m := c.view.Get(name); m.State.Live() && !c.members.CutOff && !c.hasLeft() {
+	if m := c.view.Get(name); m.State.Live() && !c.members.CutOff && !c.hasLeft() && c.cfg.Rules == Nekton {
 		c.handleOutcome(now, c.probes.Ask(now, m, probe.StreamEnded))
 	}
 }

@@ -21,7 +21,7 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 	p.Print = c.dialect.Read(p.Print)
 	c.Spoke(p.From, netip.AddrPortFrom(from.Addr(), 0))
 	c.members.Heard(now, p.From)
-	if dead := c.readNews(now, p); dead != "" && !c.cfg.BelieveDeaths { // who believes it would not wait for a refutation
+	if dead := c.readNews(now, p); dead != "" && !c.cfg.BelieveDeaths && c.cfg.Rules == Nekton { // who believes it would not wait for a refutation
 		c.sendPacket(probe.Peer{Name: p.From, Addr: from}, probe.Message{Name: dead})
 	}
 	if p.Probe.Kind == probe.Ping {
@@ -50,7 +50,7 @@ func (c *Core) readNews(now time.Duration, p *Packet) (dead string) {
 	for i := range p.Claims {
 		claim := &p.Claims[i]
 		known := c.view.Holds(claim)
-		if known && !c.cfg.GossipAll {
+		if known && !c.cfg.GossipAll && c.cfg.Rules == Nekton {
 			c.news.Heard(claim.Name)
 		}
 		if claim.State == member.Suspect {
@@ -137,6 +137,9 @@ func (c *Core) sendPacket(to probe.Peer, msg probe.Message) {
 		if accused = &target; accused.Suspicion.Silent > 0 {
 			accused.From = c.cfg.Self.Name
 		}
+	}
+	if accused.State == member.Suspect && c.cfg.Rules == PlainSWIM {
+		accused = &member.Member{}
 	}
 	// We have declared some dead while we were cut off, and told nobody. They need not refute it, unless others believe it.
 	untold := accused.State == member.Dead && accused.From == "" && !c.cfg.BelieveDeaths

@@ -75,7 +75,7 @@ func (c *Core) Lists(name string) bool {
 // seekReach does what is due to find out whether others can reach us.
 func (c *Core) seekReach(now time.Duration) {
 	r, period := &c.reach, c.cfg.ProbeInterval
-	if c.view.Others() == 0 || now < r.next(period) {
+	if c.cfg.Rules != Nekton || c.view.Others() == 0 || now < r.next(period) {
 		return
 	}
 	if r.rival != "" && now >= r.again {
@@ -107,7 +107,7 @@ func (c *Core) askForPings() {
 // could not ask for it again.
 func (c *Core) lookForUs(now time.Duration, dial *Dial, table *Frame) {
 	r, with := &c.reach, table.From.Name
-	if dial.First.Join || with == "" {
+	if dial.First.Join || with == "" || c.cfg.Rules != Nekton {
 		return
 	}
 	if dial.Verify && c.view.Live() == 1 {

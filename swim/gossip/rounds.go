@@ -10,6 +10,8 @@ import (
 
 // Rounds decide when to tell the news, and whom.
 type Rounds struct {
+	Rules member.Rules // other than Nekton: no round is early, and all targets are random
+
 	interval time.Duration
 	nodes    int
 	rng      *rand.Rand
@@ -25,7 +27,7 @@ func NewRounds(interval time.Duration, nodes int, rng *rand.Rand) *Rounds {
 }
 
 // Fresh says that there is something that was not told yet.
-func (r *Rounds) Fresh() { r.fresh = true }
+func (r *Rounds) Fresh() { r.fresh = r.Rules == member.Nekton }
 
 // LeftOver says that something was not told yet for lack of room. The next round goes to the same members as for fresh news, but
 // no earlier for that.
@@ -66,7 +68,7 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 		return nil, false
 	}
 	r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
-	if (r.fresh || r.leftOver) && view.Suspects() < 2 {
+	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && view.Suspects() < 2 {
 		targets = r.successors(view)
 	}
 	r.fresh, r.leftOver = false, false

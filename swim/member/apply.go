@@ -58,7 +58,7 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
 		return t.hearGoodbye(now, m, c)
 	case m == nil || c.Stamp.Life != m.Stamp.Life:
 		return Change{} // about a life that we do not know
-	case c.Stamp.Incarnation < m.Stamp.Incarnation && c.State == Dead && m.State == Suspect:
+	case c.Stamp.Incarnation < m.Stamp.Incarnation && c.State == Dead && m.State == Suspect && t.cfg.Rules == Nekton:
 		return t.confirm(now, m, c) // [2]
 	case c.Stamp.Incarnation < m.Stamp.Incarnation:
 		return Change{} // refuted
@@ -75,7 +75,7 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
 		change = t.confirm(now, m, c)
 	case c.State <= m.State:
 		return Change{}
-	case c.State == Dead && trust == Gossip:
+	case c.State == Dead && trust == Gossip && t.cfg.Rules == Nekton:
 		return t.hearDeath(now, m, c)
 	default:
 		change = t.setState(now, m, c)
@@ -84,7 +84,7 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
 			change.Check = c.Refused && c.From != t.self.Name
 		}
 	}
-	if trust == Own && m.Suspicion.Silent == 0 {
+	if trust == Own && m.Suspicion.Silent == 0 && t.cfg.Rules == Nekton {
 		m.Suspicion.Silent, m.Suspicion.Health = now, int8(t.Health)
 	}
 	return change

@@ -8,7 +8,7 @@ type Rules uint8
 const (
 	Nekton    Rules = iota // Lifeguard with all extensions
 	PlainSWIM              // SWIM §3 and §4: probes, piggybacked updates, suspicion, round-robin targets
-	Lifeguard              // SWIM with local health, dynamic suspicion timeouts, the buddy system, gossip rounds and push-pull
+	Lifeguard              // SWIM with local health, dynamic suspicion timeouts and the buddy system
 )
 
 var ruleNames = [...]string{Nekton: "nekton", PlainSWIM: "swim", Lifeguard: "lifeguard"}

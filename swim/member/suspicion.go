@@ -52,6 +52,9 @@ func (cfg Config) SuspicionTimeout(n, c, k int) time.Duration {
 // expectedConfirmations is how many members can confirm a suspicion. The dead and other suspects cannot. Nor can members that have
 // come since we last heard the suspect: if it was dead by then, it has never answered them, and they do not list it.
 func (t *Table) expectedConfirmations(m *Member) (count int) {
+	if t.cfg.Rules != Nekton {
+		return min(t.cfg.Confirmations, len(t.ring)-2)
+	}
 	if t.elders == nil {
 		t.elders = make([]time.Duration, 0, t.cfg.Confirmations+1)
 		for _, o := range t.ring {
@@ -92,7 +95,7 @@ func (t *Table) deadline(m *Member) time.Duration {
 // than a period left: it may not have heard of the suspicion, and there may be a way to it that we have not tried.
 // If others accuse it, we ask at the end, if fewer members have confirmed the suspicion than could have.
 func (t *Table) nextQuestion(m *Member) time.Duration {
-	if t.cfg.ProbeInterval <= 0 {
+	if t.cfg.ProbeInterval <= 0 || t.cfg.Rules != Nekton {
 		return Never // nobody probes, and there is no pause between two questions
 	}
 	s, end := &m.Suspicion, t.deadline(m)

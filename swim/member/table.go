@@ -9,6 +9,7 @@ import (
 
 // Config holds the settings of a table.
 type Config struct {
+	Rules           Rules
 	ProbeInterval   time.Duration  // the protocol period
 	SuspicionMult   int            // how many of them a suspect has to refute
 	ForgivenPause   time.Duration  // how long a suspect has to refute, at any size of the cluster; zero: SuspicionMult counts

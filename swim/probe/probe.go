@@ -11,6 +11,7 @@ import (
 
 // Config holds the settings of a prober.
 type Config struct {
+	Rules          member.Rules
 	ProbeInterval  time.Duration // the protocol period
 	ProbeTimeout   time.Duration // how long a member may take to answer
 	IndirectProbes int           // k: how many others are asked to ping as well
@@ -41,12 +42,18 @@ type Prober struct {
 	acks      int           // answers to our first ping
 	took      time.Duration // all their round trips together
 
+	roundRobin   roundRobin
 	settled, new turns // of members that have been here for a while, and of others
 }
 
 // New makes a prober.
 func New(cfg Config, rng *rand.Rand) *Prober {
-	return &Prober{cfg: cfg, rng: rng, rtt: map[string]roundTrip{}, new: turns{newcomers: true}}
+	p := &Prober{cfg: cfg, rng: rng, rtt: map[string]roundTrip{}, new: turns{newcomers: true}}
+	p.roundRobin.due, p.health.off = member.Never, cfg.Rules == member.PlainSWIM
+	if cfg.Rules != member.Nekton && cfg.ProbeInterval > 0 {
+		p.settled.due, p.new.due, p.roundRobin.due = member.Never, member.Never, time.Duration(rng.Int64N(int64(cfg.ProbeInterval)))
+	}
+	return p
 }
 
 // A probe asks three times, and then others. An ack ends it at any time:
@@ -103,7 +110,7 @@ func (p *Prober) RoundTrip(name string) time.Duration { return p.rtt[name].smoot
 
 // Next is when Tick has something to do.
 func (p *Prober) Next() time.Duration {
-	next := min(p.settled.due, p.new.due, p.nextStranger())
+	next := min(p.roundRobin.due, p.settled.due, p.new.due, p.nextStranger())
 	for _, q := range p.probes {
 		next = min(next, q.next)
 	}
@@ -123,7 +130,10 @@ func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 			p.continueProbe(now, q, view)
 		}
 	}
-	p.takeTurns(now, wall, view)
+	if p.cfg.Rules == member.Nekton {
+		p.takeTurns(now, wall, view)
+	}
+	p.probeRoundRobin(now, view)
 	return out
 }
 
@@ -177,10 +187,15 @@ func (p *Prober) ask(now time.Duration, m member.Claim, why Reason) {
 	p.probes = append(p.probes, q)
 	p.ping(now, q)
 	p.timePing(now, q)
+	if p.isPlain(q) {
+		q.next, q.timeout = q.timeout, now+p.health.stretch(p.cfg.ProbeInterval)
+	}
 	if why == StreamEnded {
 		p.askSoon(now, q)
 	}
 }
+
+func (p *Prober) isPlain(q *probe) bool { return p.cfg.Rules != member.Nekton && q.why.isRegular() }
 
 // soon is the part of its time after which a probe asks others if an idle stream has ended.
 const soon = 50
@@ -223,7 +238,7 @@ func (p *Prober) continueProbe(now time.Duration, q *probe, view member.View) {
 		p.askOthers(now, q, view)
 	case q.indirect || !q.why.asksOthers() && (q.refused || q.next >= q.timeout):
 		p.fail(now, q)
-	case q.asked <= retries && !q.why.IsStranger() && now < q.timeout && !q.refused:
+	case q.asked <= retries && !p.isPlain(q) && !q.why.IsStranger() && now < q.timeout && !q.refused:
 		p.ping(now, q)
 	default:
 		p.askOthers(now, q, view)
@@ -238,7 +253,7 @@ func (p *Prober) dialsStranger() bool {
 
 // dial sends a ping on a stream, in case only datagrams are lost.
 func (p *Prober) dial(q *probe) {
-	if !q.dialed {
+	if !q.dialed && !p.isPlain(q) {
 		q.dialed = true
 		p.out.Dials = append(p.out.Dials, Dial{Peer{q.member.Name, q.member.Addr}, q.life, q.seq})
 	}

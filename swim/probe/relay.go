@@ -40,7 +40,7 @@ func (p *Prober) askOthers(now time.Duration, q *probe, view member.View) {
 		q.relays++
 		p.out.send(Peer{relay.Name, relay.Addr},
 			Message{Kind: PingReq, Seq: q.seq, Name: q.member.Name, Life: q.life, Addr: q.member.Says(), Wait: wait})
-		if q.why == Turn || q.why == Doubt || q.why == StreamEnded {
+		if (q.why == Turn || q.why == Doubt || q.why == StreamEnded) && !p.isPlain(q) {
 			p.ask(now, relay.Claim, Beside)
 		}
 	}
@@ -56,6 +56,9 @@ func (q *probe) seeksWay(view member.View) bool {
 // have to take it. The others are random. Members that have come since we last heard the one in question come last, since
 // they may not know it.
 func (p *Prober) pickRelays(q *probe, view member.View) (relays []member.Member) {
+	if p.isPlain(q) {
+		return view.Pick(p.rng, q.helpers, func(m member.Member) bool { return m.State == member.Alive && m.Name != q.member.Name })
+	}
 	heard := view.Get(q.member.Name).Heard
 	for _, suits := range []func(m member.Member) bool{
 		func(m member.Member) bool { return m.Name == p.helper },
@@ -113,7 +116,7 @@ func (p *Prober) continueRelay(now time.Duration, r *relay) (over bool) {
 
 // nack says that we have no answer, if the asker knows what that means.
 func (p *Prober) nack(to Peer, question Message, refused bool) {
-	if !question.NoNack {
+	if !question.NoNack && !p.health.off {
 		p.out.send(to, Message{Kind: Nack, Seq: question.Seq, Refused: refused})
 	}
 }

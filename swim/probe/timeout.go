@@ -4,13 +4,20 @@ import "time"
 
 // health is the local health score (Lifeguard §IV-A). It grows when our probes fail in ways that a
 // healthy member would not see.
-type health struct{ score int }
+type health struct {
+	score int
+	off   bool
+}
 
 // worst is S, the limit of the score.
 const worst = 7
 
-func (h *health) worsen(n int) { h.score = min(h.score+n, worst) }
-func (h *health) improve()     { h.score = max(h.score-1, 0) }
+func (h *health) worsen(n int) {
+	if !h.off {
+		h.score = min(h.score+n, worst)
+	}
+}
+func (h *health) improve() { h.score = max(h.score-1, 0) }
 
 // stretch makes a timeout longer by the score.
 func (h *health) stretch(d time.Duration) time.Duration { return d * time.Duration(h.score+1) }
@@ -50,7 +57,7 @@ func (p *Prober) patience() time.Duration { return 3 * p.usual }
 
 // timePing begins to time a probe, unless the ack of another one may still come.
 func (p *Prober) timePing(now time.Duration, q *probe) {
-	if q.why == Turn && (p.timed.name == "" || now-p.timed.sent > 4*p.cfg.ProbeTimeout) {
+	if q.why == Turn && !p.isPlain(q) && (p.timed.name == "" || now-p.timed.sent > 4*p.cfg.ProbeTimeout) {
 		p.timed = timedPing{q.member.Name, q.seq, now}
 	}
 }

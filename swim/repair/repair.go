@@ -13,6 +13,7 @@ import (
 
 // Config holds the settings of a repairer.
 type Config struct {
+	Rules            member.Rules
 	PushPullInterval time.Duration // longest pause between two push-pulls while tables differ
 	HealInterval     time.Duration // all members together look for the lost once per interval
 	WholeTables      bool          // they are also compared without a reason: fingerprints may be missing, and values travel with tables
@@ -81,6 +82,9 @@ func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uin
 	}
 	if r.next == member.Never {
 		r.next = now + r.pause
+		if r.cfg.Rules != member.Nekton {
+			r.next = now + cmp.Or(r.cfg.PushPullInterval, longestPause)
+		}
 	}
 }
 
