@@ -7,18 +7,17 @@ import (
 	"iter"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
-
-	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
 )
 
-// describe completes a report with the facts that the engine does not have.
-func (n *Node) describe(a *report.Answer, q report.Question) {
+// report builds the answer to a query: the state of the protocol, and the facts that only this package has.
+func (n *Node) report(q report.Question) report.Answer {
+	a := n.inspector.Report(q)
 	a.Settings["Cluster"], a.Keys = n.config.Cluster, n.fingerprints()
-	n.engine.Do(func(_ time.Duration, node *node.Node) { a.Joined = n.joined(node) })
+	n.engine.Read(func(_ time.Duration, us *node.Node) { a.Joined = n.joined(us) })
 	for i := range a.Members {
 		m, _ := n.Member(a.Members[i].Name)
 		b, _ := m.values.Get(checkKey)
@@ -27,14 +26,15 @@ func (n *Node) describe(a *report.Answer, q report.Question) {
 		}
 	}
 	if !q.NoValues {
-		engine.AddValues(a, n.encodedValues)
+		inspect.AddValues(&a, n.encodedValues)
 	}
+	return a
 }
 
 // encodedValues returns the values of a live member, to be decoded on demand.
-func (n *Node) encodedValues(name string) iter.Seq2[string, engine.Value] {
+func (n *Node) encodedValues(name string) iter.Seq2[string, inspect.Value] {
 	m, _ := n.Member(name)
-	return func(yield func(string, engine.Value) bool) {
+	return func(yield func(string, inspect.Value) bool) {
 		for key, b := range m.values.All() {
 			if key != checkKey && !yield(string(key), lazyValue(b)) {
 				return
@@ -44,14 +44,14 @@ func (n *Node) encodedValues(name string) iter.Seq2[string, engine.Value] {
 }
 
 // lazyValue returns an encoded value as [Member.Values] would decode it. Of a long string it has the beginning.
-func lazyValue(b []byte) engine.Value {
-	if len(b) > engine.MaxShown {
+func lazyValue(b []byte) inspect.Value {
+	if len(b) > inspect.MaxShown {
 		if text, ok := stringPrefix(b); ok {
-			return engine.Value{Size: len(text), Decode: func() any { return text }}
+			return inspect.Value{Size: len(text), Decode: func() any { return text }}
 		}
 	}
-	return engine.Value{Size: len(b), Decode: func() any {
-		value, err := decode(b, "%v")
+	return inspect.Value{Size: len(b), Decode: func() any {
+		value, err := codec.DecodeAny(b)
 		if err != nil {
 			return bytes.Clone(b)
 		}
@@ -61,20 +61,12 @@ func lazyValue(b []byte) engine.Value {
 
 // stringPrefix decodes an encoded string. Of a long one it reads only the beginning, and appends the length.
 func stringPrefix(b []byte) (text string, ok bool) {
-	const most = engine.MaxShown - 64 // leaves room for the length
-	if len(b) == 0 || !msgpcode.IsString(b[0]) {
-		return "", false
+	const most = inspect.MaxShown - 64 // leaves room for the length
+	content, ok := codec.StringContent(b)
+	if len(content) <= most {
+		return string(content), ok
 	}
-	r := bytes.NewReader(b)
-	size, err := msgpack.NewDecoder(r).DecodeBytesLen()
-	if err != nil || size != r.Len() {
-		return "", false
-	}
-	content := b[len(b)-size:]
-	if size <= most {
-		return string(content), true
-	}
-	return fmt.Sprintf("%s… (%d bytes)", bytes.ToValidUTF8(content[:most], nil), size), true
+	return fmt.Sprintf("%s… (%d bytes)", bytes.ToValidUTF8(content[:most], nil), len(content)), true
 }
 
 // fingerprints identifies the keys without revealing them. Keys are random, so a short hash does not help to guess one.

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
@@ -73,7 +73,7 @@ func (n *Node) show(us *node.Node, name string) {
 	}
 	n.cluster.set(Member{
 		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Release: us.Release(name),
-		Why:    engine.Why(us, &m),
+		Why:    inspect.Why(us, &m),
 		values: us.Values.Map(types.NodeId(name)),
 	})
 }

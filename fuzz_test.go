@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/codec"
-	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -71,15 +71,15 @@ func FuzzTypedAndReportedValues(f *testing.F) {
 		m := Member{Name: "a", values: published(map[string][]byte{"key": b, string(checkKey): b})}
 		_, _ = Get[state](m, "key")
 		_, _ = Get[map[string][]*shard](m, "key")
-		if text, ok := stringPrefix(b); len(text) > engine.MaxShown || ok && len(b) < engine.MaxShown/2 && text != m.Problem() {
+		if text, ok := stringPrefix(b); len(text) > inspect.MaxShown || ok && len(b) < inspect.MaxShown/2 && text != m.Problem() {
 			t.Errorf("the answer has %q, and Problem returns %q", text, m.Problem())
 		}
 		a := report.Answer{Members: make([]report.Member, 1)}
-		engine.AddValues(&a, func(string) iter.Seq2[string, engine.Value] {
-			return func(yield func(string, engine.Value) bool) { yield("key", lazyValue(b)) }
+		inspect.AddValues(&a, func(string) iter.Seq2[string, inspect.Value] {
+			return func(yield func(string, inspect.Value) bool) { yield("key", lazyValue(b)) }
 		})
 		const longestEscape = len(`\ufffd`)
-		if text, err := json.Marshal(a.Members[0].Values["key"]); err != nil || len(text) > longestEscape*engine.MaxShown+100 {
+		if text, err := json.Marshal(a.Members[0].Values["key"]); err != nil || len(text) > longestEscape*inspect.MaxShown+100 {
 			t.Errorf("%d bytes in the answer, %v", len(text), err)
 		}
 	})

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/node"
 )
 
@@ -50,11 +49,7 @@ func (n *Node) names(ctx context.Context) (names []string, err error) {
 
 // haveTried records the result of a join attempt at addr.
 func (n *Node) haveTried(addr netip.AddrPort, err error) {
-	var refused *engine.RefusedError
-	if errors.As(err, &refused) {
-		err = fmt.Errorf("%w: %s", ErrRefused, refused.Reason)
-	}
-	n.seeds.Tried(addr, err)
+	n.seeds.Tried(addr, wrapRefused(err))
 }
 
 // joined reports whether the node has caught up with another member at some time, or has no member to join. It is called with the

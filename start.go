@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/carrier"
-	"github.com/nekton-go/nekton/internal/wirev2"
-
 	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/seeds"
+	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/transport"
@@ -51,7 +52,7 @@ func start(c Config) (*Node, error) {
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
-	n.seeds = engine.NewSeeds(n.names, n.lookUpSeed)
+	n.seeds = seeds.New(n.names, n.lookUpSeed)
 	_ = setKeys(&n.keys, c.Keys) // already validated by check
 	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
@@ -114,9 +115,10 @@ func (n *Node) run(t transport.Transport) error {
 			return fmt.Errorf("value %.256q: %w", key, err)
 		}
 	}
+	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
-		Logger: n.config.Logger, Follow: n.follow, Answer: n.answer, Tried: n.haveTried, Describe: n.describe,
+		Logger: n.config.Logger, Follow: n.follow, Answer: n.answer, Tried: n.haveTried, Inspector: n.inspector,
 	})
 	n.warnOfConfig()
 	n.mu.Lock() // a process with the same name can stop this node as soon as it runs, and stop must find all goroutines started

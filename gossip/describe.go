@@ -5,23 +5,24 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"
 )
 
-// describe adds the settings and values of this package to a diagnostic report.
-func (g *gossiper) describe(a *report.Answer, q report.Question) {
+// completeReport adds the settings and values of this package to a diagnostic report.
+func (g *gossiper) completeReport(a report.Answer, q report.Question) report.Answer {
 	a.Settings["ClusterId"], a.Settings["GossipVersion"] = g.meta.ClusterId, g.meta.GossipVersion
 	if !q.NoValues {
-		engine.AddValues(a, g.reportedValues)
+		inspect.AddValues(&a, g.reportedValues)
 	}
+	return a
 }
 
 // reportedValues returns the values of a node, to be decoded on demand. This node's own values are taken in their encoded form, since
 // the application may be writing to the originals.
-func (g *gossiper) reportedValues(name string) iter.Seq2[string, engine.Value] {
-	return func(yield func(string, engine.Value) bool) {
+func (g *gossiper) reportedValues(name string) iter.Seq2[string, inspect.Value] {
+	return func(yield func(string, inspect.Value) bool) {
 		id := types.NodeId(name)
 		g.mu.Lock()
 		_, known := g.node.Quorum.Node(id)
@@ -49,7 +50,7 @@ func (g *gossiper) reportedValues(name string) iter.Seq2[string, engine.Value] {
 	}
 }
 
-func (g *gossiper) lazyValue(id types.NodeId, key types.StoreKey, value any) engine.Value {
+func (g *gossiper) lazyValue(id types.NodeId, key types.StoreKey, value any) inspect.Value {
 	b, _ := value.(encoded)
-	return engine.Value{Size: len(b), Decode: func() any { return g.decode(id, key, value) }}
+	return inspect.Value{Size: len(b), Decode: func() any { return g.decode(id, key, value) }}
 }

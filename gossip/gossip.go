@@ -14,6 +14,7 @@ import (
 	"github.com/nekton-go/nekton/internal/gobwire"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seeds"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
@@ -115,7 +116,7 @@ type gossiper struct {
 	ctx    context.Context // lasts from Start to Stop; nil before the first Start
 	end    context.CancelFunc
 	engine *engine.Engine // nil while no sockets are open
-	seeds  *engine.Seeds
+	seeds  *seeds.Seeds
 	places []string         // seed addresses, "host:port"
 	here   []netip.AddrPort // join addresses for nekton's protocol
 	began  time.Time        // time of Start

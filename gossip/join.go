@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seeds"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -24,8 +24,8 @@ func (g *gossiper) withPort(addr string) string {
 }
 
 // newSeeds returns the seed tracker for one run, which resolves the addresses in g.places.
-func (g *gossiper) newSeeds() *engine.Seeds {
-	return engine.NewSeeds(func(context.Context) ([]string, error) {
+func (g *gossiper) newSeeds() *seeds.Seeds {
+	return seeds.New(func(context.Context) ([]string, error) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		return slices.Clone(g.places), nil

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
@@ -94,10 +96,12 @@ func (g *gossiper) open() error {
 	if err != nil {
 		return errors.Join(err, carrier.Close())
 	}
+	var in *inspect.Inspector
+	in = inspect.New(func(q report.Question) report.Answer { return g.completeReport(in.Report(q), q) })
 	e := engine.New(g.node, engine.Config{
 		Transport: carrier, Advertise: at, Layer: seal.V2(nil), Wire: wirev2.New(g.meta.ClusterId + "\x00" + g.meta.GossipVersion),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
-		Follow: g.follow, Answer: noMessages, Tried: g.tried, Other: g.onMemberlist, Describe: g.describe,
+		Follow: g.follow, Answer: noMessages, Tried: g.tried, Other: g.onMemberlist, Inspector: in,
 	})
 	g.mu.Lock()
 	g.engine = e

@@ -22,15 +22,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nekton-go/nekton/swim"
-	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/probe"
-
 	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -56,8 +55,8 @@ type Config struct {
 	// Other returns the engine to which packets and streams on memberlist's wire go, or nil; see
 	// Engine.Beside. It is called without any lock.
 	Other func(stream bool) *Engine
-	// Describe adds to a report what only the program's side knows. It is called without any lock, and may be nil.
-	Describe func(a *report.Answer, q report.Question)
+	// Inspector serves diagnostic queries. It may be nil.
+	Inspector Inspector
 
 	Program // only on memberlist's wire
 }
@@ -104,9 +103,7 @@ type Engine struct {
 	dialling atomic.Int32                        // streams that carry pings
 	sending  atomic.Int32                        // packets that Config.Send is sending
 	joining  joining
-	history  history
-	paths    paths
-	answers  *answers
+	lateness lateness
 	life     context.Context // ends with Close
 	end      context.CancelFunc
 }
@@ -125,7 +122,7 @@ func New(n *node.Node, cfg Config) *Engine {
 		cfg.Lock = new(sync.Mutex)
 	}
 	e := &Engine{cfg: cfg, began: time.Now(), node: n, mu: cfg.Lock}
-	cfg.Streams.Member = e.lives
+	cfg.Streams.Member = e.IsMemberHost
 	e.streams = transport.NewStreams(cfg.Transport, cfg.Streams)
 	e.open()
 	return e
@@ -148,8 +145,9 @@ func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 
 func (e *Engine) open() {
 	e.life, e.end = context.WithCancel(context.Background())
-	e.paths.turn = make(chan struct{}, 1)
-	e.answers = newAnswers(e.cfg.Layer)
+	if e.cfg.Inspector != nil {
+		e.cfg.Inspector.Attach(e)
+	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
 	e.rejected, e.refusals = map[string]uint64{}, map[string]report.Refusal{}
 	e.idle = map[int]net.Conn{}
@@ -169,17 +167,13 @@ func (e *Engine) spawn(f func()) {
 	go func() { defer e.group.Done(); f() }()
 }
 
-// lives reports whether a member lives on a host.
-func (e *Engine) lives(host netip.Addr) bool {
+// IsMemberHost reports whether a live member runs on a host.
+func (e *Engine) IsMemberHost(host netip.Addr) bool {
 	e.mu.Lock()
 	here := e.node.Core().View().LivesOn(host)
 	e.mu.Unlock()
-	if other := e.cfg.Other; !here && other != nil {
-		if o := other(false); o != nil {
-			return o.lives(host)
-		}
-	}
-	return here
+	other := e.Sibling()
+	return here || other != nil && other.IsMemberHost(host)
 }
 
 // Traffic is what was sent and received.
@@ -205,7 +199,14 @@ func (e *Engine) Do(f func(now time.Duration, n *node.Node)) {
 	}
 }
 
-// input is the same, but does nothing if the engine is closed.
+// Read runs f with the lock held. f must not change the node.
+func (e *Engine) Read(f func(now time.Duration, n *node.Node)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f(time.Since(e.began), e.node)
+}
+
+// input is like Do, but does nothing if the engine is closed.
 func (e *Engine) input(f func(now time.Duration, n *node.Node)) {
 	e.Do(func(now time.Duration, n *node.Node) {
 		if !e.closed {
@@ -228,7 +229,9 @@ func (e *Engine) collect(now time.Duration, out *output) {
 	e.events = e.node.Ready(now, &out.ready, e.events[:0])
 	e.updateJoining()
 	for i := range e.events {
-		e.note(&e.events[i])
+		if e.cfg.Inspector != nil {
+			e.cfg.Inspector.NoteEvent(e.node, &e.events[i])
+		}
 		if v := e.events[i].Ping; e.events[i].Kind == node.Pinged {
 			to := probe.Peer{Name: v.Member.Name, Addr: v.Member.Addr}
 			for _, answer := range e.pings[to] {
@@ -391,7 +394,7 @@ func (e *Engine) tick() {
 	if !closed {
 		e.group.Add(1)
 	}
-	e.history.noteWaking(time.Since(e.began), e.wake)
+	e.lateness.noteWaking(time.Since(e.began), e.wake)
 	e.wake = member.Never
 	e.mu.Unlock()
 	if !closed {
@@ -460,7 +463,9 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 	closed := e.closed
 	if !closed {
 		now := time.Since(e.began)
-		e.noteEcho(&p.Probe)
+		if e.cfg.Inspector != nil && p.Probe.Kind == probe.Ack {
+			e.cfg.Inspector.NoteAck(p.Probe.Seq)
+		}
 		e.node.Receive(now, from, p)
 		e.noteFingerprint(p.From, p.Print)
 		e.collect(now, out)

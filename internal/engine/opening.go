@@ -3,10 +3,10 @@ package engine
 import (
 	"context"
 	"net"
-	"net/netip"
 
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -14,19 +14,22 @@ import (
 // some twenty. Any host can make a node ping it, so it must not bring a whole table.
 const maxAck = 4 << 10
 
+// A conversation continues a connection after its first frame.
+type conversation func(*transport.Stream, seal.Framing) error
+
 // begin opens a stream, sends the first frame, and runs goOn. It makes the bytes of the frame before it opens the
 // stream, because that may take long on a busy machine, and the other side may not wait.
-func (e *Engine) begin(ctx context.Context, to netip.AddrPort, first *swim.Frame, goOn func(*transport.Stream, seal.Framing) error) error {
+func (e *Engine) begin(ctx context.Context, layer seal.Layer, to probe.Peer, first *swim.Frame, goOn conversation) error {
 	out, conn, limits := e.output(), new(lateConn), e.streams.Limits()
 	defer e.endStream(out)
 	if e.cfg.Wire.Memberlist() && first.Kind == swim.FramePing {
 		limits.Stream = maxAck
 	}
-	framing := e.cfg.Layer.Stream(&out.buffers, conn, limits, true)
-	if err := e.write(framing, first); err != nil {
+	framing := layer.Stream(&out.buffers, conn, limits, true)
+	if err := e.WriteFrame(framing, first); err != nil {
 		return err
 	}
-	return e.streams.Open(ctx, to, func(s *transport.Stream) error {
+	return e.streams.Open(withName(ctx, to.Name), to.Addr, func(s *transport.Stream) error {
 		e.renew(s)
 		if err := conn.connect(s.Conn()); transport.IsHangUp(err) { // it has not even read what we say
 			return noAnswer(err)
@@ -41,8 +44,8 @@ func (e *Engine) begin(ctx context.Context, to netip.AddrPort, first *swim.Frame
 // longState is the State of a frame that is worth a call of its own, to spare a copy. Bytes.
 const longState = 16 << 10
 
-// write sends a frame.
-func (e *Engine) write(to seal.Framing, f *swim.Frame) error {
+// WriteFrame sends a frame.
+func (e *Engine) WriteFrame(to seal.Framing, f *swim.Frame) error {
 	head, state := e.cfg.Wire.SplitFrame(f)
 	if len(state) >= longState {
 		return to.Write(head, state)

@@ -94,3 +94,14 @@ func (e *Engine) Refused() map[string]uint64 {
 	}
 	return refused
 }
+
+// Refusals returns the count and the latest source of rejected traffic, for each reason.
+func (e *Engine) Refusals() (list []report.Refusal) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for why, r := range e.refusals {
+		r.Reason, r.Count = why, e.rejected[why]
+		list = append(list, r)
+	}
+	return list
+}

@@ -13,14 +13,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/swim"
-	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/repair"
-
 	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/seeds"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -38,9 +39,6 @@ type UnsentError struct{ Err error }
 
 func (e *UnsentError) Error() string { return e.Err.Error() }
 func (e *UnsentError) Unwrap() error { return e.Err }
-
-// ErrSelf means that an address is that of this node.
-var ErrSelf = errors.New("the address is this node's own")
 
 // maxPings is how many streams may carry pings at a time. The rest stays free for everything else, even if
 // somebody invents many members that never answer.
@@ -117,7 +115,7 @@ func (e *Engine) converse(ctx context.Context, d *swim.Dial) error {
 		defer e.cfg.Exchanged(time.Now())
 	}
 	e.addState(&f)
-	return e.begin(withName(ctx, d.Name), d.To, &f, func(s *transport.Stream, framing seal.Framing) error {
+	return e.begin(ctx, e.cfg.Layer, probe.Peer{Name: d.Name, Addr: d.To}, &f, func(s *transport.Stream, framing seal.Framing) error {
 		err := e.exchange(s, framing, d, &f)
 		var rejected *seal.RejectedError
 		switch {
@@ -154,8 +152,8 @@ func (e *Engine) exchange(s *transport.Stream, framing seal.Framing, d *swim.Dia
 		if f.Kind == swim.FrameRefusal {
 			return &RefusedError{logs.Sentence(f.Refusal)}
 		}
-		if us := e.us(); f.From.Name == us.Name && f.From.Stamp.Life == us.Stamp.Life {
-			return ErrSelf
+		if us := e.Self(); f.From.Name == us.Name && f.From.Stamp.Life == us.Stamp.Life {
+			return seeds.ErrSelf
 		}
 		told := *f
 		*f, more = e.frame(s, d, &told)
@@ -167,7 +165,7 @@ func (e *Engine) exchange(s *transport.Stream, framing seal.Framing, d *swim.Dia
 		if f.Kind == 0 {
 			return nil
 		}
-		if err := e.write(framing, f); err != nil {
+		if err := e.WriteFrame(framing, f); err != nil {
 			return err
 		}
 	}
@@ -177,7 +175,7 @@ func (e *Engine) exchange(s *transport.Stream, framing seal.Framing, d *swim.Dia
 // parse reads a frame. The program may refuse a table with which somebody joins.
 func (e *Engine) parse(s *transport.Stream, b []byte, f *swim.Frame, join bool) error {
 	err := e.cfg.Wire.ParseFrame(b, f)
-	if _, asks := questionIn(f); asks && err != nil && f.From.Name != "" {
+	if err != nil && f.From.Name != "" && e.isQuery(f) {
 		err = nil // whoever asks need not know the name of the cluster
 	}
 	if err != nil {
@@ -277,7 +275,7 @@ func (e *Engine) serveEither(s *transport.Stream) error {
 		return nil
 	}
 	if e.cfg.Other == nil {
-		return e.answerAll(s, s.Conn())
+		return e.serveFrames(s, s.Conn())
 	}
 	version, conn, err := seal.Sniff(s.Conn())
 	if err != nil {
@@ -285,14 +283,14 @@ func (e *Engine) serveEither(s *transport.Stream) error {
 	}
 	if version == seal.Memberlist {
 		if other := e.cfg.Other(true); other != nil {
-			return other.answerAll(s, conn)
+			return other.serveFrames(s, conn)
 		}
 	}
-	return e.answerAll(s, conn)
+	return e.serveFrames(s, conn)
 }
 
-// answerAll answers what comes on a stream.
-func (e *Engine) answerAll(s *transport.Stream, conn net.Conn) (err error) {
+// serveFrames answers what comes on a stream.
+func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 	out := e.output()
 	defer e.endStream(out)
 	var peer netip.AddrPort // with whom we compare tables
@@ -315,8 +313,8 @@ func (e *Engine) answerAll(s *transport.Stream, conn net.Conn) (err error) {
 			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
 			return errors.Join(err, framing.Write(e.cfg.Wire.AppendFrame(nil, &refusal)))
 		}
-		if q, asks := questionIn(&f); asks {
-			return e.answerQuestion(s, framing, q)
+		if e.isQuery(&f) {
+			return e.cfg.Inspector.ServeQuery(s, framing, &f)
 		}
 		if seal.RightsOf(framing) == seal.Reads {
 			e.reject(onlyReads, s.Peer())
@@ -333,7 +331,7 @@ func (e *Engine) answerAll(s *transport.Stream, conn net.Conn) (err error) {
 		e.renew(s)
 		late := !e.greet(&f, &answer)
 		e.addState(&answer)
-		if err := e.write(framing, &answer); err != nil {
+		if err := e.WriteFrame(framing, &answer); err != nil {
 			return err
 		}
 		if answer.Idle != 0 {
@@ -353,7 +351,7 @@ func (e *Engine) answer(s *transport.Stream, f *swim.Frame) (answer swim.Frame, 
 	if f.Kind != swim.FrameMessage {
 		return e.frame(s, nil, f)
 	}
-	if us := e.us(); !e.cfg.Wire.Memberlist() && (f.Name != us.Name || f.Life != us.Stamp.Life) {
+	if us := e.Self(); !e.cfg.Wire.Memberlist() && (f.Name != us.Name || f.Life != us.Stamp.Life) {
 		e.reject(anotherProcess, s.Peer()) // or recorded, and sent again
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}, false
 	}
@@ -367,10 +365,11 @@ func (e *Engine) answer(s *transport.Stream, f *swim.Frame) (answer swim.Frame, 
 	if err != nil {
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}, false
 	}
-	return swim.Frame{Kind: swim.FrameReply, From: e.us(), State: text}, false
+	return swim.Frame{Kind: swim.FrameReply, From: e.Self(), State: text}, false
 }
 
-func (e *Engine) us() repair.Row {
+// Self returns this node's own row of the membership list.
+func (e *Engine) Self() repair.Row {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return repair.Row{Claim: e.node.Core().View().Self().Claim}
@@ -386,7 +385,7 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 		f.From.Claim, f.Life = view.Self().Claim, view.Get(name).Stamp.Life
 	})
 	sent := false
-	err = e.begin(withName(ctx, name), addr, &f, func(_ *transport.Stream, framing seal.Framing) error {
+	err = e.begin(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f, func(_ *transport.Stream, framing seal.Framing) error {
 		sent = true
 		b, err := framing.Next()
 		if e.cfg.Wire.Memberlist() && err == io.EOF {

@@ -44,7 +44,10 @@ var below = map[string][]string{
 	"transport":        {"types", "transport/network"},
 	"internal/seal":    {"types", "transport", "internal/wirev1"},
 	"internal/engine": {"types", "swim", "swim/member", "swim/probe", "swim/repair", "internal/node", "transport", "internal/seal",
-		"internal/logs", "internal/fields", "report"},
+		"internal/logs", "internal/fields", "internal/seeds", "report"},
+	"internal/inspect": {"swim", "swim/member", "swim/probe", "internal/node", "internal/engine", "transport", "internal/seal",
+		"internal/wirev2", "internal/logs", "internal/fields", "report"},
+	"internal/seeds": {"internal/logs"},
 	"report":            {"internal/logs"},
 	"internal/gobwire":  {"types"},
 	"internal/carrier":  {"transport"},
@@ -60,11 +63,11 @@ var below = map[string][]string{
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
-		"internal/carrier", "report",
+		"internal/carrier", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
-		"internal/wirev2", "internal/gobwire", "internal/logs", "report",
+		"internal/wirev2", "internal/gobwire", "internal/logs", "internal/inspect", "internal/seeds", "report",
 	},
 	"internal/bounds": {}, "internal/chaos": {}, "internal/laws": {}, "internal/leak": {}, "internal/mutants": {},
 }

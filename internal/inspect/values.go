@@ -1,4 +1,4 @@
-package engine
+package inspect
 
 import (
 	"encoding/json"

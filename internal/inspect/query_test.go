@@ -1,4 +1,4 @@
-package engine
+package inspect
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
@@ -20,8 +21,8 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// loneEngine returns an engine on a network in memory, whose answers describe completes.
-func loneEngine(t *testing.T, describe func(*report.Answer, report.Question)) *Engine {
+// loneInspector returns the inspector of a node on a network in memory, whose answers describe completes.
+func loneInspector(t *testing.T, describe func(*report.Answer, report.Question)) *Inspector {
 	carrier, err := transport.NewNetwork().Listen("10.0.0.1:7946")
 	if err != nil {
 		t.Fatal(err)
@@ -30,27 +31,33 @@ func loneEngine(t *testing.T, describe func(*report.Answer, report.Question)) *E
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := New(n, Config{
+	var in *Inspector
+	in = New(func(q report.Question) report.Answer {
+		a := in.Report(q)
+		describe(&a, q)
+		return a
+	})
+	e := engine.New(n, engine.Config{
 		Transport: carrier, Advertise: carrier.LocalAddr(), Layer: seal.V2(nil), Wire: wirev2.New(""), Logger: slog.Default(),
-		Follow: func(time.Duration, *node.Node, []node.Event) {}, Describe: describe,
+		Follow: func(time.Duration, *node.Node, []node.Event) {}, Inspector: in,
 	})
 	t.Cleanup(func() { _ = e.Close(false) })
-	return e
+	return in
 }
 
 func TestAHealthProbeDoesNotWaitForAQuery(t *testing.T) {
 	building, release := make(chan struct{}), make(chan struct{})
 	var calls atomic.Int32
-	e := loneEngine(t, func(*report.Answer, report.Question) {
+	in := loneInspector(t, func(*report.Answer, report.Question) {
 		if calls.Add(1) == 1 {
 			close(building)
 			<-release
 		}
 	})
 	q, done := report.Question{Summary: true, NoValues: true}, make(chan error, 2)
-	go func() { _, err := e.answerState(context.Background(), q, false); done <- err }()
+	go func() { _, err := in.answerState(context.Background(), q, false); done <- err }()
 	<-building
-	go func() { _, err := e.Inspect(context.Background(), q); done <- err }()
+	go func() { _, err := in.Answer(context.Background(), q); done <- err }()
 	select {
 	case err := <-done:
 		if err != nil {
@@ -65,9 +72,9 @@ func TestAHealthProbeDoesNotWaitForAQuery(t *testing.T) {
 
 func TestRepeatedQueriesShareOneAnswer(t *testing.T) {
 	built, began := 0, time.Now()
-	e := loneEngine(t, func(*report.Answer, report.Question) { built++ })
+	in := loneInspector(t, func(*report.Answer, report.Question) { built++ })
 	for range 50 {
-		if _, err := e.answerState(context.Background(), report.Question{Try: true}, false); err != nil {
+		if _, err := in.answerState(context.Background(), report.Question{Try: true}, false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -96,12 +103,12 @@ func TestMembersShareTheValueBudget(t *testing.T) {
 }
 
 func TestAnAnswerThatCannotFitBecomesASummary(t *testing.T) {
-	e := loneEngine(t, func(a *report.Answer, q report.Question) {
+	in := loneInspector(t, func(a *report.Answer, q report.Question) {
 		if !q.Summary {
 			a.Voters = make([]string, maxAnswerList+1)
 		}
 	})
-	if a, err := e.Inspect(context.Background(), report.Question{}); err != nil || !a.Truncated || !a.Summary {
+	if a, err := in.Answer(context.Background(), report.Question{}); err != nil || !a.Truncated || !a.Summary {
 		t.Errorf("truncated: %v, summary: %v, %v", a.Truncated, a.Summary, err)
 	}
 }
@@ -132,13 +139,13 @@ func FuzzQueryAndAnswer(f *testing.F) {
 	f.Add([]byte(`{"name":"a","settings":{"k":"v"},"members":[{"addr":"10.0.0.1:1","why":{"accusers":["b"]},"values":{"k":[{},1,"\""]}}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, state := range [][]byte{text, fields.Append([]byte{hasQuestion}, text)} {
-			if q, ok := questionIn(&swim.Frame{Kind: swim.FramePing, State: state}); ok {
-				if again, _ := questionIn(&swim.Frame{Kind: swim.FramePing, State: AppendQuestion(nil, q)}); again != q || q.Referred {
+			if q, ok := queryIn(&swim.Frame{Kind: swim.FramePing, State: state}); ok {
+				if again, _ := queryIn(&swim.Frame{Kind: swim.FramePing, State: appendQuery(nil, q)}); again != q || q.Referred {
 					t.Errorf("%+v became %+v", q, again)
 				}
 			}
 		}
-		a, err := AnswerIn(fields.Append([]byte{hasAnswer}, text))
+		a, err := answerIn(fields.Append([]byte{hasAnswer}, text))
 		if errors.Is(err, report.ErrSilent) {
 			t.Fatal("the entry was not found")
 		}

@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package engine
+package seeds
 
 import (
 	"context"
@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// While name servers are silent, the last addresses of a name count. What they deny is gone.
+// A name keeps its addresses while name servers time out, and loses them when they deny that it exists.
 func TestTheLastAddressesCountWhileNameServersAreSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var problem atomic.Pointer[net.DNSError]
 		at := netip.MustParseAddrPort("10.0.0.1:7946")
-		s := NewSeeds(func(context.Context) ([]string, error) { return []string{"seed", "seed"}, nil },
+		s := New(func(context.Context) ([]string, error) { return []string{"seed", "seed"}, nil },
 			func(ctx context.Context, _ string) ([]netip.AddrPort, error) {
 				if err := problem.Load(); err != nil {
 					time.Sleep(20 * time.Second)
@@ -49,12 +49,12 @@ func TestTheLastAddressesCountWhileNameServersAreSilent(t *testing.T) {
 	})
 }
 
-// Whoever has ended the context and waited knows that no look-up runs, although another goroutine still calls Find.
+// After the context has ended and Wait has returned, no look-up runs, even if another goroutine is still in Find.
 func TestNoLookUpBeginsAfterTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var s *Seeds
-		s = NewSeeds(func(context.Context) ([]string, error) {
+		s = New(func(context.Context) ([]string, error) {
 			cancel()
 			s.Wait()
 			return []string{"seed"}, nil

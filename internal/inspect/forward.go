@@ -1,18 +1,18 @@
-package engine
+package inspect
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/transport"
+	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // For a query, a node dials only addresses in its own member list, and none of a member that has left. Those addresses have passed the
@@ -24,21 +24,20 @@ const forwardTimeout = 2 * time.Second
 func isDialable(m member.Member) bool { return m.State != member.Unknown && m.State != member.Left }
 
 // MayDial reports whether the node may send a query to an address that a peer has named.
-func (e *Engine) MayDial(addr netip.AddrPort) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	view := e.node.Core().View()
-	return isDialable(view.Get(view.Whose(addr)))
+func (in *Inspector) MayDial(addr netip.AddrPort) (may bool) {
+	in.engine.Read(func(_ time.Duration, n *node.Node) {
+		view := n.Core().View()
+		may = isDialable(view.Get(view.Whose(addr)))
+	})
+	return may
 }
 
 // forward sends a query to the member q.Of, and returns the state of its ack without decoding it.
-func (e *Engine) forward(ctx context.Context, q report.Question) (state []byte, err error) {
+func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, error) {
 	name := q.Of
 	q.Of = ""
-	f := swim.Frame{Kind: swim.FramePing, Name: name, State: AppendQuestion(nil, q), From: e.us()}
-	e.mu.Lock()
-	m := e.node.Core().View().Get(name)
-	e.mu.Unlock()
+	f := swim.Frame{Kind: swim.FramePing, Name: name, State: appendQuery(nil, q), From: in.engine.Self()}
+	m := in.member(name)
 	switch m.State {
 	case member.Unknown:
 		return nil, errors.New("it knows no member of that name")
@@ -47,29 +46,17 @@ func (e *Engine) forward(ctx context.Context, q report.Question) (state []byte, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	connected := false
-	err = e.streams.Open(withName(ctx, name), m.Addr, func(s *transport.Stream) error {
-		connected = true
-		out := e.output()
-		defer e.endStream(out)
-		framing := e.answers.layer.Stream(&out.buffers, s.Conn(), s.Limits(), true)
-		if err := e.write(framing, &f); err != nil {
-			return err
-		}
-		b, err := framing.Next()
-		if err == nil {
-			err = e.cfg.Wire.ParseFrame(b, &f)
-		}
-		state = bytes.Clone(f.State)
-		return err
-	})
+	reply, connected, err := in.engine.RoundTrip(ctx, in.layer, probe.Peer{Name: name, Addr: m.Addr}, &f)
+	if err == nil {
+		err = in.wire.ParseFrame(reply, &f)
+	}
 	switch {
 	case errors.Is(err, seal.ErrTooLarge) || f.Refusal == report.ErrTooLarge.Error():
 		return nil, report.ErrTooLarge
 	case err != nil:
-		return nil, WhyNoAnswer(ctx, connected, err)
+		return nil, whyNoAnswer(ctx, connected, err)
 	case f.Kind == swim.FrameRefusal:
 		return nil, errors.New(logs.Sentence(f.Refusal))
 	}
-	return state, nil
+	return f.State, nil
 }

@@ -1,4 +1,4 @@
-package engine
+package inspect
 
 import (
 	"github.com/nekton-go/nekton/internal/node"

@@ -1,0 +1,129 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/transport"
+)
+
+// A Client queries nodes without being a member. A node's rejection is an *engine.RefusedError.
+type Client struct {
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	Layer   seal.Layer
+	Cluster string // only nodes of the first release check it
+}
+
+// Query sends a query to "host:port", and returns the answer.
+func (c *Client) Query(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
+	// No member can have this name, and a node never lists an unknown peer that claims to have left.
+	question := swim.Frame{Kind: swim.FramePing, State: appendQuery(nil, q)}
+	question.From.Claim = member.Claim{Name: "\x00", State: member.Left, Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), 0)}
+	wire, answer := wirev2.New(c.Cluster), swim.Frame{}
+	b, err := c.exchange(ctx, address, wire.AppendFrame(nil, &question))
+	if errors.Is(err, report.ErrHangs) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		question.State = nil
+		if _, failed := c.exchange(short, address, wire.AppendFrame(nil, &question)); failed == nil {
+			err = report.ErrShort
+		}
+	}
+	if err != nil {
+		return a, err
+	}
+	if err = wire.ParseFrame(b, &answer); err != nil && !errors.Is(err, wirev2.ErrCluster) {
+		return a, err
+	}
+	if answer.Kind != swim.FrameRefusal {
+		return answerIn(answer.State)
+	}
+	if answer.Foreign && answer.Refusal == wirev2.ErrCluster.Error() { // later versions answer for any cluster name
+		return a, report.ErrSilent
+	}
+	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost, report.ErrTooLarge} {
+		if answer.Refusal == known.Error() { // the node forwarded the query, and this was the result
+			return a, known
+		}
+	}
+	return a, &engine.RefusedError{Reason: logs.Sentence(answer.Refusal)}
+}
+
+// exchange sends a frame, and returns the response frame.
+func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]byte, error) {
+	conn, err := c.Dial(ctx, "tcp", address)
+	if err != nil {
+		return nil, whyNoAnswer(ctx, false, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	framing := c.Layer.Stream(new(seal.Buffers), conn, transport.Limits{}, true)
+	if err = framing.Write(frame); err == nil {
+		frame, err = framing.Next()
+	}
+	var rejected *seal.RejectedError
+	switch {
+	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in nekton's wire protocol
+		return nil, report.ErrOther
+	case errors.As(err, &rejected):
+		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
+	case errors.Is(err, seal.ErrTooLarge):
+		return nil, report.ErrTooLarge
+	case ctx.Err() != nil:
+		return nil, whyNoAnswer(ctx, true, err)
+	case err != nil:
+		return nil, fmt.Errorf("%w (%w)", report.ErrOther, err)
+	}
+	return frame, nil
+}
+
+// staggerDelay is how long FirstAnswer waits for one address before it also tries the next, in case a host is down.
+const staggerDelay = 250 * time.Millisecond
+
+// FirstAnswer queries the addresses with staggered starts, and returns the first answer. If all fail, the error wraps all their
+// errors.
+func FirstAnswer(ctx context.Context, addresses []string, ask func(context.Context, string) (report.Answer, error)) (report.Answer, error) {
+	type outcome struct {
+		answer report.Answer
+		err    error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	outcomes, errs := make(chan outcome, len(addresses)), error(nil)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer cancel()
+	for open := 0; open > 0 || len(addresses) > 0; {
+		next := (<-chan time.Time)(nil)
+		if len(addresses) > 0 {
+			address := addresses[0]
+			addresses, open, next = addresses[1:], open+1, time.After(staggerDelay)
+			group.Add(1)
+			go func() {
+				defer group.Done()
+				answer, err := ask(ctx, address)
+				outcomes <- outcome{answer, err}
+			}()
+		}
+		select {
+		case o := <-outcomes:
+			if o.err == nil {
+				return o.answer, nil
+			}
+			open, errs = open-1, logs.JoinErrors(errs, o.err)
+		case <-next:
+		}
+	}
+	return report.Answer{}, errs
+}

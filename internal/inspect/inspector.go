@@ -1,0 +1,57 @@
+// Package inspect is a node's diagnosis: it keeps a history, tests network paths, builds reports, serves and forwards queries, and has the
+// client that sends them. It sits on top of the engine, and never changes the state of the protocol.
+//
+//	Client ──TCP──▶ engine ─▶ ServeQuery ─▶ the API package's report function ─▶ Report
+//	                              └─▶ forward ──TCP──▶ another member
+package inspect
+
+import (
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// An Inspector diagnoses one node. Pass it to engine.New as Config.Inspector. It is safe for concurrent use.
+type Inspector struct {
+	report func(report.Question) report.Answer
+	engine *engine.Engine
+	wire   node.Wire
+	layer  seal.Layer // for queries that this node sends
+	slots  [classes]chan struct{}
+
+	history history
+	paths   paths
+
+	mu    sync.Mutex // guards the map, but not its entries
+	cache map[answerKind]*cachedAnswer
+}
+
+// New returns an inspector that answers queries with build, which is called without any lock. build starts from [Inspector.Report], and
+// adds what only its API package knows.
+func New(build func(report.Question) report.Answer) *Inspector {
+	in := &Inspector{report: build, cache: map[answerKind]*cachedAnswer{}}
+	in.paths.testing, in.paths.acks = make(chan struct{}, 1), map[uint32]chan struct{}{}
+	for class := range in.slots {
+		in.slots[class] = make(chan struct{}, maxQueries)
+	}
+	return in
+}
+
+// Attach is part of [engine.Inspector].
+func (in *Inspector) Attach(e *engine.Engine) {
+	in.engine, in.wire, in.layer = e, e.Wire(), seal.ForQueries(e.Layer())
+}
+
+// Layer returns the encryption layer for queries that this node sends.
+func (in *Inspector) Layer() seal.Layer { return in.layer }
+
+// member returns a row of the membership list.
+func (in *Inspector) member(name string) (m member.Member) {
+	in.engine.Read(func(_ time.Duration, n *node.Node) { m = n.Core().View().Get(name) })
+	return m
+}

@@ -1,0 +1,138 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// unmetLifetime is how long reports list a joining node that did not ack its verification ping.
+const unmetLifetime = time.Minute
+
+// maxSummary is how many changes a summary has.
+const maxSummary = 20
+
+// Report returns the node's view of the cluster, without the facts that only an API package has.
+func (in *Inspector) Report(q report.Question) report.Answer {
+	var a report.Answer
+	in.engine.Read(func(now time.Duration, n *node.Node) { a = in.snapshot(now, n) })
+	foreign := in.foreignMembers(a.Members)
+	a.Summary, a.Stranger = q.Summary, q.Stranger
+	if q.Summary {
+		slow := slowRoundTrip(a.Members)
+		a.Members = slices.DeleteFunc(a.Members, func(m report.Member) bool {
+			healthy := m.State == report.Alive && !m.Path.Bad() && m.RoundTrip < slow && !m.Names.IsValid()
+			longGone := (m.State == report.Failed || m.State == report.Left) && a.Time.Sub(m.Since) > recentFailure
+			return (healthy || longGone) && m.Name != a.Name
+		})
+		a.Changes = a.Changes[max(0, len(a.Changes)-maxSummary):]
+	}
+	a.Members, a.Refused = append(a.Members, foreign...), in.engine.Refusals()
+	for i := range a.Refused {
+		if q.Stranger {
+			a.Refused[i].From = netip.Addr{}
+		}
+	}
+	slices.SortFunc(a.Refused, func(a, b report.Refusal) int { return cmp.Compare(a.Reason, b.Reason) })
+	slices.SortFunc(a.Members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return a
+}
+
+// snapshot copies the node's state under the engine's lock. Filtering, decoding and encoding are left to the caller.
+func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
+	core, began := n.Core(), in.engine.Began()
+	view, self, protocol := core.View(), core.View().Self(), n.Protocol()
+	a := report.Answer{
+		Name: self.Name, Addr: self.Addr, Release: n.Release(self.Name), Began: began, Time: time.Now(),
+		Health: core.Health(), Alone: core.CutOff(), Unheard: core.Apart(), Table: view.Fingerprint(),
+		Majority: n.Quorum.InQuorum(), ConflictingVoters: slices.Clone(n.ConflictingVoters()),
+		Late:    in.engine.WorstDelayLocked(now),
+		Members: make([]report.Member, 0, view.Len()), Changes: slices.Clone(in.history.changes),
+		Settings: map[string]string{
+			"ProbeInterval": protocol.ProbeInterval.String(), "ProbeTimeout": protocol.ProbeTimeout.String(),
+			"SuspicionMult": fmt.Sprint(protocol.SuspicionMult), "GossipInterval": protocol.GossipInterval.String(),
+			"PushPullInterval": protocol.PushPullInterval.String(),
+		},
+	}
+	for _, id := range n.Quorum.Nodes() { // sorted
+		if peer, _ := n.Quorum.Node(id); peer.QuorumMember {
+			a.Voters = append(a.Voters, string(id))
+			if !n.Quorum.Votes(id) {
+				a.MissingVoters = append(a.MissingVoters, string(id))
+			}
+		}
+	}
+	for m := range view.All() {
+		if m.State == member.Alive {
+			a.Alive++
+		}
+		a.Members = append(a.Members, in.describeMember(now, n, &m))
+	}
+	for _, u := range core.Unmet() {
+		held := view.Get(u.Claim.Name)
+		if u.At+unmetLifetime > now && !held.State.Live() && u.Claim.Stamp.Life.Compare(held.Stamp.Life) > 0 { // otherwise it is in the list
+			a.Unmet = append(a.Unmet, report.Unmet{Name: u.Claim.Name, Addr: u.Claim.Says(), Time: began.Add(u.At)})
+		}
+	}
+	return a
+}
+
+// foreignMembers returns the members that are not listed because they speak only memberlist's wire protocol.
+func (in *Inspector) foreignMembers(listed []report.Member) (foreign []report.Member) {
+	other := in.engine.Sibling()
+	if other == nil {
+		return nil
+	}
+	isListed := map[string]bool{}
+	for i := range listed {
+		isListed[listed[i].Name] = true
+	}
+	other.Read(func(now time.Duration, n *node.Node) {
+		for m := range n.Core().View().All() {
+			if name := string(n.ID(m.Name)); !isListed[name] {
+				r := in.describeMember(now, n, &m)
+				r.Name, r.Foreign, r.Path = name, true, ""
+				foreign = append(foreign, r)
+			}
+		}
+	})
+	return foreign
+}
+
+// slowRoundTrip returns the round-trip time from which a member is an outlier.
+func slowRoundTrip(members []report.Member) time.Duration {
+	const floor = 20 * time.Millisecond
+	var all []time.Duration
+	for i := range members {
+		if took := members[i].RoundTrip; took > 0 {
+			all = append(all, took)
+		}
+	}
+	if len(all) == 0 {
+		return floor
+	}
+	slices.Sort(all)
+	return max(floor, 5*all[len(all)/2])
+}
+
+// describeMember returns a member's row in a report. It is called with the engine's lock held.
+func (in *Inspector) describeMember(now time.Duration, n *node.Node, m *member.Member) report.Member {
+	core, began := n.Core(), in.engine.Began()
+	r := report.Member{
+		Name: m.Name, Addr: m.Addr, State: stateOf(m.State), Since: began.Add(m.Since), Why: Why(n, m),
+		Release: n.Release(m.Name), RoundTrip: core.RoundTrip(m.Name), Heard: began.Add(m.Heard),
+	}
+	if m.Named != nil {
+		r.Names = *m.Named
+	}
+	if now < in.paths.testedAt+resultLifetime {
+		r.Path = in.paths.results[process{m.Name, m.Stamp.Life}]
+	}
+	return r
+}

@@ -1,0 +1,148 @@
+package inspect
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/transport"
+)
+
+const (
+	maxQueries  = 32          // that are answered at a time, for each class of client
+	reportEvery = time.Second // an answer is reused for this long, so the cost of queries does not grow with their rate
+)
+
+// A clientClass has query slots of its own, so that no class can starve another.
+type clientClass int
+
+const (
+	outsider clientClass = iota // no key, and not on a member's host
+	reader                      // a read-only key
+	insider                     // a cluster key, or without keys a member's host
+	classes
+)
+
+// An answerKind is all that an answer depends on. The application's own queries, such as health probes, have separate entries and
+// therefore never wait for a remote client.
+type answerKind struct{ summary, noValues, stranger, local bool }
+
+type cachedAnswer struct {
+	mu    sync.Mutex // held while the answer is built, so that concurrent queries share the work; taken before the engine's lock
+	state []byte
+	err   error
+	at    time.Time
+	paths time.Duration // paths.testedAt when it was built
+}
+
+// maxAnswerTime is how long a client may take to read an answer.
+const maxAnswerTime = 3 * time.Second
+
+var errBusy = errors.New("too many questions at once; ask from the host of a member, where there are places for you")
+
+// classOf returns the class of the client of a connection.
+func (in *Inspector) classOf(s *transport.Stream, framing seal.Framing) clientClass {
+	switch host := s.Peer().Addr(); {
+	case seal.RightsOf(framing) == seal.Reads:
+		return reader
+	case seal.RightsOf(framing) == seal.Member:
+		return insider
+	case !engine.IsProxied(s) && (host.IsLoopback() || in.engine.IsMemberHost(host)):
+		return insider
+	}
+	return outsider
+}
+
+// IsQuery is part of [engine.Inspector].
+func (in *Inspector) IsQuery(f *swim.Frame) bool {
+	_, found := queryIn(f)
+	return found
+}
+
+// ServeQuery is part of [engine.Inspector].
+func (in *Inspector) ServeQuery(s *transport.Stream, framing seal.Framing, f *swim.Frame) error {
+	q, _ := queryIn(f)
+	class := in.classOf(s, framing)
+	q.Stranger = q.Stranger || class == outsider
+	ctx, cancel := context.WithTimeout(in.engine.Context(), reportEvery)
+	defer cancel()
+	answer, err := swim.Frame{Kind: swim.FrameAck, From: in.engine.Self()}, errBusy
+	select {
+	case in.slots[class] <- struct{}{}:
+		defer func() { <-in.slots[class] }()
+		answer.State, err = in.answerState(in.engine.Context(), q, false)
+	case <-ctx.Done():
+	}
+	if err != nil {
+		answer = swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
+	}
+	_ = s.Conn().SetDeadline(time.Now().Add(maxAnswerTime))
+	return in.engine.WriteFrame(framing, &answer)
+}
+
+// Answer answers a query of the application itself.
+func (in *Inspector) Answer(ctx context.Context, q report.Question) (report.Answer, error) {
+	state, err := in.answerState(ctx, q, true)
+	if err != nil {
+		return report.Answer{}, err
+	}
+	return answerIn(state)
+}
+
+func (in *Inspector) cacheEntry(kind answerKind) *cachedAnswer {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.cache[kind] == nil {
+		in.cache[kind] = new(cachedAnswer)
+	}
+	return in.cache[kind]
+}
+
+// answerState returns the state of the ack to a query. local says that the application itself asks.
+func (in *Inspector) answerState(ctx context.Context, q report.Question, local bool) ([]byte, error) {
+	if q.Of != "" && q.Of != in.engine.Self().Name {
+		return in.forward(ctx, q)
+	}
+	if q.Try {
+		in.testPaths()
+	}
+	q.NoValues = q.NoValues || q.Stranger
+	c := in.cacheEntry(answerKind{q.Summary, q.NoValues, q.Stranger, local})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var paths time.Duration
+	in.engine.Read(func(time.Duration, *node.Node) { paths = in.paths.testedAt })
+	if time.Since(c.at) >= reportEvery || q.Try && c.paths != paths {
+		c.state, c.err = in.encodeAnswer(q)
+		c.at, c.paths = time.Now(), paths
+	}
+	return c.state, c.err
+}
+
+// encodeAnswer builds an answer that clients accept. If the member list alone leaves no room, it drops the values, and then the
+// healthy members.
+func (in *Inspector) encodeAnswer(q report.Question) ([]byte, error) {
+	for truncated := false; ; truncated = true {
+		a := in.report(q)
+		a.Truncated = a.Truncated || truncated
+		b, err := json.Marshal(a)
+		if err == nil {
+			err = checkAnswerSize(b)
+		}
+		switch {
+		case err == nil:
+			return fields.Append([]byte{hasAnswer}, b), nil
+		case !errors.Is(err, report.ErrTooLarge) || q.NoValues && q.Summary:
+			return nil, err
+		}
+		q.NoValues, q.Summary = true, q.Summary || q.NoValues
+	}
+}

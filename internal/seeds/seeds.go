@@ -1,0 +1,225 @@
+// Package seeds resolves the addresses at which a node looks for its cluster, and records the result of each join attempt.
+package seeds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
+// ErrSelf is the result of a join attempt that reached the node itself.
+var ErrSelf = errors.New("the address is this node's own")
+
+// Seeds holds the seed names, their addresses, and the result of trying each address. It is safe for concurrent use.
+type Seeds struct {
+	names  func(context.Context) ([]string, error)
+	lookUp func(ctx context.Context, name string) ([]netip.AddrPort, error)
+
+	group sync.WaitGroup // of look-ups
+
+	mu        sync.Mutex       // guards what follows
+	hosts     map[string]*host // by name
+	resolved  chan struct{}    // nil, or closed when a look-up ends
+	refreshed time.Time
+	addrs     []netip.AddrPort
+	nameErr   error                    // why some names have no address
+	tried     map[netip.AddrPort]error // nil: another node has answered; ErrSelf: this one
+	met       bool                     // a push-pull has succeeded, with a seed or another node
+}
+
+// A host is the result of resolving one name.
+type host struct {
+	addrs   []netip.AddrPort
+	err     error
+	pending bool // a look-up is in progress
+}
+
+// New returns the seeds that names lists. lookUp resolves one name.
+func New(names func(context.Context) ([]string, error), lookUp func(context.Context, string) ([]netip.AddrPort, error)) *Seeds {
+	return &Seeds{names: names, lookUp: lookUp, tried: map[netip.AddrPort]error{}}
+}
+
+const (
+	refreshInterval = 30 * time.Second // how long resolved addresses are reused
+	refreshTimeout  = 10 * time.Second // for listing the names, and again for waiting for addresses
+	stragglerWait   = time.Second      // how long to wait for further addresses once there is one
+	// lookUpTimeout bounds one look-up. For each search domain, the OS may ask three name servers twice, for five seconds each time.
+	lookUpTimeout = 5 * time.Minute
+)
+
+// Find returns the seed addresses except self. An address that has led to this node stays, because a load balancer may pick a peer next
+// time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per refreshInterval.
+func (s *Seeds) Find(ctx context.Context, self netip.AddrPort, alone bool) []netip.AddrPort {
+	s.mu.Lock()
+	s.tried[self] = ErrSelf
+	due := alone || s.nameErr != nil || time.Since(s.refreshed) >= refreshInterval
+	s.mu.Unlock()
+	if due {
+		s.refresh(ctx)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.addrs), func(at netip.AddrPort) bool { return at == self })
+}
+
+// refresh lists and resolves the names. A slow look-up continues in the background, and its name keeps its previous addresses meanwhile.
+func (s *Seeds) refresh(ctx context.Context) {
+	listing, cancel := context.WithTimeout(ctx, refreshTimeout)
+	names, nameErr := s.names(listing)
+	cancel()
+	s.mu.Lock()
+	if ctx.Err() != nil { // Wait may have begun
+		s.mu.Unlock()
+		return
+	}
+	hosts := map[string]*host{}
+	for _, name := range names {
+		p := s.hosts[name]
+		if p == nil {
+			p = &host{err: fmt.Errorf("%s: DNS lookup still in progress", name)}
+		}
+		hosts[name] = p
+		if !p.pending {
+			p.pending = true
+			s.group.Add(1)
+			go func() { defer s.group.Done(); s.resolve(ctx, name, p) }()
+		}
+	}
+	s.hosts = hosts
+	s.mu.Unlock()
+	s.awaitLookUps(ctx, hosts)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.addrs = nil
+	for _, name := range names {
+		s.addrs = append(s.addrs, hosts[name].addrs...)
+		nameErr = logs.JoinErrors(nameErr, hosts[name].err)
+	}
+	slices.SortFunc(s.addrs, netip.AddrPort.Compare)
+	s.addrs, s.nameErr, s.refreshed = slices.Compact(s.addrs), nameErr, time.Now()
+	maps.DeleteFunc(s.tried, func(at netip.AddrPort, _ error) bool { return !slices.Contains(s.addrs, at) })
+}
+
+// awaitLookUps waits for the pending look-ups, but only briefly once there is an address to try.
+func (s *Seeds) awaitLookUps(ctx context.Context, hosts map[string]*host) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	var giveUp <-chan time.Time
+	for {
+		s.mu.Lock()
+		pending, found := false, false
+		for _, p := range hosts {
+			pending, found = pending || p.pending, found || len(p.addrs) > 0
+		}
+		if s.resolved == nil {
+			s.resolved = make(chan struct{})
+		}
+		resolved := s.resolved
+		s.mu.Unlock()
+		if found && giveUp == nil {
+			giveUp = time.After(stragglerWait)
+		}
+		if !pending {
+			return
+		}
+		select {
+		case <-resolved:
+		case <-giveUp:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// resolve looks up one name.
+func (s *Seeds) resolve(ctx context.Context, name string, p *host) {
+	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
+	defer cancel()
+	addrs, err := s.lookUp(ctx, name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.pending, p.err = false, err
+	if !isTimeout(err) { // after a timeout, the previous addresses remain the best guess
+		p.addrs = addrs
+	}
+	if s.resolved != nil {
+		close(s.resolved)
+		s.resolved = nil
+	}
+}
+
+// isTimeout reports whether no name server has answered.
+func isTimeout(err error) bool {
+	var timeout interface{ Timeout() bool }
+	return errors.As(err, &timeout) && timeout.Timeout()
+}
+
+// Wait waits for pending look-ups. They end with the context of Find, and none begins after that.
+func (s *Seeds) Wait() {
+	s.mu.Lock() // a concurrent refresh finishes starting its look-ups first
+	group := &s.group
+	s.mu.Unlock()
+	group.Wait()
+}
+
+// Tried records the result of a join attempt: nil if another node responded.
+func (s *Seeds) Tried(at netip.AddrPort, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.met = s.met || err == nil
+	if slices.Contains(s.addrs, at) { // the node also tries addresses that are not seeds
+		s.tried[at] = err
+	}
+}
+
+// An Outcome summarizes the join attempts.
+type Outcome struct {
+	Open   bool  // an address was not tried yet
+	Met    bool  // a push-pull with another node has succeeded
+	Self   bool  // an address is our own
+	Others bool  // an address is not our own
+	Err    error // the failures of look-ups and join attempts
+}
+
+// Outcome summarizes the join attempts so far.
+func (s *Seeds) Outcome() Outcome {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := Outcome{Open: s.refreshed.IsZero(), Met: s.met, Err: s.nameErr}
+	if o.Open {
+		o.Err = errLookingUp
+	}
+	for _, at := range s.addrs {
+		err, tried := s.tried[at]
+		if errors.Is(err, ErrSelf) {
+			o.Self = true
+			continue
+		}
+		o.Others = true
+		var dial *net.OpError
+		switch {
+		case !tried:
+			o.Open, err = true, errNoAnswerYet
+		case err == nil:
+			continue
+		case errors.As(err, &dial):
+			err = dial.Err // the OpError would name the address again
+		}
+		o.Err = logs.JoinErrors(o.Err, fmt.Errorf("%v: %w", at, err))
+	}
+	return o
+}
+
+var (
+	errNoAnswerYet = errors.New("no response yet")
+	errLookingUp   = errors.New("still resolving the seed addresses")
+)
