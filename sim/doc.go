@@ -32,7 +32,8 @@
 // To test an application together with nekton, use package nektontest.
 //
 //	language.go, action.go    commands and their parser
-//	cluster.go, process.go    nodes, processes, pauses, TCP connections
+//	cluster.go, process.go    nodes, processes, TCP connections
+//	pause.go                  paused and stalled processes
 //	expect.go, laws.go        expectations and invariants
 //	random.go, shrink.go      random scenarios and their minimization
 //	story.go, report.go       scenario files, traces and statistics

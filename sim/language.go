@@ -38,6 +38,9 @@ func forms() []form {
 		{text: "poweroff WHO", means: "powers off hosts, which stop responding", do: (*Cluster).doPowerOff},
 		{text: "leave WHO [over TIME]", means: "shuts nodes down gracefully", do: (*Cluster).doLeave},
 		{text: "pause WHO for TIME [every GAP]", means: "pauses processes, as SIGSTOP does", do: (*Cluster).doPause},
+		{text: "stall WHO for TIME [every GAP]",
+			means: "blocks processes in the middle of a probe, as the anomalies of the Lifeguard paper do; their timers expire meanwhile",
+			do:    (*Cluster).doStall},
 		{text: "clock WHO ahead MORE", means: "moves wall clocks forward, or back if MORE is negative", do: (*Cluster).doClock},
 
 		{text: "cut WHO to WHOM [for TIME] [every GAP]", means: "drops all traffic in one direction", do: (*Cluster).doCut},
@@ -278,6 +281,10 @@ func (c *Cluster) doPowerOff(a *Action) error {
 
 func (c *Cluster) doPause(a *Action) error {
 	return c.running(&Action{Who: a.Who}, func(p *process) { p.pause(a.For) })
+}
+
+func (c *Cluster) doStall(a *Action) error {
+	return c.running(&Action{Who: a.Who}, func(p *process) { p.stall(a.For) })
 }
 
 func (c *Cluster) doClock(a *Action) error {

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"syscall"
 	"time"
 
@@ -35,7 +34,8 @@ type process struct {
 	pauses  int
 	paused  time.Duration // when the latest pause began
 	resumed time.Duration // when the latest pause ended
-	inbox   []func()      // what has come during a pause
+	ticking bool          // it is stalled, and its timers still run: see stall
+	inbox   []func()      // what waits for the end of a pause
 	due     time.Duration // when the node wants its Tick
 	wake    time.Duration // when woken is called next
 
@@ -142,10 +142,11 @@ func (p *process) settle() {
 		if len(packet.Data) > 1400 {
 			c.laws.fails("packet size", "%s sends %d bytes", p.name, len(packet.Data))
 		}
-		p.host.Send(packet.To, packet.Data)
 	}
-	for _, d := range ready.Dials {
-		p.dial(d)
+	if p.pauses > 0 {
+		p.holdOutput(ready)
+	} else {
+		p.transmit(ready)
 	}
 	if p.due = ready.Next; p.due < p.wake {
 		p.wake = max(p.due, c.Now())
@@ -153,40 +154,28 @@ func (p *process) settle() {
 	}
 }
 
+// transmit sends the node's packets and opens its connections.
+func (p *process) transmit(ready Ready) {
+	for _, packet := range ready.Packets {
+		p.host.Send(packet.To, packet.Data)
+	}
+	for _, d := range ready.Dials {
+		p.dial(d)
+	}
+}
+
 // woken is called when the node may have something to do. It is also called if the node wants its
 // Tick later by now.
 func (p *process) woken() {
 	now := p.cluster.Now()
-	if now < p.wake || p.pauses > 0 {
+	if now < p.wake || !p.runs() || p.pauses > 0 && !p.ticking {
 		return
 	}
 	p.wake = math.MaxInt64
-	p.do(func(time.Duration) {
-		if p.due <= now {
-			p.node.Tick(now, p.wall())
-		}
-	})
-}
-
-// pause stops the process for a while, as SIGSTOP does: what arrives waits.
-func (p *process) pause(d time.Duration) {
-	p.pauses, p.paused = p.pauses+1, p.cluster.Now()
-	p.cluster.After(d, func() {
-		p.hindered, p.resumed = p.cluster.Now(), p.cluster.Now()
-		if p.pauses--; p.pauses > 0 || !p.runs() {
-			return
-		}
-		waiting := p.inbox
-		p.inbox, p.wake = nil, p.cluster.Now()
-		if p.cluster.rand.IntN(2) == 0 { // the overdue Tick comes first, or what waits in the inbox
-			waiting = slices.Insert(waiting, 0, p.woken)
-		} else {
-			waiting = append(waiting, p.woken)
-		}
-		for _, do := range waiting {
-			do()
-		}
-	})
+	if p.due <= now {
+		p.node.Tick(now, p.wall())
+	}
+	p.settle()
 }
 
 // kill ends the process; its host lives, and refuses connections.

@@ -168,6 +168,7 @@ export const lines = {
   kill: who => `Process ${who} crashes. Its host stays up, closes the process's connections and refuses new ones.`,
   poweroff: who => `The host of ${who} loses power. It stops responding, and closes no connections.`,
   pause: (who, _, time) => `Process ${who} is paused for ${time}. Incoming traffic is queued until it resumes.`,
+  stall: (who, _, time) => `Process ${who} blocks for ${time} when it sends its next ping. Its traffic is queued, and its timers expire.`,
   leave: who => `${who} shuts down gracefully.`,
   cut: (who, _, whom, __, time) => `${lasts(time)}, all traffic from ${who} to ${whom} is dropped. The reverse direction still works.`,
   split: (who, _, whom, __, time) => `${lasts(time)}, all traffic between ${who} and ${whom} is dropped.`,
