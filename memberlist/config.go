@@ -153,8 +153,8 @@ type Config struct {
 	RequireNodeNames bool        // reject addresses that have no node name
 	CIDRsAllowed     []net.IPNet // networks that members may be in, see [ParseCIDRs]; empty allows all
 
-	// Metrics are sent to the global go-metrics sink, with MetricLabels attached. The health score, member counts and
-	// traffic counters are emitted every QueueCheckInterval.
+	// Metrics are sent to the global go-metrics sink, with MetricLabels attached. The health score and the member counts
+	// are emitted every QueueCheckInterval, and the traffic counters every second.
 	MetricLabels       []metrics.Label
 	QueueCheckInterval time.Duration
 

@@ -312,7 +312,7 @@ func TestARoundGetsThroughASingleWriter(t *testing.T) {
 			}))
 			join(t, nodes[i], nodes[0])
 		}
-		time.Sleep(calm / 2) // later, we ask the program less often
+		time.Sleep(5 * time.Second)
 		programs[0].queue.QueueBroadcast(message("hello"))
 		time.Sleep(150 * time.Millisecond)
 		heard := 0

@@ -77,7 +77,7 @@ func Create(conf *Config) (*Memberlist, error) {
 			m.log.Warn("messages were dropped because NotifyMsg is too slow", "dropped", dropped)
 		})
 	}
-	for _, f := range []func(){tell, m.measure, m.selectNodes, m.talk, m.warn} {
+	for _, f := range []func(){tell, m.emitGauges, m.emitTraffic, m.selectNodes, m.talk, m.warn} {
 		m.group.Add(1)
 		go func() { defer m.group.Done(); f() }()
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/go-metrics"
 
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/transport"
 )
 
 // count increments memberlist.msg.alive, .suspect or .dead for a member's state transition.
@@ -24,22 +23,9 @@ func (m *Memberlist) since(what string, began time.Time) {
 	metrics.MeasureSinceWithLabels([]string{"memberlist", what}, began, m.config.MetricLabels)
 }
 
-// measure emits these metrics every QueueCheckInterval, until Shutdown: memberlist.health.score, .node.instances,
-// .udp.sent, .udp.received, .tcp.connect, .tcp.accept and .tcp.sent.
-func (m *Memberlist) measure() {
-	if m.config.QueueCheckInterval <= 0 {
-		return
-	}
-	ticker := time.NewTicker(m.config.QueueCheckInterval)
-	defer ticker.Stop()
-	var before transport.Stats
-	var streamed uint64
-	for {
-		select {
-		case <-ticker.C:
-		case <-m.ended:
-			return
-		}
+// emitGauges emits memberlist.health.score and .node.instances every QueueCheckInterval, until Shutdown.
+func (m *Memberlist) emitGauges() {
+	m.every(m.config.QueueCheckInterval, func() {
 		labels, count := m.config.MetricLabels, map[member.State]int{}
 		m.mu.Lock()
 		for o := range m.core.View().All() {
@@ -51,17 +37,26 @@ func (m *Memberlist) measure() {
 			state := metrics.Label{Name: "node_state", Value: s.String()}
 			metrics.SetGaugeWithLabels([]string{"memberlist", "node", "instances"}, float32(count[s]), append(slices.Clip(labels), state))
 		}
-		now, sent := m.engine.Traffic(), m.engine.SentOnStreams()
-		for _, c := range []struct {
-			way, what string
-			count     uint64
-		}{
-			{"udp", "sent", now.PacketBytesOut - before.PacketBytesOut}, {"udp", "received", now.PacketBytesIn - before.PacketBytesIn},
-			{"tcp", "connect", now.StreamsDialed - before.StreamsDialed}, {"tcp", "accept", now.StreamsAccepted - before.StreamsAccepted},
-			{"tcp", "sent", sent - streamed},
-		} {
-			metrics.IncrCounterWithLabels([]string{"memberlist", c.way, c.what}, float32(c.count), labels)
+	})
+}
+
+// trafficInterval is how often the traffic counters are emitted. memberlist emits them with each packet, so every aggregation interval
+// of a sink has them. That interval is 10 s in serf and Consul.
+const trafficInterval = time.Second
+
+// emitTraffic emits memberlist.udp.sent, .udp.received, .tcp.connect, .tcp.accept and .tcp.sent, until Shutdown. Like memberlist, it
+// does not emit a counter that has not changed.
+func (m *Memberlist) emitTraffic() {
+	keys := [...][2]string{{"udp", "sent"}, {"udp", "received"}, {"tcp", "connect"}, {"tcp", "accept"}, {"tcp", "sent"}}
+	var emitted [len(keys)]uint64
+	m.every(trafficInterval, func() {
+		t := m.engine.Traffic()
+		totals := [len(keys)]uint64{t.PacketBytesOut, t.PacketBytesIn, t.StreamsDialed, t.StreamsAccepted, m.engine.SentOnStreams()}
+		for i, key := range keys {
+			if added := totals[i] - emitted[i]; added > 0 {
+				metrics.IncrCounterWithLabels([]string{"memberlist", key[0], key[1]}, float32(added), m.config.MetricLabels)
+			}
 		}
-		before, streamed = now, sent
-	}
+		emitted = totals
+	})
 }

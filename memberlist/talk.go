@@ -2,32 +2,27 @@ package memberlist
 
 import "time"
 
-const (
-	calm   = 10 * time.Second // after this long without a broadcast,
-	seldom = 3                // poll the Delegate only once per this many intervals, since each poll wakes the process
-)
-
-// talk polls the Delegate for broadcasts every GossipInterval, until Shutdown.
+// talk polls the Delegate for broadcasts every GossipInterval, until Shutdown. The Delegate has no way to announce a broadcast, so
+// polling less often in a quiet cluster would delay the first one.
 func (m *Memberlist) talk() {
-	interval := m.config.GossipInterval
-	if m.config.Delegate == nil || interval <= 0 {
+	if m.config.Delegate != nil {
+		m.every(m.config.GossipInterval, func() { m.engine.Talk() })
+	}
+}
+
+// every calls f once per interval, until Shutdown. It returns at once if the interval is not positive.
+func (m *Memberlist) every(interval time.Duration, f func()) {
+	if interval <= 0 {
 		return
 	}
-	timer := time.NewTimer(interval)
-	defer timer.Stop()
-	for spoke := time.Now(); ; {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
 		select {
-		case <-timer.C:
+		case <-ticker.C:
+			f()
 		case <-m.ended:
 			return
-		}
-		if m.engine.Talk() {
-			spoke = time.Now()
-		}
-		if time.Since(spoke) < calm {
-			timer.Reset(interval)
-		} else {
-			timer.Reset(seldom * interval)
 		}
 	}
 }

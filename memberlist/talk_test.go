@@ -42,3 +42,21 @@ func TestMessagesArePassedOnAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFirstBroadcastInAQuietClusterWaitsOneIntervalAtMost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 200 * time.Millisecond
+		w, sender, receiver := new(wire), newProgram("a"), newProgram("b")
+		a := w.start(t, "a", func(c *Config) { c.Delegate, c.GossipInterval = sender, interval })
+		join(t, w.start(t, "b", receiver.attach), a)
+		for i := range 6 {
+			time.Sleep(time.Minute + time.Duration(i)*70*time.Millisecond)
+			text := fmt.Sprint("news ", i)
+			sender.queue.QueueBroadcast(message(text))
+			time.Sleep(interval + 5*time.Millisecond)
+			if !receiver.has("message " + text) {
+				t.Errorf("%q has not arrived after one GossipInterval", text)
+			}
+		}
+	})
+}

@@ -8,17 +8,8 @@ import (
 
 // warn logs each ongoing problem once a minute, until Shutdown.
 func (m *Memberlist) warn() {
-	const often = 5 * time.Second
-	ticker := time.NewTicker(often)
-	defer ticker.Stop()
-	for w := new(warnings); ; {
-		select {
-		case <-ticker.C:
-			m.look(w)
-		case <-m.ended:
-			return
-		}
-	}
+	w := new(warnings)
+	m.every(5*time.Second, func() { m.look(w) })
 }
 
 // warnings tracks which warnings have been logged.
