@@ -21,7 +21,7 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 	p.Print = c.dialect.Read(p.Print)
 	c.Spoke(p.From, netip.AddrPortFrom(from.Addr(), 0))
 	c.members.Heard(now, p.From)
-	if dead := c.readNews(now, p); dead != "" && !c.cfg.BelieveDeaths && c.cfg.Rules == Nekton { // who believes it would not wait for a refutation
+	if dead := c.readNews(now, p); dead != "" && !c.cfg.BelieveDeaths && c.cfg.Rules == Nekton {
 		c.sendPacket(probe.Peer{Name: p.From, Addr: from}, probe.Message{Name: dead})
 	}
 	if p.Probe.Kind == probe.Ping {
