@@ -40,11 +40,12 @@ type Config struct {
 	WholeTables    bool // a push-pull is one whole table each way, which does not name its cluster, and some come without a reason
 
 	// What programs on memberlist's wire may want:
-	Payloads bool // acks carry what the program says, and all round trips are told
-	Talks    bool // the owner adds to each round of gossip, so that it is due although there is no news
-	ByesWait bool // the departure of a member is told with the next round, so that it does not overtake what the member has said
-	Partners int  // with how many members at a time tables are compared; zero: one
-	Moves    bool // Ready.Rivals also has the claims that other live members are at another address
+	DetectCrashes bool // refused connections count as evidence, as on nekton's own wire protocol
+	Payloads      bool // acks carry what the program says, and all round trips are told
+	Talks         bool // the owner adds to each round of gossip, so that it is due although there is no news
+	ByesWait      bool // the departure of a member is told with the next round, so that it does not overtake what the member has said
+	Partners      int  // with how many members at a time tables are compared; zero: one
+	Moves         bool // Ready.Rivals also has the claims that other live members are at another address
 }
 
 // Rules selects the protocol that a member runs. Its text forms are "swim", "lifeguard" and "nekton".

@@ -27,16 +27,14 @@ type Core struct {
 	selection *dialect.Selection
 	unmet     []Unmet
 	foreign   foreign
+	stalls    stalls
 
 	ready       Ready
 	counts      Stats
 	programNews bool // the program has something to gossip, too
 
-	lastInput             time.Duration
-	lastAnswer            time.Duration // of anybody to a question of ours
-	cutOffSince           time.Duration // if members.CutOff
-	wantedTick            time.Duration
-	stallEnd, stallLength time.Duration
+	lastAnswer  time.Duration // of anybody to a question of ours
+	cutOffSince time.Duration // if members.CutOff
 }
 
 // New makes a member that knows nobody else.
@@ -52,7 +50,7 @@ func New(cfg Config) *Core {
 		cfg.Confirmations = -1
 	}
 	c := &Core{
-		cfg: cfg, dialect: between,
+		cfg: cfg, dialect: between, stalls: stalls{wakeAt: member.Never},
 		members: member.New(member.Config{
 			Rules:         cfg.Rules,
 			ProbeInterval: cfg.ProbeInterval, SuspicionMult: cfg.SuspicionMult, ForgivenPause: cfg.ForgivenPause,
@@ -77,7 +75,7 @@ func New(cfg Config) *Core {
 // Ready moves what there is to do since the last call into r. more says that the application has
 // something to tell, so that rounds of gossip are due although the core has no news.
 func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	c.handleOutcome(now, c.probes.Meet(now, c.view)) // when all that has just come is in line
 	*r, c.ready = c.ready, Ready{
 		Packets: Reuse(r.Packets), Dials: Reuse(r.Dials), Changes: Reuse(r.Changes), Rivals: Reuse(r.Rivals), Pings: Reuse(r.Pings),
@@ -93,8 +91,8 @@ func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
 	if c.view.Others() > 0 && c.cfg.Rules == Nekton {
 		next = min(next, c.reach.next(c.cfg.ProbeInterval))
 	}
-	c.wantedTick = max(next, now)
-	r.Next = c.wantedTick
+	c.stalls.wakeAt = max(next, now)
+	r.Next = c.stalls.wakeAt
 }
 
 // Reuse returns an empty slice in the memory of s, unless that is more than is needed most of the time.
@@ -107,7 +105,7 @@ func Reuse[T any](s []T) []T {
 
 // Tick does what is due. wall is the wall clock.
 func (c *Core) Tick(now time.Duration, wall time.Duration) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	c.handleChanges(now, c.members.Expire(now)...)
 	c.handleOutcome(now, c.probes.Tick(now, wall, c.view))
 	c.seekReach(now)
@@ -117,25 +115,6 @@ func (c *Core) Tick(now time.Duration, wall time.Duration) {
 		c.seekLost(now, wall)
 	}
 }
-
-// forgiveStall gives others more time if our process stood still, because their packets still wait in the socket. It moves
-// all times of probes and suspicions. So each input calls it first, before it sets new ones.
-func (c *Core) forgiveStall(now time.Duration) {
-	if now-c.wantedTick > c.cfg.ProbeTimeout {
-		stall := now - c.lastInput
-		c.stallEnd, c.stallLength = now, stall
-		if c.cfg.Rules == Nekton {
-			c.members.Forgive(now, stall)
-			c.probes.Forgive(now, stall)
-		}
-		c.reach.pinged = min(now, c.reach.pinged+stall)
-		c.wantedTick = now
-	}
-	c.lastInput = now
-}
-
-// LastStall returns when this process last resumed after a stall, and how long it had been stalled. Both are zero if there was none.
-func (c *Core) LastStall() (end, length time.Duration) { return c.stallEnd, c.stallLength }
 
 // hasLeft reports whether we have left, or lost our name to another process.
 func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }

@@ -45,7 +45,7 @@ func (c *Core) StreamStays(now time.Duration, name string) {
 // Outlived tells a member that we are still running, although the idle connection between us has ended or is about to. The message is
 // a ping with the sequence number of the one that opened the connection. The receiver then disregards that connection's FIN.
 func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	if m := c.view.Get(name); m.State.Live() && !c.hasLeft() {
 		c.sendPacket(probe.Peer{Name: name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: seq, Name: name})
 	}
@@ -53,7 +53,7 @@ func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
 
 // StreamEnded says that a member has closed its idle connection with FIN, and has not said that it has outlived it. It is probed.
 func (c *Core) StreamEnded(now time.Duration, name string) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	if m := c.view.Get(name); m.State.Live() && !c.members.CutOff && !c.hasLeft() && c.cfg.Rules == Nekton {
 		c.handleOutcome(now, c.probes.Ask(now, m, probe.StreamEnded))
 	}

@@ -51,7 +51,7 @@ func (c *Core) ackFrame(ping *Frame) Frame {
 // answer, whose kind is 0 if there is none. ok is false if the frame makes no sense there, and was not
 // taken.
 func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok bool) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	c.completeFrame(dial, f)
 	if f.Kind.asks() != (dial == nil) {
 		return answer, false // only the side that has opened the stream asks
@@ -154,7 +154,7 @@ func (c *Core) mergeTable(now time.Duration, dial *Dial, f *Frame) {
 
 // Refused says that nothing listens where a stream of ours was to go.
 func (c *Core) Refused(now time.Duration, dial *Dial) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	if dial.First.Kind == FramePing {
 		if c.view.Get(dial.First.Name).Addr == dial.To { // another host may have refused elsewhere
 			c.noteRefusal(now, dial.First.Name)

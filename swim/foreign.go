@@ -29,7 +29,7 @@ func (c *Core) isTrustedSeed(addr netip.AddrPort) bool {
 		return false
 	}
 	m := c.view.Get(c.view.Whose(addr))
-	return m.State == member.Unknown || !m.State.Live() && c.lastInput >= m.Since+staleSeed
+	return m.State == member.Unknown || !m.State.Live() && c.stalls.lastInput >= m.Since+staleSeed
 }
 
 // knows reports whether the member list has the process of a claim, in any state.

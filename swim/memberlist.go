@@ -16,7 +16,7 @@ func (cfg *Config) speakMemberlist() *dialect.Dialect {
 	}
 	cfg.Self.Stamp = dialect.Stamp(cfg.Self.Stamp.Life)
 	cfg.Confirmations = cmp.Or(max(0, cfg.SuspicionMult-2), -1)
-	cfg.IgnoreRefusals, cfg.BelieveDeaths, cfg.GossipAll, cfg.WholeTables, cfg.Moves = true, true, true, true, true
+	cfg.IgnoreRefusals, cfg.BelieveDeaths, cfg.GossipAll, cfg.WholeTables, cfg.Moves = !cfg.DetectCrashes, true, true, true, true
 	return dialect.New(cfg.Rand, cfg.Payloads)
 }
 

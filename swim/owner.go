@@ -32,12 +32,17 @@ type Stats struct {
 	FalseAlarms int           // suspects that have refuted
 	Full        int           // claims of newcomers who were not listed, since there were MaxMembers
 	Foreign     int           // push-pulls that a process of another cluster has answered at the address of a member
+
+	// AnswerTimes is a histogram of the round trips in Answers. Element i counts those of at most 125 µs × 2^i that are in no earlier
+	// element, and the last counts all longer ones.
+	AnswerTimes [18]uint64
 }
 
 // Stats returns the counts.
 func (c *Core) Stats() Stats {
 	s := c.counts
 	s.Answers, s.AnswerTime = c.probes.Answers()
+	s.AnswerTimes = c.probes.AnswerTimes()
 	return s
 }
 
@@ -60,8 +65,8 @@ func (c *Core) Repeat(name string) {
 // Hurry says that there was no room for all that the application has to tell. It returns when there is.
 func (c *Core) Hurry(now time.Duration) time.Duration {
 	c.rounds.Hurry(now)
-	c.wantedTick = min(c.wantedTick, max(now, c.rounds.Next()))
-	return c.wantedTick
+	c.stalls.wakeAt = min(c.stalls.wakeAt, max(now, c.rounds.Next()))
+	return c.stalls.wakeAt
 }
 
 // Publish notes a hash of what a member publishes now.
@@ -81,7 +86,7 @@ func (c *Core) Meeting() bool { return c.probes.Meeting() }
 // Reached notes at which address a stream has reached us; see member.Table.Move. If others answer, and have not pinged
 // us for ten periods, they do not find us: the host has another address now.
 func (c *Core) Reached(now time.Duration, at netip.Addr) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	lost := c.members.Astray() || !c.members.CutOff && c.view.Others() > 0 && now-c.reach.pinged > 10*c.cfg.ProbeInterval
 	c.handleChanges(now, c.members.Move(now, at, lost))
 }

@@ -11,7 +11,7 @@ import (
 
 // Receive takes a packet.
 func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
-	c.forgiveStall(now)
+	c.noteInput(now)
 	if to := p.ReplyTo; to.IsValid() && (to.Addr() == from.Addr() || c.view.Whose(to) != "") {
 		from = to // so that no packet can make us send to a stranger
 	}
@@ -154,7 +154,7 @@ func (c *Core) sendPacket(to probe.Peer, msg probe.Message) {
 		c.addClaim(p, &self.Claim, 0) // the owner adds our values
 		return
 	}
-	if msg.Kind != 0 && (c.cfg.GossipAll || c.rounds.Due(c.lastInput)) {
+	if msg.Kind != 0 && (c.cfg.GossipAll || c.rounds.Due(c.stalls.lastInput)) {
 		// Pings and acks would use up the news before a round of gossip has brought it to all. So while one is due, they only
 		// say what is new about us.
 		if self := c.view.Self(); c.news.Has(self.Name) {

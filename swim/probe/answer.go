@@ -2,6 +2,7 @@ package probe
 
 import (
 	"bytes"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -124,6 +125,7 @@ func (p *Prober) settleAck(now time.Duration, from Peer, ack Message, view membe
 		if ack.Kind == Ack && q.asked == 1 && !q.indirect {
 			v.Took, v.Payload = now-q.start, bytes.Clone(ack.Payload)
 			p.acks, p.took = p.acks+1, p.took+v.Took
+			p.ackTimes[min(bits.Len64(uint64(max(v.Took-1, 0)/(125*time.Microsecond))), len(p.ackTimes)-1)]++
 			if q.why.asksOthers() && !timed {
 				p.noteRoundTrip(q.member.Name, v.Took)
 			}

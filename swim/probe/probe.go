@@ -39,6 +39,7 @@ type Prober struct {
 	meets     int // how many of the probes are of strangers
 	strangers strangers
 	out       Outcome
+	ackTimes  [18]uint64
 	acks      int           // answers to our first ping
 	took      time.Duration // all their round trips together
 
@@ -104,6 +105,9 @@ func (p *Prober) Meeting() bool { return p.meets+p.strangers.line.len > 0 }
 
 // Answers is how many members have answered our first ping, and how long that took together.
 func (p *Prober) Answers() (count int, took time.Duration) { return p.acks, p.took }
+
+// AnswerTimes returns a histogram of the round trips in Answers: see swim.Stats.
+func (p *Prober) AnswerTimes() [18]uint64 { return p.ackTimes }
 
 // RoundTrip is how long a member takes to answer; 0: it was never measured.
 func (p *Prober) RoundTrip(name string) time.Duration { return p.rtt[name].smoothed }

@@ -1,0 +1,46 @@
+package swim
+
+import "time"
+
+// stalls is the extension that compensates for pauses of the local process (GC, SIGSTOP, VM freeze). After a pause, all timers have
+// expired while the acks and refutations still wait in the socket. Without it, a paused node declares healthy members dead.
+type stalls struct {
+	lastInput   time.Duration
+	wakeAt      time.Duration    // the Ready.Next that the caller was given
+	end, length time.Duration    // of the latest stall
+	minute      time.Duration    // the start of the minute of worst[0]
+	worst       [2]time.Duration // the largest delay behind wakeAt, in that minute and in the one before
+}
+
+// noteInput detects a stall, and postpones all probes and suspicions by its length. Each input calls it before it sets any timer.
+func (c *Core) noteInput(now time.Duration) {
+	s := &c.stalls
+	s.rotate(now)
+	s.worst[0] = max(s.worst[0], now-s.wakeAt)
+	if now-s.wakeAt > c.cfg.ProbeTimeout {
+		s.end, s.length, s.wakeAt = now, now-s.lastInput, now
+		c.reach.pinged = min(now, c.reach.pinged+s.length)
+		if c.cfg.Rules == Nekton {
+			c.members.Forgive(now, s.length)
+			c.probes.Forgive(now, s.length)
+		}
+	}
+	s.lastInput = now
+}
+
+func (s *stalls) rotate(now time.Duration) {
+	if now >= s.minute+2*time.Minute {
+		s.minute, s.worst = now, [2]time.Duration{}
+	} else if now >= s.minute+time.Minute {
+		s.minute, s.worst = now, [2]time.Duration{0, s.worst[0]}
+	}
+}
+
+// LastStall returns when this process last resumed after a stall, and how long it had been stalled. Both are zero if there was none.
+func (c *Core) LastStall() (end, length time.Duration) { return c.stalls.end, c.stalls.length }
+
+// WorstDelay returns the longest time by which an input came after Ready.Next, within the last one to two minutes.
+func (c *Core) WorstDelay(now time.Duration) time.Duration {
+	c.stalls.rotate(now)
+	return max(c.stalls.worst[0], c.stalls.worst[1])
+}
