@@ -26,8 +26,8 @@ var extremes = map[string]string{
 	"TIME": "0s 1ns 1us 300ms 1s 5s 1m 1h 9000h 2562047h -1s -2562047h", "SHARE": "0% 5% 100% NaN% 33.3333333% 1e-300%",
 	"NUMBER": "0 1 3000 -1 9223372036854775807 -9223372036854775808", "STATE": "alive suspect listed dead left unknown gone",
 	"NAME": "packets streams events lies replays strangers ProbeInterval ProbeTimeout GossipInterval PushPullInterval SuspicionMult " +
-		"Values Memberlist Domains",
-	"VALUE": "on off 0 1 -1 9223372036854775807 0s 1ns 1us 1ms 1s 9000h 2562047h -1s",
+		"Values Memberlist Domains Rules",
+	"VALUE": "on off 0 1 -1 9223372036854775807 0s 1ns 1us 1ms 1s 9000h 2562047h -1s swim lifeguard",
 }
 
 // madeUp returns a line of any kind with such words.

@@ -57,9 +57,10 @@ type idle struct {
 // newNode starts a node of package node.
 func newNode(s setup) (Node, error) {
 	protocol := node.Protocol(s.GossipIntervals)
-	protocol.ForgivenPause = s.ForgivenPause
+	protocol.Rules, protocol.ForgivenPause = s.Rules, s.ForgivenPause
 	n, err := node.New(node.Config{
-		Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{}, NoIdleStreams: s.NoIdleStreams,
+		Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{},
+		NoIdleStreams: s.NoIdleStreams || s.Rules != swim.Nekton,
 	})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -15,6 +16,8 @@ import (
 // only delays the status of package gossip, and has no effect on nekton.Node.InMajority.
 type Settings struct {
 	types.GossipIntervals
+	// Rules selects plain SWIM, Lifeguard or, if zero, nekton with all its extensions.
+	Rules swim.Rules
 	// Cluster is the cluster ID. Nodes with a different ID are rejected.
 	Cluster string
 	// Memberlist selects memberlist's wire protocol.
@@ -71,6 +74,8 @@ func (s *Settings) set(name, value string) error {
 			return fmt.Errorf("%s is %v, which is too short: the run would never end", name, d)
 		}
 		field.SetInt(int64(d))
+	case swim.Rules:
+		err = s.Rules.UnmarshalText([]byte(value))
 	case string:
 		field.SetString(value)
 	case int:
