@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// ErrNoAnswer means that nobody of that name has answered a ping.
+var ErrNoAnswer = errors.New("no response")
+
+// Ping measures how long the member of that name takes to answer at an address.
+func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (time.Duration, error) {
+	answer, began := make(chan probe.Verdict, 1), time.Now()
+	e.Do(func(now time.Duration, n *node.Node) {
+		if e.closed || n.Ping(now, name, addr) != nil {
+			close(answer)
+			return
+		}
+		to := probe.Peer{Name: name, Addr: addr}
+		e.pings[to] = append(e.pings[to], answer)
+	})
+	select {
+	case v, open := <-answer:
+		switch {
+		case !open:
+			return 0, net.ErrClosed
+		case !v.Alive:
+			return 0, ErrNoAnswer
+		case v.Took > 0:
+			return v.Took, nil
+		}
+		return max(1, time.Since(began)), nil // it did not answer our first ping
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
+	}
+}
