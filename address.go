@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -127,72 +127,24 @@ func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool
 	return addrs[0], true, nil
 }
 
-// locate tracks this node's address, which may change while it runs. It checks periodically, and at once when peers suspect the
-// node. located is false until Config.Advertise has resolved.
-func (n *Node) locate(bound netip.AddrPort, located bool) {
-	host, _, _ := net.SplitHostPort(withPort(n.config.Advertise, defaultPort))
-	_, literal := netip.ParseAddr(host)
-	named := literal != nil && host != "" && resolver(n.config.Network) != nil
-	if !named && !bound.Addr().IsUnspecified() {
-		return // it cannot change
-	}
-	for first := true; ; first = false {
-		n.lookAtHost(bound)
-		if named && !(first && located) {
-			located = n.lookUpSelf(withPort(n.config.Advertise, fmt.Sprint(bound.Port()))) || located
-		}
-		select {
-		case <-time.After(soon): // limits the rate, however often peers suspect the node
-		case <-n.ctx.Done():
-			return
-		}
-		look := time.NewTimer(later)
-		for end := time.After(later); located; {
-			wait := n.pingOverdue()
-			if wait <= 0 { // the address may have changed: find out before peers declare the node failed
-				n.lookAtHost(bound)
-				wait = soon
-			}
-			look.Reset(wait)
-			select {
-			case <-look.C:
-				continue
-			case <-end:
-			case <-n.doubted:
-			case <-n.ctx.Done():
-				return
-			}
-			break
-		}
-	}
-}
-
-// lookAtHost tells the protocol the host's current addresses, if the node is bound to the wildcard address.
-func (n *Node) lookAtHost(bound netip.AddrPort) {
+// addressSources returns where the engine can look for this node's address, which may change while it runs.
+func (n *Node) addressSources(bound netip.AddrPort, located bool) engine.AddressSources {
+	sources := engine.AddressSources{Resolved: located}
 	if bound.Addr().IsUnspecified() {
-		has := addrsOf(n.config.Network, bound)
-		n.engine.Do(func(now time.Duration, node *node.Node) { node.Core().Host(now, has) })
+		sources.Interfaces = func() []netip.AddrPort { return addrsOf(n.config.Network, bound) }
 	}
-}
-
-// pingOverdue returns the time until an incoming probe is overdue. Some peer probes this node in every protocol period.
-func (n *Node) pingOverdue() (wait time.Duration) {
-	period := n.config.Timing.protocol().ProbeInterval
-	n.engine.Do(func(now time.Duration, node *node.Node) { wait = node.Core().Pinged() + period*5/4 - now })
-	return wait
-}
-
-// lookUpSelf resolves Config.Advertise again, and advertises the new address if it has changed. It reports whether the name
-// resolved.
-func (n *Node) lookUpSelf(name string) bool {
-	ctx, cancel := context.WithTimeout(n.ctx, later)
-	defer cancel()
-	addrs, err := n.lookUp(ctx, name)
-	if self, _ := n.Member(n.name); err != nil || slices.Contains(addrs, self.Addr) {
-		return err == nil
+	name := withPort(n.config.Advertise, fmt.Sprint(bound.Port()))
+	host, _, _ := net.SplitHostPort(name)
+	if _, literal := netip.ParseAddr(host); literal != nil && host != "" && resolver(n.config.Network) != nil {
+		sources.Resolve = func(ctx context.Context) (netip.AddrPort, error) {
+			addrs, err := n.lookUp(ctx, name)
+			if self, _ := n.Member(n.name); err != nil || slices.Contains(addrs, self.Addr) {
+				return netip.AddrPort{}, err
+			}
+			return addrs[0], nil
+		}
 	}
-	n.engine.Do(func(now time.Duration, node *node.Node) { node.Core().Relocate(now, addrs[0]) })
-	return true
+	return sources
 }
 
 // addrsOf lists the host's addresses that a wildcard listener covers. A Network can supply them through InterfaceAddrs.

@@ -22,12 +22,6 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
 				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
 			}
-			if m.Name == n.name && e.Change.Was > member.Alive {
-				select {
-				case n.doubted <- struct{}{}:
-				default:
-				}
-			}
 			if e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
 				n.cluster.restarted(m.Name, e.Left)
 			}

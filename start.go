@@ -48,7 +48,6 @@ func start(c Config) (*Node, error) {
 			applicationTraffic: newInflight(applicationShared, applicationLimit),
 			internalTraffic:    newInflight(internalShared, internalLimit),
 		},
-		doubted: make(chan struct{}, 1),
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
@@ -124,7 +123,7 @@ func (n *Node) run(t transport.Transport) error {
 	n.mu.Lock() // a process with the same name can stop this node as soon as it runs, and stop must find all goroutines started
 	defer n.mu.Unlock()
 	n.engine.Run()
-	n.spawn(func() { n.locate(t.LocalAddr(), located) })
+	n.spawn(func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
 	n.spawn(n.look)
 	n.spawn(n.warn)
 	if n.config.Check != nil {

@@ -63,8 +63,9 @@ type Engine struct {
 	streams *transport.Streams
 	began   time.Time
 	group   sync.WaitGroup
-	outputs sync.Pool // of *output
-	guest   bool      // the sockets are those of another engine
+	outputs sync.Pool     // of *output
+	accused chan struct{} // signaled when peers have suspected this node or declared it failed
+	guest   bool          // the sockets are those of another engine
 
 	mu       *sync.Mutex // guards node, and what follows
 	node     *node.Node
@@ -116,7 +117,7 @@ func (e *Engine) open() {
 	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
 	e.rejected, e.refusals = map[string]uint64{}, map[string]report.Refusal{}
-	e.idle = map[int]net.Conn{}
+	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)
 	e.mu.Lock()
 	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets it
 	e.mu.Unlock()

@@ -10,7 +10,6 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // An output is what the node wants done after one input, and the memory to do it in.
@@ -67,16 +66,7 @@ func (e *Engine) collect(now time.Duration, out *output) {
 	e.events = e.node.Ready(now, &out.ready, e.events[:0])
 	e.updateJoining()
 	for i := range e.events {
-		if e.cfg.Inspector != nil {
-			e.cfg.Inspector.NoteEvent(e.node, &e.events[i])
-		}
-		if v := e.events[i].Ping; e.events[i].Kind == node.Pinged {
-			to := probe.Peer{Name: v.Member.Name, Addr: v.Member.Addr}
-			for _, answer := range e.pings[to] {
-				answer <- *v
-			}
-			delete(e.pings, to)
-		}
+		e.noteEvent(&e.events[i])
 	}
 	if len(e.events) > 0 {
 		e.cfg.Follow(now, e.node, e.events)
@@ -89,6 +79,19 @@ func (e *Engine) collect(now time.Duration, out *output) {
 	if out.ready.Next != e.wake {
 		e.wake = out.ready.Next
 		e.timer.Reset(max(0, e.wake-now))
+	}
+}
+
+// noteEvent passes an event to the engine's own observers.
+func (e *Engine) noteEvent(event *node.Event) {
+	if e.cfg.Inspector != nil {
+		e.cfg.Inspector.NoteEvent(e.node, event)
+	}
+	switch event.Kind {
+	case node.Changed:
+		e.noteAccusation(&event.Change)
+	case node.Pinged:
+		e.notePingResult(event.Ping)
 	}
 }
 

@@ -40,3 +40,12 @@ func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (ti
 		return 0, context.Cause(ctx)
 	}
 }
+
+// notePingResult wakes the callers of Ping that wait for a result. It is called with the lock held.
+func (e *Engine) notePingResult(v *probe.Verdict) {
+	to := probe.Peer{Name: v.Member.Name, Addr: v.Member.Addr}
+	for _, answer := range e.pings[to] {
+		answer <- *v
+	}
+	delete(e.pings, to)
+}

@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// AddressSources say where a node's own address comes from. The functions are called without any lock.
+type AddressSources struct {
+	// Interfaces lists the host's addresses. It is nil unless the node listens on the wildcard address.
+	Interfaces func() []netip.AddrPort
+	// Resolve looks up the advertised hostname, and returns its address if that has changed. It is nil without such a name.
+	Resolve func(context.Context) (netip.AddrPort, error)
+	// Resolved is false if the hostname did not resolve at the start.
+	Resolved bool
+}
+
+const (
+	minAddressCheck = time.Second      // between checks of the own address, however often peers suspect the node
+	maxAddressCheck = 30 * time.Second // between checks while all is well; also the timeout of a look-up
+)
+
+// WatchAddress tracks the node's own address until ctx ends. It checks periodically, and at once when peers suspect the node.
+func (e *Engine) WatchAddress(ctx context.Context, from AddressSources) {
+	if from.Interfaces == nil && from.Resolve == nil {
+		return // the address cannot change
+	}
+	for first := true; ctx.Err() == nil; first = false {
+		e.checkInterfaces(from)
+		if from.Resolve != nil && !(first && from.Resolved) {
+			from.Resolved = e.checkHostname(ctx, from) || from.Resolved
+		}
+		select {
+		case <-time.After(minAddressCheck):
+		case <-ctx.Done():
+		}
+		if from.Resolved {
+			e.awaitAddressCheck(ctx, from)
+		}
+	}
+}
+
+// awaitAddressCheck waits until the next full check is due. Some peer probes this node in every protocol period, so when a probe is
+// overdue, it checks the interfaces before peers declare the node failed.
+func (e *Engine) awaitAddressCheck(ctx context.Context, from AddressSources) {
+	for due := time.After(maxAddressCheck); ; {
+		var wait time.Duration
+		e.Read(func(now time.Duration, n *node.Node) { wait = n.Core().Pinged() + n.Protocol().ProbeInterval*5/4 - now })
+		if wait <= 0 {
+			e.checkInterfaces(from)
+			wait = minAddressCheck
+		}
+		select {
+		case <-time.After(wait):
+			continue
+		case <-due:
+		case <-e.accused:
+		case <-ctx.Done():
+		}
+		return
+	}
+}
+
+// noteAccusation wakes WatchAddress if the node has just refuted a suspicion or failure. It is called with the lock held.
+func (e *Engine) noteAccusation(c *member.Change) {
+	if c.Was > member.Alive && c.Member.Name == e.node.Core().View().Self().Name {
+		select {
+		case e.accused <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (e *Engine) checkInterfaces(from AddressSources) {
+	if from.Interfaces != nil {
+		addrs := from.Interfaces()
+		e.Do(func(now time.Duration, n *node.Node) { n.Core().Host(now, addrs) })
+	}
+}
+
+// checkHostname advertises the hostname's address if it has changed, and reports whether the name resolved.
+func (e *Engine) checkHostname(ctx context.Context, from AddressSources) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxAddressCheck)
+	defer cancel()
+	addr, err := from.Resolve(ctx)
+	if addr.IsValid() {
+		e.Do(func(now time.Duration, n *node.Node) { n.Core().Relocate(now, addr) })
+	}
+	return err == nil
+}
