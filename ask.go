@@ -29,7 +29,8 @@ import (
 // Each request uses a TCP connection of its own. Up to 128 requests for one topic at one member are outstanding at a time, and further
 // ones wait in order. A dead or slow member does not delay requests to other members. Topics that begin with "nekton/" are reserved
 // for nekton's own packages, and have separate capacity.
-func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) ([]byte, error) {
+func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
+	defer n.asks.count(topic, time.Now(), &err)
 	text, err := pack(topic, body, MaxMessage)
 	if err == nil {
 		err = n.closed()

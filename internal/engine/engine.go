@@ -156,6 +156,9 @@ func (e *Engine) Traffic() transport.Stats { return e.cfg.Transport.Stats() }
 // SentOnStreams is how many bytes went out on streams.
 func (e *Engine) SentOnStreams() uint64 { return e.streams.Sent() }
 
+// ReceivedOnStreams returns the number of bytes received over TCP.
+func (e *Engine) ReceivedOnStreams() uint64 { return e.streams.Received() }
+
 // Leave tells the others that the node leaves. It waits until some have heard it and the node's own messages are sent, or no
 // other member is left, or ctx ends. It returns how many have heard it, and how many may be alive and have not.
 func (e *Engine) Leave(ctx context.Context) (heard, missed int) {
