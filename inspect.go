@@ -13,6 +13,7 @@ import (
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -118,7 +119,7 @@ func ReaderKeys(keys ...[]byte) (readers [][]byte) {
 
 // queryClient returns a client that dials through c.Network.
 func (c *Config) queryClient(layer seal.Layer) *inspect.Client {
-	client := &inspect.Client{Dial: new(net.Dialer).DialContext, Layer: layer, Cluster: c.Cluster}
+	client := &inspect.Client{Dial: new(net.Dialer).DialContext, Layer: layer, Wire: wirev2.New(c.Cluster)}
 	if c.Network != nil {
 		client.Dial = c.Network.Dial
 	}

@@ -15,8 +15,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// ErrAnother means that a message has reached another process than the one that was meant, and was not handled. Nodes of
-// the first release say it in the same words.
+// ErrAnother means that a request reached another process than the intended one, and was not handled. Released nodes send the same text.
 var ErrAnother = errors.New("another process has that name now")
 
 // An UnsentError means that a request was not written completely, so the peer cannot have handled it.
@@ -25,9 +24,9 @@ type UnsentError struct{ Err error }
 func (e *UnsentError) Error() string { return e.Err.Error() }
 func (e *UnsentError) Unwrap() error { return e.Err }
 
-// Ask sends a message to a member, and waits for the answer. The error is a *RefusedError if the program has answered with
-// an error, and ErrAnother or an *UnsentError if the message was not handled. On memberlist's wire there is no answer, and the other
-// side hangs up when it has taken the message.
+// Ask sends a request to a member, and waits for the response. The error is a *RefusedError if the handler returned an error, and
+// ErrAnother or an *UnsentError if the request was not handled. On memberlist's wire protocol there is no response: the peer closes the
+// connection once it has the message.
 func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text []byte) (answer []byte, err error) {
 	f := swim.Frame{Kind: swim.FrameMessage, Name: name, State: text}
 	e.Do(func(_ time.Duration, n *node.Node) {
@@ -35,7 +34,7 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 		f.From.Claim, f.Life = view.Self().Claim, view.Get(name).Stamp.Life
 	})
 	sent := false
-	err = e.begin(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f, func(_ *transport.Stream, framing seal.Framing) error {
+	err = e.openStream(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f, func(_ *transport.Stream, framing seal.Framing) error {
 		sent = true
 		b, err := framing.Next()
 		if e.cfg.Wire.Memberlist() && err == io.EOF {
@@ -62,13 +61,13 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 	return answer, err
 }
 
-// answer returns the answer of the program to a message, and that of the node to any other frame.
-func (e *Engine) answer(s *transport.Stream, f *swim.Frame) (answer swim.Frame, more bool) {
+// answerFrame returns the application's response to a request, and the node's answer to any other frame.
+func (e *Engine) answerFrame(s *transport.Stream, f *swim.Frame) (answer swim.Frame, more bool) {
 	if f.Kind != swim.FrameMessage {
-		return e.frame(s, nil, f)
+		return e.deliverFrame(s, nil, f)
 	}
 	if us := e.Self(); !e.cfg.Wire.Memberlist() && (f.Name != us.Name || f.Life != us.Stamp.Life) {
-		e.reject(anotherProcess, s.Peer()) // or recorded, and sent again
+		e.reject(reasonProcess, s.Peer()) // or the request is a replay
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}, false
 	}
 	if !e.cfg.Wire.Memberlist() { // Answer limits the requests that wait, and rejects the rest with a reason
@@ -76,7 +75,7 @@ func (e *Engine) answer(s *transport.Stream, f *swim.Frame) (answer swim.Frame, 
 	}
 	text, err := e.cfg.Answer(f.From.Name, f.State)
 	if e.cfg.Wire.Memberlist() || err == net.ErrClosed {
-		return swim.Frame{}, false // there are no answers, or the program has ended the node
+		return swim.Frame{}, false // memberlist has no responses, or the node is closing
 	}
 	if err != nil {
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}, false

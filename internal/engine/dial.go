@@ -19,32 +19,32 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A RefusedError means that another node has answered, and refuses us.
+// A RefusedError means that the peer responded with a refusal.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "refused: " + e.Reason }
 
-// maxPings is how many streams may carry pings at a time. The rest stays free for everything else, even if
-// somebody invents many members that never answer.
-const maxPings = 32
+// maxTCPPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots.
+const maxTCPPings = 32
 
-// dial opens a stream that the node wants. A probe can do without.
+// dial opens a connection for the node, in the background. A ping may be skipped, because the probe also runs over UDP.
 func (e *Engine) dial(d swim.Dial) {
-	end := func(err error) { e.dialed(&d, err) }
+	end := func(err error) { e.endDial(&d, err) }
 	if d.First.Kind == swim.FramePing && d.First.Idle == 0 {
 		if e.cfg.Dials != nil && !e.cfg.Dials(d.First.Name) {
 			return
 		}
-		if e.dialling.Add(1) > maxPings {
-			e.dialling.Add(-1)
+		open := e.tcpPings.Add(1)
+		if open > maxTCPPings {
+			e.tcpPings.Add(-1)
 			return
 		}
-		end = func(err error) { e.dialling.Add(-1); e.dialed(&d, err) }
+		end = func(err error) { e.tcpPings.Add(-1); e.endDial(&d, err) }
 	}
 	run := func() {
-		err := e.converse(context.Background(), &d)
+		err := e.runDial(context.Background(), &d)
 		if d.First.Kind == swim.FramePing && transport.IsHangUp(err) && !e.cfg.Wire.Memberlist() {
-			err = e.converse(context.Background(), &d) // a process that ends closes its port last, and refuses only then
+			err = e.runDial(context.Background(), &d) // an exiting process closes its listener last
 		}
 		end(err)
 	}
@@ -53,8 +53,8 @@ func (e *Engine) dial(d swim.Dial) {
 	}
 }
 
-// Join compares tables with the node at an address. It then waits until the members that are new to us
-// have answered, or have failed to. The name may be empty.
+// Join runs a push-pull with the node at an address, whose name may be empty. It then waits until the newly learned members have acked
+// their verification ping, or failed to.
 func (e *Engine) Join(ctx context.Context, name string, addr netip.AddrPort) error {
 	d := swim.Dial{To: addr}
 	e.input(func(_ time.Duration, n *node.Node) {
@@ -65,7 +65,7 @@ func (e *Engine) Join(ctx context.Context, name string, addr netip.AddrPort) err
 	if d.First.Kind == 0 {
 		return net.ErrClosed
 	}
-	if err := e.converse(ctx, &d); err != nil {
+	if err := e.runDial(ctx, &d); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.streams.Limits().Timeout)
@@ -74,16 +74,16 @@ func (e *Engine) Join(ctx context.Context, name string, addr netip.AddrPort) err
 	return nil
 }
 
-// dialed takes in how a stream of ours has ended.
-func (e *Engine) dialed(d *swim.Dial, err error) {
+// endDial reports the end of an outbound connection to the node and to Config.Tried.
+func (e *Engine) endDial(d *swim.Dial, err error) {
 	if errors.Is(err, net.ErrClosed) {
 		return
 	}
 	if d.First.Kind != swim.FramePing && e.cfg.Tried != nil {
 		e.cfg.Tried(d.To, err)
 	}
-	if errors.Is(err, errStuck) {
-		e.complain(d.To)
+	if errors.Is(err, errStalled) {
+		e.warnOfStall(d.To)
 	}
 	e.input(func(now time.Duration, n *node.Node) { // also without an error, since a caller of Until may wait for it
 		if err != nil {
@@ -92,19 +92,19 @@ func (e *Engine) dialed(d *swim.Dial, err error) {
 	})
 }
 
-// converse opens a stream that the node wants, and goes on as the node says.
-func (e *Engine) converse(ctx context.Context, d *swim.Dial) error {
+// runDial opens a connection for the node, and carries its frames until the conversation ends.
+func (e *Engine) runDial(ctx context.Context, d *swim.Dial) error {
 	f := d.First
 	if e.cfg.Exchanged != nil && f.Kind == swim.FrameOpen {
 		defer e.cfg.Exchanged(time.Now())
 	}
 	e.addState(&f)
-	return e.begin(ctx, e.cfg.Layer, probe.Peer{Name: d.Name, Addr: d.To}, &f, func(s *transport.Stream, framing seal.Framing) error {
-		err := e.exchange(s, framing, d, &f)
+	return e.openStream(ctx, e.cfg.Layer, probe.Peer{Name: d.Name, Addr: d.To}, &f, func(s *transport.Stream, framing seal.Framing) error {
+		err := e.readReplies(s, framing, d, &f)
 		var rejected *seal.RejectedError
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return fmt.Errorf("%w: %w", errStuck, err)
+			return fmt.Errorf("%w: %w", errStalled, err)
 		case !errors.As(err, &rejected):
 			return err
 		case rejected.Reason == seal.DropProtocol || rejected.Reason == seal.DropVersion && rejected.ByUs:
@@ -114,23 +114,23 @@ func (e *Engine) converse(ctx context.Context, d *swim.Dial) error {
 	})
 }
 
-// noAnswer says what it may mean that the other side hangs up before it has answered.
-func noAnswer(err error) error {
+// explainHangUp adds the likely causes to the error of a peer that closed the connection without a response.
+func explainHangUp(err error) error {
 	const why = "the peer may be another service, such as memberlist, or its Config.Networks may exclude this node"
 	return fmt.Errorf("connection closed without a response; %s (%w)", why, err)
 }
 
-// exchange reads what the other side answers, and gives it to the node, until that has nothing more to say.
-func (e *Engine) exchange(s *transport.Stream, framing seal.Framing, d *swim.Dial, f *swim.Frame) error {
+// readReplies passes the peer's frames to the node and sends its answers, until it has none.
+func (e *Engine) readReplies(s *transport.Stream, framing seal.Framing, d *swim.Dial, f *swim.Frame) error {
 	for first, more := true, true; more; first = false {
 		b, err := framing.Next()
 		if first && transport.IsHangUp(err) {
-			return noAnswer(err)
+			return explainHangUp(err)
 		}
 		if err != nil {
 			return err
 		}
-		if err := e.parse(s, b, f, d.First.Join); err != nil {
+		if err := e.parseFrame(s, b, f, d.First.Join); err != nil {
 			return err
 		}
 		if f.Kind == swim.FrameRefusal {
@@ -139,11 +139,11 @@ func (e *Engine) exchange(s *transport.Stream, framing seal.Framing, d *swim.Dia
 		if us := e.Self(); f.From.Name == us.Name && f.From.Stamp.Life == us.Stamp.Life {
 			return seeds.ErrSelf
 		}
-		told := *f
-		*f, more = e.frame(s, d, &told)
-		e.mergeState(&told, false)
-		if told.Idle != 0 {
-			e.stay(s, told.Idle, d.First.Seq)
+		received := *f
+		*f, more = e.deliverFrame(s, d, &received)
+		e.mergeState(&received, false)
+		if received.Idle != 0 {
+			e.watchIdle(s, received.Idle, d.First.Seq)
 			return nil
 		}
 		if f.Kind == 0 {

@@ -1,11 +1,12 @@
-// Package engine runs a node (package node) on a network: it has the sockets, the clock, the
-// goroutines and the one lock. The packages below decide who is alive, and those above what a program
-// sees.
+// Package engine runs a node (package node) on a network. It owns the sockets, the clock, the goroutines and the one lock. The packages
+// below it decide who is alive, and those above it decide what an application sees.
 //
-// The goroutine that brings an input also does what follows from it. So the goroutine that has read
-// a ping answers it:
+// The goroutine that brings an input also sends the resulting output, so the goroutine that has read a ping sends the ack:
 //
-//	parse ─▶ lock ─▶ node ─▶ Ready ─▶ unlock ─▶ write and send
+//	parse ─▶ lock ─▶ node ─▶ Ready ─▶ unlock ─▶ encode and send
+//
+// input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go the application's requests.
+// program.go has all that only memberlist's wire protocol needs.
 package engine
 
 import (
@@ -29,69 +30,63 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// Config is what an engine works with.
+// Config configures an engine.
 type Config struct {
 	Transport  transport.Transport
-	Advertise  netip.AddrPort // where others reach us
-	Generation uint64         // of our life
-	Networks   []netip.Prefix // from where others may come; none: from anywhere. On memberlist's wire: where they may live
+	Advertise  netip.AddrPort // where peers reach this node
+	Generation uint64
+	Networks   []netip.Prefix // allowed source addresses, or on memberlist's wire protocol advertised addresses; empty allows all
 	Streams    transport.StreamsConfig
 	Layer      seal.Layer
 	Wire       node.Wire
 	Logger     *slog.Logger
-	Lock       *sync.Mutex // guards the node; nil: a new one
+	Lock       *sync.Mutex // guards the node; nil means a new one
 
-	// Follow is told what has happened, with the lock held. It must not block, and not call the
-	// engine.
+	// Follow receives the node's events, with the lock held. It must not block or call the engine.
 	Follow func(now time.Duration, n *node.Node, events []node.Event)
-	// Answer answers a message to this node, without any lock. If it returns net.ErrClosed, there is no answer.
+	// Answer handles a request, without any lock. If it returns net.ErrClosed, no response is sent.
 	Answer func(from string, text []byte) ([]byte, error)
-	// Tried is told the result of looking for others at an address: nil if another node has answered.
+	// Tried receives the result of a push-pull with an address: nil if another node responded.
 	Tried func(addr netip.AddrPort, err error)
-	// Other returns the engine to which packets and streams on memberlist's wire go, or nil; see
-	// Engine.Beside. It is called without any lock.
+	// Other returns the engine for traffic in memberlist's wire protocol, or nil; see Engine.Beside. It is called without any lock.
 	Other func(stream bool) *Engine
 	// Inspector serves diagnostic queries. It may be nil.
 	Inspector Inspector
 
-	Program // only on memberlist's wire
+	Program // only on memberlist's wire protocol
 }
 
 // An Engine is a node on the network.
 type Engine struct {
-	cfg     Config
-	streams *transport.Streams
-	began   time.Time
-	group   sync.WaitGroup
-	outputs sync.Pool     // of *output
-	accused chan struct{} // signaled when peers have suspected this node or declared it failed
-	guest   bool          // the sockets are those of another engine
+	cfg         Config
+	streams     *transport.Streams
+	guest       bool // the sockets belong to another engine
+	began       time.Time
+	life        context.Context // ends with Close
+	end         context.CancelFunc
+	group       sync.WaitGroup
+	outputs     sync.Pool     // of *output
+	accused     chan struct{} // signaled when peers have suspected this node or declared it failed
+	pace        logs.Pace
+	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
+	tcpPings    atomic.Int32  // open connections that carry a ping
+	program     programState
 
-	mu       *sync.Mutex // guards node, and what follows
+	mu       *sync.Mutex // guards what follows
 	node     *node.Node
 	timer    *time.Timer
-	wake     time.Duration // when the timer goes off
+	wake     time.Duration // when the timer fires
 	events   []node.Event
 	closed   bool
-	rejected map[string]uint64         // what was received and not taken, by reason
-	refusals map[string]report.Refusal // the last of each
-	pace     logs.Pace
-	failed   atomic.Uint64                       // streams that the system did not open, when we last looked
-	pings    map[probe.Peer][]chan probe.Verdict // by the peer that is pinged; each has room for one
-	idle     map[int]net.Conn                    // idle streams, by the place of the other side on the ring
-	moved    chan struct{}                       // nil, or closed after the next input: see Until
-	adding   sync.Mutex                          // held while a round takes messages of the program. Guards offered
-	offered  [][]byte                            // messages that the program had when it was asked last, for the next packet
-	filled   atomic.Bool                         // the program had messages when it was asked last
-	dialling atomic.Int32                        // streams that carry pings
-	sending  atomic.Int32                        // packets that Config.Send is sending
+	refusals map[string]report.Refusal           // rejected traffic, by reason
+	pings    map[probe.Peer][]chan probe.Verdict // callers of Ping, by target; each has capacity 1
+	idle     map[int]net.Conn                    // idle connections, by the peer's slot on the ring
+	changed  chan struct{}                       // nil, or closed after the next input: see Until
 	joining  joining
 	lateness lateness
-	life     context.Context // ends with Close
-	end      context.CancelFunc
 }
 
-// New makes the node a member, alone at first. From then on the node belongs to the engine; use Do. The engine reads nothing from the
+// New makes the node a cluster of one. From then on the node belongs to the engine; use Do. The engine reads nothing from the
 // network until Run, so the owner can finish its own setup before any request reaches its callbacks.
 func New(n *node.Node, cfg Config) *Engine {
 	if cfg.Lock == nil {
@@ -100,23 +95,23 @@ func New(n *node.Node, cfg Config) *Engine {
 	e := &Engine{cfg: cfg, began: time.Now(), node: n, mu: cfg.Lock}
 	cfg.Streams.Member = e.IsMemberHost
 	e.streams = transport.NewStreams(cfg.Transport, cfg.Streams)
-	e.open()
+	e.openNode()
 	return e
 }
 
 // Run starts to read packets and accept connections. It does not block. Call it once, before Close.
 func (e *Engine) Run() {
-	e.spawn(e.read)
+	e.spawn(e.readPackets)
 	e.spawn(func() { e.streams.Serve(e.serve) })
 }
 
-func (e *Engine) open() {
+func (e *Engine) openNode() {
 	e.life, e.end = context.WithCancel(context.Background())
 	if e.cfg.Inspector != nil {
 		e.cfg.Inspector.Attach(e)
 	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
-	e.rejected, e.refusals = map[string]uint64{}, map[string]report.Refusal{}
+	e.refusals = map[string]report.Refusal{}
 	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)
 	e.mu.Lock()
 	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets it
@@ -150,17 +145,17 @@ func (e *Engine) IsMemberHost(host netip.Addr) bool {
 	return here || other != nil && other.IsMemberHost(host)
 }
 
-// Traffic is what was sent and received.
+// Traffic returns the transport's counters.
 func (e *Engine) Traffic() transport.Stats { return e.cfg.Transport.Stats() }
 
-// SentOnStreams is how many bytes went out on streams.
+// SentOnStreams returns the number of bytes sent over TCP.
 func (e *Engine) SentOnStreams() uint64 { return e.streams.Sent() }
 
 // ReceivedOnStreams returns the number of bytes received over TCP.
 func (e *Engine) ReceivedOnStreams() uint64 { return e.streams.Received() }
 
-// Leave tells the others that the node leaves. It waits until some have heard it and the node's own messages are sent, or no
-// other member is left, or ctx ends. It returns how many have heard it, and how many may be alive and have not.
+// Leave announces a graceful leave. It waits until some members have acknowledged it and the node's broadcasts are sent, or no other member
+// is left, or ctx ends. It returns how many members have acknowledged, and how many that may be alive have not.
 func (e *Engine) Leave(ctx context.Context) (heard, missed int) {
 	e.input(func(now time.Duration, n *node.Node) { n.Core().Leave(now) })
 	_ = e.Until(ctx, func(n *node.Node) (done bool) {
@@ -170,7 +165,7 @@ func (e *Engine) Leave(ctx context.Context) (heard, missed int) {
 	return heard, missed
 }
 
-// Close ends everything, and waits until nothing of the engine is left.
+// Close closes the sockets, and waits for all of the engine's goroutines. left says that the node has announced its leave.
 func (e *Engine) Close(left bool) error {
 	e.mu.Lock()
 	if e.closed {

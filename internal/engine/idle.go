@@ -9,9 +9,9 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// stay waits for the end of an idle connection, and tells the node. seq is the number of its ping. The previous connection in the same
-// slot is closed.
-func (e *Engine) stay(s *transport.Stream, slot int, seq uint32) {
+// watchIdle waits for the end of an idle connection, and reports it to the node. seq is the sequence number of its ping. The previous
+// connection in the same slot is closed.
+func (e *Engine) watchIdle(s *transport.Stream, slot int, seq uint32) {
 	e.mu.Lock()
 	before := e.idle[slot]
 	e.idle[slot] = s.Conn()

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -12,7 +11,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// An output is what the node wants done after one input, and the memory to do it in.
+// An output is the node's output after one input, and the buffers for sending it.
 type output struct {
 	ready   swim.Ready
 	message []byte
@@ -26,7 +25,7 @@ func (e *Engine) output() *output {
 	return new(output)
 }
 
-// Do runs f with the node locked. If the engine is not closed, it then does what follows.
+// Do runs f with the lock held. Unless the engine is closed, it then sends the node's output.
 func (e *Engine) Do(f func(now time.Duration, n *node.Node)) {
 	out := e.output()
 	defer e.outputs.Put(out)
@@ -39,7 +38,7 @@ func (e *Engine) Do(f func(now time.Duration, n *node.Node)) {
 	}
 	e.mu.Unlock()
 	if !closed {
-		e.carryOut(out)
+		e.sendOutput(out)
 	}
 }
 
@@ -59,9 +58,9 @@ func (e *Engine) input(f func(now time.Duration, n *node.Node)) {
 	})
 }
 
-// collect takes what the node wants done. It is called with the lock held, after every input.
+// collect takes the node's output and events, and sets the timer. It is called with the lock held, after every input.
 func (e *Engine) collect(now time.Duration, out *output) {
-	e.node.Waiting(e.filled.Load())
+	e.node.Waiting(e.program.hasMessages.Load())
 	e.node.SetEncrypted(e.cfg.Layer.Private())
 	e.events = e.node.Ready(now, &out.ready, e.events[:0])
 	e.updateJoining()
@@ -72,9 +71,9 @@ func (e *Engine) collect(now time.Duration, out *output) {
 		e.cfg.Follow(now, e.node, e.events)
 		clear(e.events)
 	}
-	if e.moved != nil {
-		close(e.moved)
-		e.moved = nil
+	if e.changed != nil {
+		close(e.changed)
+		e.changed = nil
 	}
 	if out.ready.Next != e.wake {
 		e.wake = out.ready.Next
@@ -95,28 +94,15 @@ func (e *Engine) noteEvent(event *node.Event) {
 	}
 }
 
-// carryOut does what the node wants done. It is called without the lock.
-func (e *Engine) carryOut(out *output) {
-	// The program adds messages to one round at a time. Otherwise, if writing takes longer than the pause
-	// between rounds, they would go to the first members of many rounds, and some members might get none.
-	adds := e.cfg.Fill != nil && slices.ContainsFunc(out.ready.Packets, ofRound) && e.adding.TryLock()
-	if adds {
-		defer e.adding.Unlock()
-	}
-	round := time.Duration(0)
-	for i := range out.ready.Packets {
-		p, after := &out.ready.Packets[i], time.Duration(0)
-		if e.addMessages(p, adds); ofRound(*p) {
-			after, round = round, round+spread
-		}
-		e.post(p, out, after)
-	}
+// sendOutput sends the node's packets and opens its connections. It is called without the lock.
+func (e *Engine) sendOutput(out *output) {
+	e.sendWithMessages(out)
 	for i := range out.ready.Dials {
 		e.dial(out.ready.Dials[i])
 	}
 }
 
-// Until waits until something holds of the node, or ctx ends, or the engine is closed.
+// Until waits until a condition holds, ctx ends, or the engine is closed. The condition is checked after every input, with the lock held.
 func (e *Engine) Until(ctx context.Context, holds func(n *node.Node) bool) error {
 	for {
 		e.mu.Lock()
@@ -125,23 +111,23 @@ func (e *Engine) Until(ctx context.Context, holds func(n *node.Node) bool) error
 			return net.ErrClosed
 		}
 		done := holds(e.node)
-		if e.moved == nil {
-			e.moved = make(chan struct{})
+		if e.changed == nil {
+			e.changed = make(chan struct{})
 		}
-		moved := e.moved
+		changed := e.changed
 		e.mu.Unlock()
 		if done {
 			return nil
 		}
 		select {
-		case <-moved:
+		case <-changed:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// tick wakes the node.
+// tick runs when the timer fires.
 func (e *Engine) tick() {
 	e.mu.Lock()
 	closed := e.closed

@@ -52,12 +52,12 @@ func (e *Engine) Sibling() *Engine {
 func (e *Engine) SendPacket(p *swim.Packet) {
 	out := e.output()
 	defer e.outputs.Put(out)
-	e.post(p, out, 0)
+	e.sendPacket(p, out, 0)
 }
 
 // RoundTrip sends a frame on a new connection through the given layer, and returns the encoded reply. The node sees neither.
 func (e *Engine) RoundTrip(ctx context.Context, layer seal.Layer, to probe.Peer, f *swim.Frame) (reply []byte, connected bool, err error) {
-	err = e.begin(ctx, layer, to, f, func(_ *transport.Stream, framing seal.Framing) error {
+	err = e.openStream(ctx, layer, to, f, func(_ *transport.Stream, framing seal.Framing) error {
 		b, err := framing.Next()
 		reply, connected = bytes.Clone(b), true
 		return err

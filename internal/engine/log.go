@@ -10,19 +10,19 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// log tells why a packet could not be sent.
-func (e *Engine) log(err error, to probe.Peer) {
+// logSendError logs why a packet could not be sent.
+func (e *Engine) logSendError(err error, to probe.Peer) {
 	if err != nil && !errors.Is(err, net.ErrClosed) {
 		e.cfg.Logger.Debug("nekton: cannot send a UDP packet", "member", to.Name, "addr", to.Addr, "error", err)
 	}
 }
 
-// errStuck means that a stream opened, and then carried nothing.
-var errStuck = errors.New("TCP connection stalled")
+// errStalled means that a connection opened, and then timed out.
+var errStalled = errors.New("TCP connection stalled")
 
-// complain logs that a stream got stuck. The system accepts connections for a process that hangs. But that process does not
-// answer packets either, so it is soon suspect.
-func (e *Engine) complain(at netip.AddrPort) {
+// warnOfStall logs a stalled connection. The kernel accepts connections for a hung process, but that process acks no packets either, so it
+// is soon suspect.
+func (e *Engine) warnOfStall(at netip.AddrPort) {
 	e.mu.Lock()
 	view := e.node.Core().View()
 	m := view.Get(view.Whose(at))
@@ -46,7 +46,8 @@ func (e *Engine) checkSystem() {
 			"addr", peer.Addr, "name", peer.Name)
 	}
 	t := e.Traffic()
-	if failed := e.failed.Swap(t.StreamsFailed); t.StreamsFailed <= failed {
+	before := e.failedOpens.Swap(t.StreamsFailed)
+	if t.StreamsFailed <= before {
 		return
 	}
 	message := "nekton: cannot accept TCP connections"

@@ -16,8 +16,8 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// read gives the node every packet.
-func (e *Engine) read() {
+// readPackets reads UDP packets until the transport is closed.
+func (e *Engine) readPackets() {
 	buffer, out := make([]byte, transport.PacketBuffer), new(output)
 	p := new(swim.Packet)
 	for {
@@ -28,8 +28,8 @@ func (e *Engine) read() {
 		if err != nil {
 			continue
 		}
-		if !e.listensTo(from.Addr()) {
-			e.reject(anotherNetwork, from)
+		if !e.acceptsFrom(from.Addr()) {
+			e.reject(reasonNetwork, from)
 			continue
 		}
 		to := e
@@ -42,13 +42,13 @@ func (e *Engine) read() {
 	}
 }
 
-// listensTo reports whether a host may send to us. On memberlist's wire every one may, since members behind a router send
-// from another address than the one where they live.
-func (e *Engine) listensTo(host netip.Addr) bool {
+// acceptsFrom reports whether a host may send to this node. On memberlist's wire protocol every host may, because a member behind NAT sends
+// from another address than it advertises.
+func (e *Engine) acceptsFrom(host netip.Addr) bool {
 	return e.cfg.Wire.Memberlist() || member.Within(e.cfg.Networks, host)
 }
 
-// receive gives a packet to the node. It works in the memory of p and out.
+// receive passes a packet to the node, using p and out as scratch space.
 func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out *output) {
 	message, why := e.cfg.Layer.Open(&out.buffers, packet)
 	if message == nil {
@@ -56,7 +56,7 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 		return
 	}
 	if err := e.cfg.Wire.ParsePacket(message, p); err != nil {
-		e.reject(err.Error(), from) // p still has all that could be read
+		e.reject(err.Error(), from) // p still has the part that could be parsed
 	}
 	for i := range p.Claims {
 		p.Claims[i].Addr = fields.WithZone(p.Claims[i].Addr, from.Addr().Zone())
@@ -77,36 +77,26 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 	}
 	e.mu.Unlock()
 	if !closed {
-		e.carryOut(out)
+		e.sendOutput(out)
 	}
 }
 
-// post sends a packet, unless there is nothing in it. It does not wait for a transport of the program, since we have
-// to go on answering others. Such a transport gets the packet only after the given time.
-func (e *Engine) post(p *swim.Packet, out *output, after time.Duration) {
-	packet, to := e.pack(p, out), p.To
+// sendPacket sends a packet unless it is empty. The delay applies only to Program.Send.
+func (e *Engine) sendPacket(p *swim.Packet, out *output, delay time.Duration) {
+	packet, to := e.encodePacket(p, out), p.To
 	switch {
 	case len(packet) == 0:
-		return
 	case e.cfg.Send == nil:
-		e.log(e.cfg.Transport.WritePacket(packet, to.Addr), to)
-		return
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !e.closed && e.sending.Load() < maxSending {
-		e.sending.Add(1)
-		e.spawn(func() {
-			defer e.sending.Add(-1)
-			time.Sleep(after)
-			e.log(e.cfg.Send(packet, to), to)
-		})
+		e.logSendError(e.cfg.Transport.WritePacket(packet, to.Addr), to)
+	default:
+		e.sendThroughProgram(packet, to, delay)
 	}
 }
 
-// pack returns the bytes of a packet; none, if there is nothing in it.
-func (e *Engine) pack(p *swim.Packet, out *output) []byte {
-	if out.message = e.cfg.Wire.AppendPacket(out.message[:0], p); len(out.message) == 0 {
+// encodePacket returns the sealed bytes of a packet, or nil if it is empty.
+func (e *Engine) encodePacket(p *swim.Packet, out *output) []byte {
+	out.message = e.cfg.Wire.AppendPacket(out.message[:0], p)
+	if len(out.message) == 0 {
 		return nil
 	}
 	packet := e.cfg.Layer.Seal(&out.buffers, out.message)

@@ -11,10 +11,10 @@ import (
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// ErrNoAnswer means that nobody of that name has answered a ping.
+// ErrNoAnswer means that no node of that name acked a ping.
 var ErrNoAnswer = errors.New("no response")
 
-// Ping measures how long the member of that name takes to answer at an address.
+// Ping returns the round-trip time to the named node at an address.
 func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (time.Duration, error) {
 	answer, began := make(chan probe.Verdict, 1), time.Now()
 	e.Do(func(now time.Duration, n *node.Node) {
@@ -35,7 +35,7 @@ func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (ti
 		case v.Took > 0:
 			return v.Took, nil
 		}
-		return max(1, time.Since(began)), nil // it did not answer our first ping
+		return max(1, time.Since(began)), nil // the ack was not for the first ping
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"net/netip"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -17,180 +19,231 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A Program decides more on memberlist's wire. These functions are called without any lock, and may be nil.
+// A Program holds the application's callbacks on memberlist's wire protocol. They are called without any lock, and each may be nil.
 type Program struct {
-	State   func(join bool) []byte            // what travels with a table
-	Merge   func(state []byte, join bool)     // the same of others
-	Admit   func(*member.Claim) error         // judges what a node says of itself; a node that is refused is not listed
-	Unite   func(table []member.Claim) error  // judges the table of a node that joins, or that we join
-	Fill    func(overhead, room int) [][]byte // messages for a packet of gossip, each of which takes overhead more bytes
-	Payload func() []byte                     // for an ack
-	Dials   func(name string) bool            // whether a member may be pinged on a stream, too
-	Send    func([]byte, probe.Peer) error    // sends a packet in the place of Transport; it may keep it, and take long
-	// Exchanged is told after each push-pull that we have opened when that began; it may be nil.
-	Exchanged func(began time.Time)
+	State     func(join bool) []byte            // returns the application's state for a push-pull
+	Merge     func(state []byte, join bool)     // receives a peer's state
+	Admit     func(*member.Claim) error         // vetoes an alive update
+	Unite     func(table []member.Claim) error  // vetoes the membership list of a join, in either direction
+	Fill      func(overhead, room int) [][]byte // returns messages for a gossip packet, each of which costs overhead more bytes
+	Payload   func() []byte                     // returns the payload of an ack
+	Dials     func(name string) bool            // reports whether a member may also be pinged over TCP
+	Send      func([]byte, probe.Peer) error    // replaces Transport for packets; it may keep the slice, and may block
+	Exchanged func(began time.Time)             // is called after each push-pull that this node started
 }
 
-// Beside makes another node of ours a member, on memberlist's wire, with the address, the lock and
-// the clock of this engine. Config.Other has to return the new one, which is to be closed first.
+// programState is the engine's state for a Program.
+type programState struct {
+	fillMu      sync.Mutex   // held while a gossip round calls Fill; guards offered
+	offered     [][]byte     // messages from the last poll, for the next packet
+	hasMessages atomic.Bool  // the last call of Fill returned messages
+	sending     atomic.Int32 // calls of Send in progress
+}
+
+// Beside starts a second node on memberlist's wire protocol, with the sockets, lock and clock of this engine. Config.Other must return the
+// new engine, which must be closed first.
 func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 	cfg.Transport = e.cfg.Transport
 	other := &Engine{cfg: cfg, streams: e.streams, began: e.began, node: n, mu: e.mu, guest: true}
-	other.open()
+	other.openNode()
 	return other
 }
 
-// maxSending is how many packets a transport of the program may be sending at a time. More are dropped, as on a
-// network that is full.
+// maxSending limits the concurrent calls of Program.Send. Further packets are dropped, as on a congested network.
 const maxSending = 1 << 10
 
-// spread is the pause between the packets of a round on a transport of the program. Some have a single writer, and drop what comes
-// while it is busy.
-const spread = time.Millisecond
+// packetSpacing separates the packets of a gossip round for Program.Send. Some transports have a single writer, and drop what arrives while
+// it is busy.
+const packetSpacing = time.Millisecond
 
-// ofRound reports whether a packet belongs to a round of gossip.
-func ofRound(p swim.Packet) bool { return p.Probe.Kind == 0 }
+// isGossip reports whether a packet belongs to a gossip round.
+func isGossip(p swim.Packet) bool { return p.Probe.Kind == 0 }
 
-// Tell sends a message of the program to somebody, on memberlist's wire. It may get lost.
+// sendThroughProgram passes a packet to Program.Send after a delay. It does not wait, so that the caller can go on answering pings.
+func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, delay time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.closed && e.program.sending.Load() < maxSending {
+		e.program.sending.Add(1)
+		e.spawn(func() {
+			defer e.program.sending.Add(-1)
+			time.Sleep(delay)
+			e.logSendError(e.cfg.Send(packet, to), to)
+		})
+	}
+}
+
+// sendWithMessages sends the node's packets with the application's messages added.
+//
+// Only one gossip round at a time calls Fill. Otherwise, if sending takes longer than the gossip interval, the messages would go to the
+// first targets of many rounds, and some members might get none.
+func (e *Engine) sendWithMessages(out *output) {
+	fills := e.cfg.Fill != nil && slices.ContainsFunc(out.ready.Packets, isGossip) && e.program.fillMu.TryLock()
+	if fills {
+		defer e.program.fillMu.Unlock()
+	}
+	gossipDelay := time.Duration(0)
+	for i := range out.ready.Packets {
+		p, delay := &out.ready.Packets[i], time.Duration(0)
+		e.addMessages(p, fills)
+		if isGossip(*p) {
+			delay, gossipDelay = gossipDelay, gossipDelay+packetSpacing
+		}
+		e.sendPacket(p, out, delay)
+	}
+}
+
+// Tell sends an application message over UDP.
 func (e *Engine) Tell(to probe.Peer, text []byte) error {
 	out := e.output()
 	defer e.outputs.Put(out)
-	packet := e.pack(&swim.Packet{To: to, Pieces: [][]byte{text}}, out)
+	packet := e.encodePacket(&swim.Packet{To: to, Pieces: [][]byte{text}}, out)
 	if e.cfg.Send != nil {
 		return e.cfg.Send(packet, to)
 	}
 	return e.cfg.Transport.WritePacket(packet, to.Addr)
 }
 
-// Receive takes a packet of any length that did not come by the transport.
+// Receive handles a packet of any length that did not come through the transport.
 func (e *Engine) Receive(packet []byte, from netip.AddrPort) {
 	out := e.output()
 	defer e.outputs.Put(out)
 	e.receive(packet, from, new(swim.Packet), out)
 }
 
-// nameKey is the key under which a context has the name of the member to dial.
+// nameKey is the context key for the name of the member to dial.
 type nameKey struct{}
 
 func withName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, nameKey{}, name)
 }
 
-// NameOf returns the name of the member that [transport.Transport.Dial] is to reach, for networks that route by names. It
-// is empty if nobody knows it.
+// NameOf returns the name of the member that [transport.Transport.Dial] is to reach, for transports that route by name. It may be empty.
 func NameOf(ctx context.Context) string {
 	name, _ := ctx.Value(nameKey{}).(string)
 	return name
 }
 
-// On memberlist's wire, programs have messages of their own for each packet of gossip. Most of the time they have none, so
-// a question now and then tells whether a round is needed. While there are messages, rounds go on, and each packet asks.
+// messageOverhead is the size in bytes of a message's length and type in a compound message.
+const messageOverhead = 3
 
-// overhead is what a message takes in a compound besides its text: its length and its type. Bytes.
-const overhead = 3
-
-// Talk asks the program whether it has messages, and begins a round of gossip if it has. It returns the answer.
+// Talk polls the application for messages, and reports whether it has any. If so, it starts a gossip round. Rounds continue, and call Fill
+// for each packet, until there are none.
 func (e *Engine) Talk() bool {
 	e.mu.Lock()
 	core := e.node.Core()
 	room, silent := e.node.Room(), e.closed || core.CutOff() || core.View().Others() == 0
 	e.mu.Unlock()
-	if silent || e.filled.Load() || !e.adding.TryLock() {
-		return e.filled.Load()
+	if silent || e.program.hasMessages.Load() || !e.program.fillMu.TryLock() {
+		return e.program.hasMessages.Load()
 	}
-	e.offered = e.cfg.Fill(overhead, room)
-	has := len(e.offered) > 0
-	e.filled.Store(has)
-	e.adding.Unlock()
+	e.program.offered = e.cfg.Fill(messageOverhead, room)
+	has := len(e.program.offered) > 0
+	e.program.hasMessages.Store(has)
+	e.program.fillMu.Unlock()
 	if has {
 		e.input(func(_ time.Duration, n *node.Node) { n.Core().News() })
-		e.tick() // the round has begun when we return
+		e.tick() // so that the round has begun when Talk returns
 	}
 	return has
 }
 
-// addMessages adds the messages of the program to a packet.
-func (e *Engine) addMessages(p *swim.Packet, adds bool) {
-	const longest = 1<<16 - 1
+// addMessages adds the application's payload to an ack, or its messages to a gossip packet.
+func (e *Engine) addMessages(p *swim.Packet, fills bool) {
 	switch {
 	case p.Probe.Kind == probe.Ack && p.Probe.Name != "" && e.cfg.Payload != nil:
 		p.Probe.Payload = e.cfg.Payload()
-	case adds && ofRound(*p) && p.Room > overhead:
-		texts := e.offered
-		if e.offered = nil; texts == nil {
-			texts = e.cfg.Fill(overhead, p.Room)
+	case fills && isGossip(*p) && p.Room > messageOverhead:
+		texts := e.program.offered
+		e.program.offered = nil
+		if texts == nil {
+			texts = e.cfg.Fill(messageOverhead, p.Room)
 		}
-		e.filled.Store(len(texts) > 0)
+		e.program.hasMessages.Store(len(texts) > 0)
 		for _, text := range texts {
-			if p.Room -= overhead + len(text); p.Room >= 0 && len(text) < longest && len(p.Claims)+len(p.Pieces) < math.MaxUint8 {
+			p.Room -= messageOverhead + len(text)
+			if p.Room >= 0 && len(text) < math.MaxUint16 && len(p.Claims)+len(p.Pieces) < math.MaxUint8 {
 				p.Pieces = append(p.Pieces, text)
 			} else {
-				e.post(&swim.Packet{To: p.To, Pieces: [][]byte{text}}, new(output), 0) // some transports carry this
+				e.sendPacket(&swim.Packet{To: p.To, Pieces: [][]byte{text}}, new(output), 0) // some transports carry oversized packets
 			}
 		}
 	}
 }
 
-// admits reports whether the program lets a claim count.
+// admits reports whether the application accepts a membership update.
 func (e *Engine) admits(c *member.Claim) bool {
 	return e.cfg.Admit == nil || c.State != member.Alive || e.cfg.Admit(c) == nil
 }
 
-// maxAck is how long the answer to a ping on a stream of memberlist may be, also when it is expanded. Bytes. An ack has
-// some twenty. Any host can make a node ping it, so it must not bring a whole table.
-const maxAck = 4 << 10
+// screenRows lets the application veto the membership list of a join, and single members in any list.
+func (e *Engine) screenRows(f *swim.Frame, join bool) (err error) {
+	if e.cfg.Unite != nil && (join || f.Join) && len(f.Rows) > 0 {
+		table := make([]member.Claim, len(f.Rows))
+		for i := range f.Rows {
+			table[i] = f.Rows[i].Claim
+		}
+		err = e.cfg.Unite(table)
+	}
+	f.Rows = slices.DeleteFunc(f.Rows, func(r repair.Row) bool { return !e.admits(&r.Claim) })
+	return err
+}
 
-// renew gives a stream its whole time before the other direction begins. On memberlist's wire, whole tables go each
-// way, and its members allow for as much.
-func (e *Engine) renew(s *transport.Stream) {
+// maxTCPAck limits the decompressed size in bytes of an ack over TCP, which normally has about twenty. Any host can make a node ping it.
+const maxTCPAck = 4 << 10
+
+// renewDeadline restarts a connection's timeout before the other direction begins. memberlist sends a whole list each way, and does the
+// same.
+func (e *Engine) renewDeadline(s *transport.Stream) {
 	if e.cfg.Wire.Memberlist() {
 		s.Renew()
 	}
 }
 
-// addState adds the state of the program to a whole table. If a program gossips, too, its state is needed as seldom as
-// with memberlist, and may be large. So it does not travel when only tables of members differ.
+// addState adds the application's state to a push-pull. The state may be large, so if the application also gossips, it is left out of the
+// extra push-pulls that only reconcile membership lists.
 func (e *Engine) addState(f *swim.Frame) {
-	if f.Bare = f.Bare && e.cfg.Fill != nil; f.Bare {
+	f.Bare = f.Bare && e.cfg.Fill != nil
+	if f.Bare {
 		return
 	}
 	if e.cfg.Fill != nil && !f.Join {
-		e.Talk() // serf ignores the message that a member leaves if its state has come before
+		e.Talk() // serf ignores a leave message that arrives after the state
 	}
 	if e.cfg.Wire.Memberlist() && e.cfg.State != nil && (f.Kind == swim.FrameOpen || f.Kind == swim.FrameAnswer) {
 		f.State = e.cfg.State(f.Join)
 	}
 }
 
-// introductions is how long values of the program wait until the members that came with them have answered.
-const introductions = time.Second
+// mergeWait is how long a peer's state waits for the verification of the members that came with it.
+const mergeWait = time.Second
 
-// mergeState gives the values of the other side to the program, which may know only members that it was told of. met says that
-// all who came with them have answered. Then nothing waits, and the memory of the frame is free soon.
-func (e *Engine) mergeState(f *swim.Frame, met bool) {
+// mergeState passes a peer's state to the application, which should know the members in it first. If they are already verified, it does not
+// wait, so the frame's memory is freed soon.
+func (e *Engine) mergeState(f *swim.Frame, verified bool) {
 	if e.cfg.Wire.Memberlist() && e.cfg.Merge != nil && len(f.State) > 0 && (f.Kind == swim.FrameOpen || f.Kind == swim.FrameAnswer) {
-		ctx, cancel := context.WithTimeout(context.Background(), introductions)
+		ctx, cancel := context.WithTimeout(context.Background(), mergeWait)
 		defer cancel()
-		_ = e.Until(ctx, func(n *node.Node) bool { return met || !n.Meeting() })
+		_ = e.Until(ctx, func(n *node.Node) bool { return verified || !n.Meeting() })
 		state := f.State
-		if len(state) <= seal.MaxKept { // the next stream uses that memory again
+		if len(state) <= seal.MaxKept { // the next connection reuses that buffer
 			state = bytes.Clone(state)
 		}
 		e.cfg.Merge(state, f.Join)
 	}
 }
 
-// greeting is how long a node that joins waits at most until we list it, and at most a quarter of the time of a stream:
-// some programs have short ones, and a node of memberlist gives up after that time.
-const greeting = 300 * time.Millisecond
+// joinAnswerWait is how long the answer to a join waits for the joining node to be listed. It is capped at a quarter of the connection's
+// timeout, which some applications set low.
+const joinAnswerWait = 300 * time.Millisecond
 
-// greet answers a node that joins on memberlist's wire when we list it, since programs count members as soon as they have
-// joined. The answer then has the node itself, so that tables agree at once. It reports whether we list it.
-func (e *Engine) greet(f, answer *swim.Frame) (listed bool) {
+// awaitJoiner delays the answer to a join until the joining node is listed, because applications count members as soon as Join returns. The
+// answer then includes that node, so both lists agree at once. It reports whether the node is listed.
+func (e *Engine) awaitJoiner(f, answer *swim.Frame) (listed bool) {
 	if !e.cfg.Wire.Memberlist() || f.Kind != swim.FrameOpen || !f.Join {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(greeting, e.streams.Limits().Timeout/4))
+	ctx, cancel := context.WithTimeout(context.Background(), min(joinAnswerWait, e.streams.Limits().Timeout/4))
 	defer cancel()
 	_ = e.Until(ctx, func(n *node.Node) bool { return listsAll(n, f.Rows) || !n.Core().Meeting() })
 	e.input(func(_ time.Duration, n *node.Node) {
@@ -199,18 +252,17 @@ func (e *Engine) greet(f, answer *swim.Frame) (listed bool) {
 	return listed
 }
 
-// listsAll reports whether a node lists all live members of a table.
+// listsAll reports whether a node lists all live members of a peer's list.
 func listsAll(n *node.Node, table []repair.Row) bool {
 	return !slices.ContainsFunc(table, func(r repair.Row) bool { return r.State.Live() && !n.Core().View().Get(r.Name).State.Live() })
 }
 
-// doubting is how long we wait for the answer of a node that has joined before we say nothing about it.
-const doubting = 5 * time.Second
+// silentJoinerWait is how long warnOfSilentJoiners waits for verifications to end before it gives up.
+const silentJoinerWait = 5 * time.Second
 
-// doubt logs which nodes of a table do not answer. Mostly one of them has joined us, and others cannot reach it where it
-// says.
-func (e *Engine) doubt(table []repair.Row) {
-	ctx, cancel := context.WithTimeout(context.Background(), doubting)
+// warnOfSilentJoiners logs the nodes of a peer's list that do not ack. Usually the joining node advertises an unreachable address.
+func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
+	ctx, cancel := context.WithTimeout(context.Background(), silentJoinerWait)
 	defer cancel()
 	if e.Until(ctx, func(n *node.Node) bool { return listsAll(n, table) || !n.Core().Meeting() }) != nil {
 		return
@@ -218,7 +270,7 @@ func (e *Engine) doubt(table []repair.Row) {
 	e.mu.Lock()
 	var silent []repair.Row
 	for i := range table {
-		// One that we hold gone has to hear that first, and refutes it.
+		// A node that is listed as failed or left is not silent: it first has to learn that, and refute it.
 		if table[i].State.Live() && e.node.Core().View().Get(table[i].Name).State == member.Unknown {
 			silent = append(silent, table[i])
 		}

@@ -3,20 +3,20 @@ package engine
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
 )
 
-// reject counts what was received and not taken. The log has the first of each kind.
+// reject counts rejected traffic, and logs the first of each reason.
 func (e *Engine) reject(why string, from netip.AddrPort) {
 	e.mu.Lock()
-	e.rejected[why]++
-	first := e.rejected[why] == 1
-	e.refusals[why] = report.Refusal{From: from.Addr(), Time: time.Now(), Cause: e.cause(why).wire}
+	count := e.refusals[why].Count + 1
+	e.refusals[why] = report.Refusal{Reason: why, Count: count, From: from.Addr(), Time: time.Now(), Cause: e.cause(why).wire}
 	e.mu.Unlock()
-	if first {
+	if count == 1 {
 		e.cfg.Logger.Warn("nekton: rejected traffic from a peer; repeats are counted in nekton_refused_total", "reason", why, "from", from,
 			"cause", e.cause(why).text)
 	}
@@ -47,17 +47,17 @@ func (e *Engine) cause(why string) cause {
 		return cause{"this node requires encryption and the peer does not use it", "the sender has no keys, and this node has some"}
 	case seal.DropReplayed.String():
 		return cause{"the traffic was replayed or arrived very late", "something recorded, or very late"}
-	case anotherNetwork:
+	case reasonNetwork:
 		return cause{"the peer's address is outside the allowed networks", "an address that the configuration does not allow"}
-	case anotherProcess:
+	case reasonProcess:
 		return cause{"the message was for an earlier process with this name or address",
 			"a message to the process that had this name or address before"}
-	case onlyReads:
+	case reasonReadOnly:
 		return cause{"the peer has a read-only key, and needs a cluster key to join",
 			"a node whose key is one for readers, which nekton keys prints; it needs the key of the cluster"}
-	case tooMuch:
+	case reasonStrangers:
 		return cause{"non-members are sending too much data", "hosts that are no members, and send much"}
-	case tooLong:
+	case reasonTooLong:
 		return cause{"the peer's metadata exceeds this node's limit, or the peer is another service",
 			"a node that publishes more than this one takes, or another program"}
 	case "another cluster":
@@ -68,18 +68,21 @@ func (e *Engine) cause(why string) cause {
 
 // The reasons that do not come from package seal or from a wire.
 const (
-	anotherNetwork = "another network"
-	anotherProcess = "for another process"
-	onlyReads      = "key for readers"
-	tooMuch        = "strangers send too much"
-	tooLong        = "too long for a stream"
+	reasonNetwork   = "another network"
+	reasonProcess   = "for another process"
+	reasonReadOnly  = "key for readers"
+	reasonStrangers = "strangers send too much"
+	reasonTooLong   = "too long for a stream"
 )
 
-// Refused is what was received and not taken, by reason.
+// Refused returns the counts of rejected traffic by reason.
 func (e *Engine) Refused() map[string]uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	refused, traffic := maps.Clone(e.rejected), e.Traffic()
+	refused, traffic := map[string]uint64{}, e.Traffic()
+	for why, r := range e.refusals {
+		refused[why] = r.Count
+	}
 	if n := e.streams.Rejected() + traffic.StreamsRefused; n > 0 {
 		refused["too many streams"] = n
 	}
@@ -96,12 +99,8 @@ func (e *Engine) Refused() map[string]uint64 {
 }
 
 // Refusals returns the count and the latest source of rejected traffic, for each reason.
-func (e *Engine) Refusals() (list []report.Refusal) {
+func (e *Engine) Refusals() []report.Refusal {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for why, r := range e.refusals {
-		r.Reason, r.Count = why, e.rejected[why]
-		list = append(list, r)
-	}
-	return list
+	return slices.Collect(maps.Values(e.refusals))
 }

@@ -12,7 +12,7 @@ func IsProxied(s *transport.Stream) bool {
 // even if other rejections were logged before.
 func (e *Engine) rejectNetwork(s *transport.Stream) {
 	const message = "nekton: rejected a TCP connection that seems to come through a sidecar proxy, whose address is not in Config.Networks"
-	e.reject(anotherNetwork, s.Peer())
+	e.reject(reasonNetwork, s.Peer())
 	if IsProxied(s) && e.pace.Due(message) {
 		e.cfg.Logger.Warn(message, "sidecar", s.Peer().Addr(), "remedy", "exclude this port from the service mesh, "+
 			"or add the sidecar's address to Config.Networks, which then admits TCP connections from anywhere")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/report"
@@ -21,9 +22,9 @@ import (
 
 // A Client queries nodes without being a member. A node's rejection is an *engine.RefusedError.
 type Client struct {
-	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	Layer   seal.Layer
-	Cluster string // only nodes of the first release check it
+	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	Layer seal.Layer
+	Wire  node.Wire
 }
 
 // Query sends a query to "host:port", and returns the answer.
@@ -31,20 +32,20 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 	// No member can have this name, and a node never lists an unknown peer that claims to have left.
 	question := swim.Frame{Kind: swim.FramePing, State: appendQuery(nil, q)}
 	question.From.Claim = member.Claim{Name: "\x00", State: member.Left, Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), 0)}
-	wire, answer := wirev2.New(c.Cluster), swim.Frame{}
-	b, err := c.exchange(ctx, address, wire.AppendFrame(nil, &question))
+	var answer swim.Frame
+	b, err := c.exchange(ctx, address, c.Wire.AppendFrame(nil, &question))
 	if errors.Is(err, report.ErrHangs) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		question.State = nil
-		if _, failed := c.exchange(short, address, wire.AppendFrame(nil, &question)); failed == nil {
+		if _, failed := c.exchange(short, address, c.Wire.AppendFrame(nil, &question)); failed == nil {
 			err = report.ErrShort
 		}
 	}
 	if err != nil {
 		return a, err
 	}
-	if err = wire.ParseFrame(b, &answer); err != nil && !errors.Is(err, wirev2.ErrCluster) {
+	if err = c.Wire.ParseFrame(b, &answer); err != nil && !errors.Is(err, wirev2.ErrCluster) {
 		return a, err
 	}
 	if answer.Kind != swim.FrameRefusal {
