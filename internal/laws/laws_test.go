@@ -40,14 +40,20 @@ var below = map[string][]string{
 	"quorum":           {"types"},
 	"internal/wirev1":  {"swim", "swim/member", "swim/probe", "swim/repair"},
 	"internal/wirev2":  {"internal/fields", "swim", "swim/member", "swim/probe", "swim/repair"},
-	"internal/node":    {"types", "internal/fields", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "store", "quorum"},
-	"transport":        {"types", "transport/network"},
-	"internal/seal":    {"types", "transport", "internal/wirev1"},
+	"internal/node": {"types", "internal/fields", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "store", "quorum",
+		"internal/node/entries", "internal/node/values", "internal/node/broadcast", "internal/node/voters"},
+	"internal/node/entries": {"internal/fields", "swim", "swim/member"},
+	"internal/node/values": {"types", "internal/fields", "internal/node/entries", "swim", "swim/member", "swim/gossip", "swim/repair",
+		"store"},
+	"internal/node/broadcast": {"internal/fields", "internal/node/entries", "swim", "swim/member", "swim/gossip"},
+	"internal/node/voters":    {"internal/fields", "internal/node/entries", "swim", "swim/member"},
+	"transport":               {"types", "transport/network"},
+	"internal/seal":           {"types", "transport", "internal/wirev1"},
 	"internal/engine": {"types", "swim", "swim/member", "swim/probe", "swim/repair", "internal/node", "transport", "internal/seal",
-		"internal/logs", "internal/fields", "internal/seeds", "report"},
+		"internal/logs", "internal/fields", "internal/seeds", "internal/node/entries", "report"},
 	"internal/inspect": {"swim", "swim/member", "swim/probe", "internal/node", "internal/engine", "transport", "internal/seal",
-		"internal/wirev2", "internal/logs", "internal/fields", "report"},
-	"internal/seeds": {"internal/logs"},
+		"internal/wirev2", "internal/logs", "internal/fields", "internal/node/entries", "report"},
+	"internal/seeds":    {"internal/logs"},
 	"report":            {"internal/logs"},
 	"internal/gobwire":  {"types"},
 	"internal/carrier":  {"transport"},
@@ -74,7 +80,8 @@ var below = map[string][]string{
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.
 var pure = []string{"swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "quorum", "store", "internal/dialect",
-	"internal/fields", "internal/tree", "internal/node", "internal/wirev1", "internal/wirev2"}
+	"internal/fields", "internal/tree", "internal/node", "internal/node/entries", "internal/node/values", "internal/node/broadcast",
+	"internal/node/voters", "internal/wirev1", "internal/wirev2"}
 
 var impure = regexp.MustCompile(`\btime\.(Now|Sleep|After|AfterFunc|Since|NewTimer|NewTicker)\(|\bgo func\b`)
 

@@ -20,8 +20,8 @@ var nodeMutants = []mutant{
 		"return now-m.since >= sweepInterval", "return false"},
 	{"Close drops the broadcasts that wait", ".TestCloseSendsTheLastBroadcasts", "internal/node/messages.go",
 		"done && (heard == 0 || len(n.own) == 0)", "done"},
-	{"members do not wait for their values", "sim.TestLawsHoldInRandomRuns", "internal/node/arrival.go",
-		"if n.Values.Lacks(types.NodeId(name)) {", "if false && n.Values.Lacks(types.NodeId(name)) {"},
+	{"members do not wait for their values", "sim.TestLawsHoldInRandomRuns", "internal/node/values/arrival.go",
+		"lacks := r.store.Lacks(", "lacks := false && r.store.Lacks("},
 	{"a peer that is lost and whose domain is silent counts", "quorum.TestTheLossOfAWholeDomainIsSuspectDownAndCostsItsVotes",
 		"quorum/count.go", "	return s == types.NODE_STATUS_UP ||", "	return s == types.NODE_STATUS_UP || s == types.NODE_STATUS_SUSPECT_DOWN ||"},
 	{

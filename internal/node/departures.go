@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -117,7 +118,7 @@ func (n *Node) maybeAskDepartures(now time.Duration, name string) {
 func (n *Node) sendDepartureRequest(r *swim.Ready) {
 	if d := &n.departures; d.askPeer.IsValid() {
 		dial := n.core.PushPull(d.askPeer)
-		dial.First.State = fields.Append([]byte{hasDepartures}, d.request)
+		dial.First.State = entries.Append(nil, entries.Departures, d.request)
 		r.Dials, d.askPeer, d.request = append(r.Dials, dial), netip.AddrPort{}, nil
 	}
 }
@@ -125,7 +126,7 @@ func (n *Node) sendDepartureRequest(r *swim.Ready) {
 // answerDepartures answers the request in the first frame of a push-pull. A node that is cut off holds everybody failed, and
 // does not answer.
 func (n *Node) answerDepartures(now time.Duration, open, answer *swim.Frame) {
-	request, _ := EntryIn(open.State, hasDepartures)
+	request, _ := entries.Find(open.State, entries.Departures)
 	if len(request) == 0 || request[0] != departureRequest || n.core.CutOff() {
 		return
 	}
@@ -143,7 +144,7 @@ func (n *Node) answerDepartures(now time.Duration, open, answer *swim.Frame) {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, d.Life.Generation), d.Life.Boot)
 		b = binary.AppendUvarint(b, uint64((now - d.Since).Milliseconds()))
 	}
-	answer.State = fields.Append(append(answer.State, hasDepartures), b)
+	answer.State = entries.Append(answer.State, entries.Departures, b)
 }
 
 // allDepartures lists what this node has witnessed, and what it has learned from peers.
@@ -161,8 +162,8 @@ func (n *Node) allDepartures() []Departure {
 
 // learnDepartures takes in the answer to a push-pull that this node has opened.
 func (n *Node) learnDepartures(now time.Duration, open, answer *swim.Frame) {
-	request, asked := EntryIn(open.State, hasDepartures)
-	response, _ := EntryIn(answer.State, hasDepartures)
+	request, asked := entries.Find(open.State, entries.Departures)
+	response, _ := entries.Find(answer.State, entries.Departures)
 	r, horizon := fields.Reader{B: response}, answer.From.Stamp.Boot
 	if asked && r.Byte() == departureResponse {
 		if told := r.Number(); !r.Bad {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -43,20 +43,15 @@ func FuzzAccount(f *testing.F) {
 	})
 }
 
-// Proposals, sizes and the places of idle connections stay within their limits, and a proposal means the same when it is encoded again.
+// Proposals and the places of idle connections stay within their limits, and a proposal means the same when it is encoded again.
 func FuzzStateEntries(f *testing.F) {
 	f.Add((&proposal{kind: takes, turn: turn{3, 4}, round: 5, names: []string{"b", "a", "b", ""}}).entry())
-	f.Add(appendPlace(fields.Append([]byte{hasSizes}, binary.AppendUvarint(fields.Append([]byte{0}, "b"), 1<<63)), 1))
+	f.Add(appendPlace(nil, 1))
 	f.Fuzz(func(t *testing.T, state []byte) {
 		if p, ok := proposalIn(state); ok {
 			if again, ok := proposalIn(p.entry()); !ok || !slices.Equal(sorted(p.names), p.names) || again.kind != p.kind ||
 				again.turn != p.turn || again.round != p.round || !slices.Equal(again.names, p.names) {
 				t.Errorf("%+v became %+v", p, again)
-			}
-		}
-		for name, size := range sizesIn(state) {
-			if size < 0 || size > maxState {
-				t.Errorf("the values of %q have %d bytes", name, size)
 			}
 		}
 		if place := placeIn(state); place < 0 || placeIn(appendPlace(nil, place)) != place {
@@ -69,7 +64,7 @@ func FuzzStateEntries(f *testing.F) {
 func FuzzEntriesOfAMember(f *testing.F) {
 	promise := (&proposal{kind: promises, turn: turn{lastTerm, 1}, round: 1}).entry()
 	f.Add(promise, (&proposal{kind: ends, turn: turn{lastTerm, 1}, round: 2, names: []string{"b"}}).entry())
-	f.Add(fields.Append([]byte{hasAccount}, accountOfB("b")), (&proposal{kind: promises, names: []string{"b"}}).entry())
+	f.Add(entries.Append(nil, entries.Account, accountOfB("b")), (&proposal{kind: promises, names: []string{"b"}}).entry())
 	f.Add(appendPlace(nil, 1), promise)
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		n, now := openVoter(t, "b"), time.Duration(0)

@@ -56,27 +56,25 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 		n.known[m.Name] = k
 	}
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
-	if begins {
-		n.beginLife(now, m, c.Restarted && c.Was.Live())
-		if !self {
-			n.order.joined = min(n.order.joined, now)
-			n.tellReturned(now, m.Name, c.Was != member.Unknown)
-		}
+	if begins && !self {
+		n.holdEvents(m.Name)
+		n.order.joined = min(n.order.joined, now)
+		n.tellReturned(now, m.Name, c.Was != member.Unknown)
 	}
-	n.tellOwner(now, Event{Kind: Changed, Name: m.Name, Change: c})
+	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
 	if begins {
-		n.takeEarly(now, m.Name)
+		n.applyValues(now, n.values.Begin(now, n.core.View(), &m, c.Restarted && c.Was.Live()))
 	}
 }
 
-// tellOwner tells the owner of an event, and quorum of members that come and go. What is about a member whose values are on
+// emit tells the owner of an event, and quorum of members that come and go. What is about a member whose values are on
 // their way waits for them.
-func (n *Node) tellOwner(now time.Duration, e Event) {
+func (n *Node) emit(now time.Duration, e Event) {
 	if e.Kind == Changed {
 		n.voting.recount = now // the member may be suspect, or have other voters than we
 	}
-	if a := n.arriving[e.Name]; a != nil {
-		a.events = append(a.events, e)
+	if held, arriving := n.heldEvents[e.Name]; arriving {
+		n.heldEvents[e.Name] = append(held, e)
 		return
 	}
 	n.events = append(n.events, e)

@@ -4,10 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/repair"
 )
 
 // An idleStream is a TCP connection between neighbors on the ring that carries no data. When a process exits, its kernel closes these
@@ -85,10 +84,9 @@ func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 		seq := n.rng.Uint32()
 		n.release(now, slot)
 		n.idle[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: seq}
-		r.Dials = append(r.Dials, swim.Dial{To: m.Addr, Name: m.Name, First: swim.Frame{
-			Kind: swim.FramePing, From: repair.Row{Claim: view.Self().Claim}, Seq: seq, Print: view.Fingerprint(), Name: m.Name,
-			Life: m.Stamp.Life, Idle: slot, State: appendPlace(nil, place),
-		}})
+		dial := entries.Ping(view, &m, seq, appendPlace(nil, place))
+		dial.First.Idle = slot
+		r.Dials = append(r.Dials, dial)
 		budget--
 		if budget == 0 {
 			return
@@ -150,12 +148,12 @@ func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) {
 }
 
 func appendPlace(state []byte, place int) []byte {
-	return fields.Append(append(state, isIdle), []byte{byte(place)})
+	return entries.Append(state, entries.Idle, []byte{byte(place)})
 }
 
 // placeIn returns the place for which a state asks for an idle connection, or agrees to one; 0 if it does not.
 func placeIn(state []byte) int {
-	if b, _ := EntryIn(state, isIdle); len(b) == 1 && b[0] <= swim.MaxIdleStreams {
+	if b, _ := entries.Find(state, entries.Idle); len(b) == 1 && b[0] <= swim.MaxIdleStreams {
 		return int(b[0])
 	}
 	return 0
@@ -196,11 +194,4 @@ func (n *Node) slotOf(seq uint32) int {
 		}
 	}
 	return 0
-}
-
-// SetEncrypted says whether only members with a key are heard.
-func (n *Node) SetEncrypted(is bool) {
-	if n.open {
-		n.core.SetEncrypted(is)
-	}
 }

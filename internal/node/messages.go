@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -26,7 +27,10 @@ const messageKind = 1 // deltas of the store begin with other bytes
 // maxMessages is how many of our messages are under way at a time, and how many of others we pass on.
 const maxMessages = 1 << 12
 
-// maxSeen is how many messages we take within keepValues: some thousands a second, more than gossip can carry.
+// seenTTL is how long the number of a message is remembered.
+const seenTTL = time.Minute
+
+// maxSeen is how many messages we take within seenTTL: some thousands a second, more than gossip can carry.
 const maxSeen = 1 << 18
 
 // fewMembers is the least number of members for which the copies of a message are counted. With the eight copies of smaller
@@ -40,7 +44,7 @@ var errFlood = errors.New("too many recent broadcasts")
 const messageHead = 1 + 8 + 1
 
 // Room is how many bytes fit into a packet without anything else.
-func (n *Node) Room() int { return n.longest + pieceHead }
+func (n *Node) Room() int { return n.longest + entries.PieceOverhead }
 
 // MaxText is the longest text for Broadcast: a message has to fit into a packet. Bytes.
 func (n *Node) MaxText() int { return n.longest - messageHead - len(n.cfg.Name) }
@@ -72,14 +76,17 @@ func (n *Node) addMessages(now time.Duration, p *swim.Packet, live int) {
 	}
 	before := len(p.Pieces)
 	n.messages.Take(live, func(m *message) bool {
-		fits := p.Room >= len(m.piece)+pieceHead
+		fits := p.Room >= len(m.piece)+entries.PieceOverhead
 		n.crowded = n.crowded || !fits
 		if fits && m.since == member.Never {
 			m.since, n.seen[m.number] = now, now
 		} else if m.since == member.Never {
 			n.core.LeftOver()
 		}
-		return fits && n.addPiece(p, m.piece)
+		if fits {
+			entries.AddPiece(p, m.piece)
+		}
+		return fits
 	})
 	slices.Reverse(p.Pieces[before:])
 	for len(n.own) > 0 && !n.messages.Has(n.own[0]) {
@@ -111,7 +118,7 @@ func (n *Node) Unsent() (count int) {
 // wait. If they were sent when members have forgotten the message, these would handle it again.
 func (n *Node) forgetMessages(now time.Duration) {
 	n.messages.DropFunc(func(m *message) bool { return now-m.since >= sweepInterval })
-	maps.DeleteFunc(n.seen, func(_ uint64, at time.Duration) bool { return now-at >= keepValues })
+	maps.DeleteFunc(n.seen, func(_ uint64, at time.Duration) bool { return now-at >= seenTTL })
 }
 
 // noteInput notes that this process runs. If it stood still for long, others may have forgotten the messages that wait in its
@@ -123,7 +130,7 @@ func (n *Node) noteInput(now time.Duration) {
 	n.lastInput = now
 }
 
-func (n *Node) longStall() time.Duration { return max(keepValues/2, 3*n.cfg.Protocol.ProbeInterval) }
+func (n *Node) longStall() time.Duration { return max(seenTTL/2, 3*n.cfg.Protocol.ProbeInterval) }
 
 // isBehind reports whether messages that we have or read may be old: after a stall, or if nobody has answered us for as long.
 func (n *Node) isBehind(now time.Duration) bool {
@@ -154,5 +161,5 @@ func (n *Node) hearMessage(now time.Duration, piece []byte) {
 // deliverMessage gives a message to the program.
 func (n *Node) deliverMessage(now time.Duration, piece []byte) {
 	end := messageHead + int(piece[messageHead-1])
-	n.tellOwner(now, Event{Kind: Message, Name: string(piece[messageHead:end]), Text: bytes.Clone(piece[end:])})
+	n.emit(now, Event{Kind: Message, Name: string(piece[messageHead:end]), Text: bytes.Clone(piece[end:])})
 }

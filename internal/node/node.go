@@ -10,12 +10,15 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/internal/node/values"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/gossip"
 	"github.com/nekton-go/nekton/swim/member"
@@ -65,20 +68,16 @@ type Node struct {
 	memberlist bool       // we speak memberlist's wire, on which values and messages are the program's business
 	rng        *rand.Rand
 	wire       Wire
-	news       *gossip.Queue[string]   // whose values there are to tell
+	values     *values.Replicator
 	messages   *gossip.Queue[*message] // of the program, to all
 	own        []*message              // ours among them, from the oldest that is still to be sent
 	seen       map[uint64]time.Duration
 	sent       uint64 // number of our latest message
 	order      order
-	early      map[string][]earlyPiece // values of lives that have not answered yet
-	earlyBytes int
-	pull       pull
 	departures departures
 	idle       map[int]idleStream   // by the place of the other side: see neighbour
 	idleDue    time.Duration        // when to look whether the next members are still the same
-	arriving   map[string]*arrival  // members whose values are on their way
-	manyArrive bool                 // that map has grown
+	heldEvents map[string][]Event   // of the members that are arriving
 	goodbyes   map[string]goodbye   // of the last seconds, by member
 	known      map[string]knowledge // what members have said of themselves
 	brief      []byte               // what each ack says of us
@@ -103,11 +102,11 @@ func New(cfg Config) (*Node, error) {
 	machine := quorum.New(types.NodeId(cfg.Name), cfg.Domain)
 	cfg.Store.Self = types.NodeId(cfg.Name)
 	cfg.Store.Known = func(id types.NodeId) bool { _, named := machine.Node(id); return named }
-	values, err := store.New(cfg.Store)
+	s, err := store.New(cfg.Store)
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Quorum: machine, Values: values, cfg: cfg}, nil
+	return &Node{Quorum: machine, Values: s, cfg: cfg}, nil
 }
 
 // Beside returns another node of ours, for a life on the other wire at the same time. Both share
@@ -141,22 +140,22 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 		cfg.Self.Versions = [6]byte{1, 5, 2} // what memberlist's members say of themselves
 	}
 	n.core, n.rng, n.wire, n.memberlist, n.open = swim.New(cfg), rng, wire, wire.Memberlist(), true
-	n.news = gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes)
+	n.values = values.New(cfg, n.Values)
 	n.messages = gossip.NewQueue[*message](2*cfg.RetransmitMult, cfg.GossipNodes) // nothing repairs a message whose copies are all lost
 	n.messages.Together = cfg.GossipNodes > 0
 	n.order, n.own = order{sequences: map[uint64]*sequence{}, joined: member.Never}, nil
-	n.seen, n.early, n.earlyBytes = map[uint64]time.Duration{}, map[string][]earlyPiece{}, 0
+	n.seen = map[uint64]time.Duration{}
 	n.goodbyes, n.known = map[string]goodbye{}, map[string]knowledge{}
-	n.arriving, n.pull = map[string]*arrival{}, pull{room: 4 * leastPull}
+	n.heldEvents = nil
 	n.departures = departures{missed: map[string]Departure{}, horizon: life.Boot}
-	n.longest = cfg.Budget - wire.PacketSize(&swim.Packet{From: n.cfg.Name}) - pieceHead
+	n.longest = cfg.Budget - wire.PacketSize(&swim.Packet{From: n.cfg.Name}) - entries.PieceOverhead
 	n.voting = n.voting.begin()
 	n.sweep, n.lastInput = now+sweepInterval, now
 	n.brief = (&account{parts: n.parts()}).appendBrief(nil)
 	n.idle, n.idleDue = map[int]idleStream{}, now+cfg.ProbeInterval // others hear of us with our values first
 	if !n.memberlist {
-		n.Values.Begin(types.NodeId(n.cfg.Name), life)
-		n.spreadValues(n.cfg.Name, true)
+		self := n.core.View().Self()
+		n.applyValues(now, n.values.Begin(now, n.core.View(), &self, false))
 	}
 	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
 	n.followChange(now, member.Change{Member: n.core.View().Self(), News: true})
@@ -216,6 +215,21 @@ func (n *Node) Tick(now, wall time.Duration) {
 	}
 }
 
+// sweepInterval is how often expired state is dropped. It is long, because that looks at all members.
+const sweepInterval = 10 * time.Second
+
+// forgetGone drops what is no longer needed of members that are gone. Voters keep their metadata.
+func (n *Node) forgetGone(now time.Duration) {
+	view := n.core.View()
+	for _, id := range n.values.Forget(now, view, func(id types.NodeId) bool { _, named := n.Quorum.Node(id); return named }) {
+		n.events = append(n.events, Event{Kind: Published, Name: string(id)})
+	}
+	maps.DeleteFunc(n.goodbyes, func(_ string, g goodbye) bool { return now-g.since >= sweepInterval })
+	if len(n.known) >= view.Len() { // otherwise few of them are forgotten members, or none
+		maps.DeleteFunc(n.known, func(name string, _ knowledge) bool { return view.Get(name).State == member.Unknown })
+	}
+}
+
 // Waiting says whether the owner has messages of the program, which it adds to packets itself.
 func (n *Node) Waiting(so bool) { n.waiting = so }
 
@@ -244,7 +258,7 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 		n.own = nil
 	}
 	n.followCore(now)
-	n.core.Ready(now, n.waiting || n.news.Len()+n.messages.Len()+len(n.arriving) > 0, r)
+	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.messages.Len() > 0, r)
 	r.Next = min(r.Next, n.endArrivals(now), n.handleMessages(now), n.continueRounds(now, r))
 	n.openIdle(now, r)
 	n.sendDepartureRequest(r)

@@ -153,7 +153,7 @@ func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
 	return first, again
 }
 
-// forgetSequences drops the sequences of processes that are not listed and have been silent for keepValues.
+// forgetSequences drops the sequences of processes that are not listed and have been silent for seenTTL.
 func (n *Node) forgetSequences(now time.Duration) {
 	if len(n.order.sequences) == 0 {
 		return
@@ -163,5 +163,5 @@ func (n *Node) forgetSequences(now time.Duration) {
 			s.heard = now
 		}
 	}
-	maps.DeleteFunc(n.order.sequences, func(_ uint64, s *sequence) bool { return now-s.heard >= keepValues })
+	maps.DeleteFunc(n.order.sequences, func(_ uint64, s *sequence) bool { return now-s.heard >= seenTTL })
 }

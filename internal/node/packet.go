@@ -31,7 +31,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	n.core.Receive(now, from, p)
 	n.followCore(now)
 	for i := range p.Claims {
-		n.hearGoodbye(now, &p.Claims[i])
+		n.noteGoodbye(now, &p.Claims[i])
 	}
 	if !n.memberlist {
 		n.watchDepartures(now, p)
@@ -46,13 +46,10 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		case len(piece) > 0 && piece[0] == messageKind:
 			n.hearMessage(now, piece)
 		default:
-			n.takeValues(now, p.From, piece, true)
+			n.applyValues(now, n.values.Receive(now, n.core.View(), p.From, piece))
 		}
 	}
 }
-
-// pieceHead is how long the length of a piece is at most. Bytes.
-const pieceHead = 3
 
 // fillPacket adds values and messages to a packet, as far as there is room.
 func (n *Node) fillPacket(now time.Duration, p *swim.Packet) {
@@ -62,17 +59,15 @@ func (n *Node) fillPacket(now time.Duration, p *swim.Packet) {
 	}
 	var added []string
 	if !n.memberlist {
-		if len(n.goodbyes) > 0 {
-			n.addGoodbyes(p)
-		}
-		added = n.addFirstValues(p)
+		n.addGoodbyes(p)
+		added = n.values.PiggybackOnClaims(p)
 	}
 	if n.valuesNext = !n.valuesNext; n.valuesNext { // neither kind holds up the other
-		n.addValues(p, live, added)
+		n.values.Piggyback(n.core.View(), p, added)
 		n.addMessages(now, p, live)
 	} else {
 		n.addMessages(now, p, live)
-		n.addValues(p, live, added)
+		n.values.Piggyback(n.core.View(), p, added)
 	}
 }
 
@@ -90,10 +85,4 @@ func (n *Node) addAccount(ack *probe.Message) {
 		own.addrs = ack.OtherAddrs
 		ack.Payload = own.append(nil)
 	}
-}
-
-func (n *Node) addPiece(p *swim.Packet, piece []byte) bool {
-	p.Pieces = append(p.Pieces, piece)
-	p.Room -= len(piece) + pieceHead
-	return true
 }

@@ -185,6 +185,6 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 		n.tellReturned(now, name, before || differs)
 	}
 	if news {
-		n.tellOwner(now, Event{Kind: Published, Name: name})
+		n.emit(now, Event{Kind: Published, Name: name})
 	}
 }

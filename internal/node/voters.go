@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
@@ -101,7 +102,7 @@ func (n *Node) Vote(now time.Duration, names []string) {
 func (n *Node) tellVoters(members []string) {
 	if !n.memberlist {
 		own := n.ownAccount()
-		n.beginRound(&round{entry: fields.Append([]byte{hasAccount}, own.append(nil)), waits: members})
+		n.beginRound(&round{entry: entries.Append(nil, entries.Account, own.append(nil)), waits: members})
 	}
 }
 
@@ -219,12 +220,12 @@ func (p *proposal) entry() []byte {
 	for _, name := range p.names {
 		b = fields.Append(b, name)
 	}
-	return fields.Append([]byte{hasProposal}, b)
+	return entries.Append(nil, entries.Proposal, b)
 }
 
 // proposalIn returns the proposal in the state of a frame.
 func proposalIn(state []byte) (p proposal, ok bool) {
-	b, ok := EntryIn(state, hasProposal)
+	b, ok := entries.Find(state, entries.Proposal)
 	r := fields.Reader{B: b}
 	p = proposal{kind: r.Byte(), turn: turn{r.Uint32(), r.Uint32()}, round: r.Uint32()}
 	for len(r.B) > 0 && !r.Bad {
@@ -308,9 +309,7 @@ func (n *Node) continueRound(now time.Duration, r *round, ready *swim.Ready) (ne
 		seq := n.rng.Uint32()
 		r.open++
 		n.voting.calls[seq] = call{r, m.Name, now + callPatience}
-		f := swim.Frame{Kind: swim.FramePing, Seq: seq, Print: view.Fingerprint(), Name: m.Name, Life: m.Stamp.Life, State: r.entry}
-		f.From.Claim = view.Self().Claim
-		ready.Dials = append(ready.Dials, swim.Dial{To: m.Addr, Name: m.Name, First: f})
+		ready.Dials = append(ready.Dials, entries.Ping(view, &m, seq, r.entry))
 	}
 	switch {
 	case r.open > 0:
@@ -338,7 +337,7 @@ func (n *Node) hearPing(now time.Duration, f, answer *swim.Frame) {
 	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
 		return
 	}
-	if b, ok := EntryIn(f.State, hasAccount); ok {
+	if b, ok := entries.Find(f.State, entries.Account); ok {
 		told := parseAccount(b, "")
 		n.learn(now, f.From.Name, &told)
 	}

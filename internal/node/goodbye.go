@@ -1,0 +1,42 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A goodbye is the leave message of a process that has left in the last seconds. If the member restarts at once, the news of its next
+// process replaces that message in gossip, and the restart would look like a crash. So the two are sent together.
+type goodbye struct {
+	member.Claim
+	since time.Duration
+}
+
+// noteGoodbye notes a claim if it says that the predecessor of an arriving process has left.
+func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
+	_, arriving := n.heldEvents[c.Name]
+	if !arriving || c.State != member.Left || c.Stamp.Life.Compare(n.core.View().Get(c.Name).Stamp.Life) >= 0 {
+		return
+	}
+	n.goodbyes[c.Name] = goodbye{*c, now}
+	if isNew := n.values.PredecessorLeft(c.Name); isNew {
+		n.core.Repeat(c.Name) // we have gossiped the new process without the goodbye
+	}
+}
+
+// addGoodbyes adds to a packet the goodbyes of the predecessors of the processes that it announces.
+func (n *Node) addGoodbyes(p *swim.Packet) {
+	if len(n.goodbyes) == 0 {
+		return
+	}
+	for _, c := range slices.Clone(p.Claims) {
+		g, ok := n.goodbyes[c.Name]
+		if size := n.wire.ClaimSize(&g.Claim); ok && c.State == member.Alive && g.Stamp.Life.Compare(c.Stamp.Life) < 0 && size <= p.Room {
+			p.Claims = slices.Insert(p.Claims, 0, g.Claim)
+			p.Room -= size
+		}
+	}
+}

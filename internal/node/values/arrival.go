@@ -1,0 +1,88 @@
+package values
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// An Arrival is a live member that can now be reported to the application, and counted for quorum. Until then it is arriving: it waits
+// for its metadata, so that no application sees a member without it.
+type Arrival struct {
+	Name string
+	Left bool // the member's previous process has left gracefully
+}
+
+type arrival struct {
+	Arrival
+	since    time.Duration
+	replaces bool          // the previous process was listed as alive, so its leave message may still be in transit
+	overdue  time.Duration // when the wait was first seen to be over
+}
+
+const (
+	metadataTimeout = 5 * time.Second        // after which a member that answers pings arrives without its metadata
+	leaveTimeout    = 250 * time.Millisecond // how long a restarted member waits for the leave message of its previous process
+)
+
+func (r *Replicator) beginArrival(now time.Duration, name string, replaces bool) {
+	if r.arrivals == nil {
+		r.arrivals = map[string]*arrival{}
+	}
+	if r.arrivals[name] == nil {
+		r.arrivals[name] = &arrival{Arrival: Arrival{Name: name}, since: now, replaces: replaces}
+	}
+}
+
+// PredecessorLeft notes that the previous process of an arriving member has left gracefully, and reports whether that is new.
+func (r *Replicator) PredecessorLeft(name string) (isNew bool) {
+	a := r.arrivals[name]
+	if a == nil || a.Left {
+		return false
+	}
+	a.Left = true
+	return true
+}
+
+// EndArrivals returns the members that wait no longer, sorted by name, and when to call it again.
+func (r *Replicator) EndArrivals(now time.Duration, view member.View) (arrived []Arrival, next time.Duration) {
+	next = member.Never
+	if r.arrivals == nil {
+		return nil, next
+	}
+	for name, a := range r.arrivals {
+		m := view.Get(name)
+		if end := r.arrivalDeadline(now, a, &m); now < end && m.State.Live() {
+			next = min(next, end)
+		} else {
+			arrived = append(arrived, a.Arrival)
+			delete(r.arrivals, name)
+		}
+	}
+	if len(r.arrivals) == 0 {
+		r.arrivals = nil
+	}
+	slices.SortFunc(arrived, func(a, b Arrival) int { return cmp.Compare(a.Name, b.Name) })
+	return arrived, next
+}
+
+func (r *Replicator) arrivalDeadline(now time.Duration, a *arrival, m *member.Member) time.Duration {
+	lacks := r.store.Lacks(types.NodeId(m.Name))
+	switch {
+	case lacks && m.State == member.Suspect: // it does not answer now, and no other member may have its metadata
+		return member.Never
+	case lacks:
+		end := min(max(a.since, m.Since)+metadataTimeout, r.pull.slowAt()) // on a slow link, membership goes first
+		if now >= end {                                                    // after a stall, the metadata may be waiting in a socket
+			a.overdue = cmp.Or(a.overdue, now)
+			end = a.overdue + r.cfg.ProbeTimeout/5
+		}
+		return end
+	case a.replaces && !a.Left:
+		return a.since + leaveTimeout
+	}
+	return 0
+}

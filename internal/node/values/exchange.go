@@ -1,0 +1,223 @@
+package values
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/repair"
+	"github.com/nekton-go/nekton/types"
+)
+
+const (
+	maxState     = 2 * store.MaxDelta // bytes of metadata in one frame; the rest comes with the next push-pull, which follows at once
+	maxJoinDelta = 32 << 10           // bytes of its own metadata that a joining node sends in its first frame
+)
+
+// Introduce adds to a frame that this node has metadata, so that the peer learns it together with the name. In the first two frames
+// of a push-pull it adds the metadata itself, if that is small.
+func (r *Replicator) Introduce(f *swim.Frame) {
+	r.addDigest(&f.From)
+	limit := r.cfg.Budget
+	switch {
+	case f.Kind != swim.FrameOpen && f.Kind != swim.FrameAnswer:
+		return
+	case f.Kind == swim.FrameOpen && f.Join:
+		limit = maxJoinDelta
+	}
+	if delta := r.store.AppendNews(nil, types.NodeId(r.self), math.MaxInt, limit); len(delta) > 0 {
+		f.State = entries.Append(f.State, entries.Delta, delta)
+	}
+}
+
+// Frame handles the metadata in a frame that the core has accepted, and adds to the core's answer. dial is nil if the peer has opened
+// the connection. requested reports whether the answer requests metadata.
+//
+// In a push-pull, each row of the second frame has a digest of that member's metadata. The opener then sends what the peer lacks, and
+// requests what it lacks itself.
+func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial, f, answer *swim.Frame) (requested bool, out Outcome) {
+	r.expect(now, view, &f.From)
+	for i := range f.Rows {
+		r.expect(now, view, &f.Rows[i])
+	}
+	switch f.Kind {
+	case swim.FrameOpen:
+		r.Introduce(answer)
+		r.mergeState(now, view, f, answer, true)
+	case swim.FrameAnswer:
+		r.mergeState(now, view, f, answer, !f.Join) // all other members know what a joining node learns
+		requested = r.reconcile(now, dial, f, answer)
+		r.offerUnlisted(f, answer)
+	case swim.FrameRest, swim.FrameState:
+		if dial != nil {
+			r.pull.succeed(now, dial)
+		}
+		r.mergeState(now, view, f, answer, dial == nil || !dial.First.Join)
+		// A request is answered even if none of that metadata is here yet, or the peer would see a broken connection.
+		if _, wanted := entries.Find(f.State, entries.Want); wanted {
+			answer.Kind, answer.From = swim.FrameState, repair.Row{Claim: view.Self().Claim}
+		}
+	case swim.FrameAck:
+		r.mergeState(now, view, f, answer, true)
+	}
+	return requested, r.flush()
+}
+
+// Describe adds digests to the rows of a finished answer, and the sizes of large metadata.
+func (r *Replicator) Describe(answer *swim.Frame) {
+	r.addDigest(&answer.From)
+	sizes := []byte{0}
+	for i := range answer.Rows {
+		row := &answer.Rows[i]
+		r.addDigest(row)
+		if size := r.store.Size(types.NodeId(row.Name)); size >= largeValue && row.State.Live() {
+			sizes = binary.AppendUvarint(fields.Append(sizes, row.Name), uint64(size))
+		}
+	}
+	if answer.Kind == swim.FrameAnswer && len(sizes) > 1 {
+		answer.State = entries.Append(answer.State, entries.Sizes, sizes)
+	}
+}
+
+// parseSizes reads the sizes that Describe has added to a state:
+//
+//	0 │ name │ size │ name │ size …
+func parseSizes(state []byte) map[string]int {
+	sizes := map[string]int{}
+	body, _ := entries.Find(state, entries.Sizes)
+	r := fields.Reader{B: body}
+	for r.Byte(); len(r.B) > 0 && !r.Bad; {
+		name := r.Text()
+		sizes[name] = int(min(r.Number(), maxState))
+	}
+	return sizes
+}
+
+// PushPullFailed notes that a push-pull of ours was not answered. If the peer is alive, TCP may be blocked, so this node's metadata
+// is gossiped once more.
+func (r *Replicator) PushPullFailed(now time.Duration, view member.View, dial *swim.Dial) {
+	peer := view.Whose(dial.To)
+	r.pull.fail(now, dial, view.Live(), r.rng)
+	r.pull.lastOwner = member.Hash(peer) // other members come first
+	if !view.Get(peer).State.Live() {
+		return
+	}
+	if queued := r.store.Retell(types.NodeId(r.self)); queued {
+		r.queue.Add(r.self, false)
+	}
+}
+
+// addDigest adds to a row the digest of a live member's metadata, or the one received for a process that is not listed yet.
+func (r *Replicator) addDigest(row *repair.Row) {
+	if row.State.Live() {
+		row.Values = r.store.AppendDigest(nil, types.NodeId(row.Name))
+	}
+	if len(row.Values) == 0 {
+		row.Values = r.early.digest(row.Name)
+	}
+}
+
+// expect notes which version of a member's metadata exists, by the digest in a peer's row.
+func (r *Replicator) expect(now time.Duration, view member.View, row *repair.Row) {
+	if !row.State.Live() || len(row.Values) == 0 || row.Name == r.self {
+		return
+	}
+	m := view.Get(row.Name)
+	switch order := row.Stamp.Life.Compare(m.Stamp.Life); {
+	case !m.State.Live() || order > 0:
+		r.early.keep(row.Name, earlyPiece{piece: row.Values, isDigest: true, since: now})
+	case order == 0:
+		r.store.Expect(types.NodeId(row.Name), m.Stamp.Life, row.Values)
+	}
+}
+
+// reconcile requests the metadata that the peer has and this node lacks, up to one batch of large values, and adds what the peer lacks.
+func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *swim.Frame) (requested bool) {
+	rows := f.Rows
+	if !slices.ContainsFunc(rows, func(row repair.Row) bool { return row.Name == f.From.Name }) {
+		rows = append(slices.Clip(rows), f.From)
+	}
+	sizes, large, mayPull := parseSizes(f.State), 0, !r.pull.isBusy(now) && !r.pull.isBackingOff(now, dial.To)
+	for i := range rows {
+		row := &rows[i]
+		if !row.State.Live() {
+			continue
+		}
+		id, size := types.NodeId(row.Name), sizes[row.Name]
+		switch order, err := r.store.Compare(id, row.Values); {
+		case err != nil || order < 0 && (row.Name == r.self || r.early.hasDelta(row.Name, row.Stamp.Life)):
+		case order < 0 && (size == 0 || mayPull && large < r.pull.batch && r.store.Newest(id, row.Values)):
+			answer.State = entries.AppendWant(answer.State, row.Name, r.store.AppendDigest(nil, id))
+			requested = true
+			if size > 0 {
+				large, r.pull.lastOwner = large+size, member.Hash(row.Name)
+			}
+		case order > 0:
+			r.addDelta(answer, id, row.Values)
+		}
+	}
+	if large > 0 {
+		r.pull.begin(now, dial)
+		r.out.PullUntil = r.pull.next
+	}
+	return requested
+}
+
+// offerUnlisted adds the metadata of the members in the answer for which the peer has sent no row.
+func (r *Replicator) offerUnlisted(f, answer *swim.Frame) {
+	listed := map[string]bool{f.From.Name: true}
+	for i := range f.Rows {
+		listed[f.Rows[i].Name] = true
+	}
+	for i := range answer.Rows {
+		if name := answer.Rows[i].Name; !listed[name] {
+			r.addDelta(answer, types.NodeId(name), nil)
+		}
+	}
+}
+
+// addDelta adds what a peer with that digest lacks of a member's metadata. A large delta that was not requested is only announced,
+// because the peer may be fetching it from another member.
+func (r *Replicator) addDelta(answer *swim.Frame, id types.NodeId, digest []byte) {
+	delta := r.store.AppendDelta(nil, id, digest)
+	if answer.Kind == swim.FrameRest && len(delta) > largeValue {
+		delta = r.store.AppendNotice(nil, id, math.MaxInt)
+	}
+	if len(delta) > 0 && (len(answer.State) == 0 || len(answer.State)+len(delta) <= maxState) {
+		answer.State = entries.Append(answer.State, entries.Delta, delta)
+	}
+}
+
+// mergeState merges the deltas of a frame and answers its requests. The node is locked meanwhile, so it handles at most one of each
+// per member.
+func (r *Replicator) mergeState(now time.Duration, view member.View, f, answer *swim.Frame, forward bool) {
+	type key struct {
+		kind entries.Kind
+		name string
+	}
+	done := map[key]bool{}
+	for e := range entries.All(f.State) {
+		name := e.Body
+		if e.Kind == entries.Delta {
+			name, _, _ = store.About(e.Body)
+		} else if e.Kind != entries.Want {
+			continue
+		}
+		switch {
+		case len(done) == swim.MaxRows:
+			return
+		case done[key{e.Kind, string(name)}]:
+		case e.Kind == entries.Want:
+			r.addDelta(answer, types.NodeId(name), e.Digest)
+		default:
+			r.merge(now, view, f.From.Name, e.Body, forward)
+		}
+		done[key{e.Kind, string(name)}] = true
+	}
+}

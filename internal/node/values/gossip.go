@@ -1,0 +1,75 @@
+package values
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// Receive merges a piece of a packet that the member from has sent.
+func (r *Replicator) Receive(now time.Duration, view member.View, from string, piece []byte) Outcome {
+	r.merge(now, view, from, piece, true)
+	return r.flush()
+}
+
+// WantsRounds reports whether rounds of gossip are needed.
+func (r *Replicator) WantsRounds() bool { return r.queue.Len()+len(r.arrivals) > 0 }
+
+// Piggyback adds queued changes to a packet, as far as there is room. added is the result of PiggybackOnClaims.
+func (r *Replicator) Piggyback(view member.View, p *swim.Packet, added []string) {
+	if r.queue.Len() == 0 {
+		return
+	}
+	copies := r.queue.Copies(view.Live())
+	r.queue.Take(view.Live(), func(name string) bool {
+		if slices.Contains(added, name) {
+			return true
+		}
+		piece := r.store.AppendNews(nil, types.NodeId(name), copies, p.Room-entries.PieceOverhead)
+		if len(piece) == 0 {
+			if p.Room < r.cfg.Budget/2 {
+				return false // another packet may have room
+			}
+			piece = r.store.AppendNotice(nil, types.NodeId(name), copies)
+		}
+		if len(piece) > 0 {
+			entries.AddPiece(p, piece)
+		}
+		return true
+	})
+}
+
+// PiggybackOnClaims adds the metadata of members that the receiver may first hear of in this packet, and returns their names. If a
+// member's metadata does not fit, it adds only a notice that there is some.
+func (r *Replicator) PiggybackOnClaims(p *swim.Packet) (added []string) {
+	type announced struct {
+		claim  *member.Claim
+		notice []byte
+	}
+	var all []announced
+	room := p.Room
+	for i := range p.Claims {
+		if c := &p.Claims[i]; c.State == member.Alive {
+			notice := r.store.AppendNotice(nil, types.NodeId(c.Name), math.MaxInt)
+			if size := len(notice) + entries.PieceOverhead; len(notice) > 0 && size <= room {
+				all, room = append(all, announced{c, notice}), room-size
+			}
+		}
+	}
+	for _, a := range all {
+		piece := a.notice
+		if a.claim.Stamp.Incarnation == 1 { // most members know one that has refuted before
+			if delta := r.store.AppendNews(nil, types.NodeId(a.claim.Name), math.MaxInt, room+len(piece)); len(delta) > 0 {
+				room -= len(delta) - len(piece)
+				piece, added = delta, append(added, a.claim.Name)
+			}
+		}
+		entries.AddPiece(p, piece)
+	}
+	return added
+}

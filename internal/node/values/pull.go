@@ -1,0 +1,98 @@
+package values
+
+import (
+	"math"
+	"math/rand/v2"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A pull is a push-pull that has requested large values. On a low-bandwidth link, concurrent pulls would all time out and lose what
+// they had transferred. So there is one at a time, for one batch of values.
+type pull struct {
+	dial        *swim.Dial // nil if none is under way
+	began       time.Duration
+	next        time.Duration  // the earliest time for another pull
+	batch       int            // bytes to request at a time
+	lastOwner   uint64         // ring position of the member whose metadata was requested last
+	failures    int            // consecutive pulls that have failed
+	failedPeer  netip.AddrPort // the peer of the last of them
+	backoffEnds time.Duration  // when that peer may be asked again
+}
+
+const (
+	largeValue    = 4 << 10          // bytes from which a member's metadata is fetched by a pull
+	minBatch      = 16 << 10         // bytes
+	ownerFanIn    = 8                // how many members ask the owner of a value at a time, on average
+	maxFirstDelay = 16               // limits the first backoff, in multiples of the duration of the failed pull
+	fastPull      = time.Second      // a pull that takes no longer doubles the batch
+	pullTimeout   = 10 * time.Second // after which a pull has failed, even if the connection has not reported it
+)
+
+// isBusy reports whether large values are being fetched.
+func (p *pull) isBusy(now time.Duration) bool { return now < p.next }
+
+// slowAt returns when the current pull will have shown that the link is slow.
+func (p *pull) slowAt() time.Duration {
+	if p.dial == nil {
+		return member.Never
+	}
+	return p.began + 2*fastPull
+}
+
+// isBackingOff reports whether a peer must not be asked for large values yet.
+func (p *pull) isBackingOff(now time.Duration, peer netip.AddrPort) bool {
+	return peer == p.failedPeer && now < p.backoffEnds
+}
+
+func (p *pull) begin(now time.Duration, dial *swim.Dial) {
+	p.dial, p.began, p.next = dial, now, now+pullTimeout
+}
+
+// succeed notes that a push-pull has brought what it requested.
+func (p *pull) succeed(now time.Duration, dial *swim.Dial) {
+	if dial != p.dial {
+		return
+	}
+	p.dial, p.next, p.failures = nil, now, 0
+	if now <= p.began+fastPull {
+		p.batch = min(2*p.batch, maxState)
+	}
+}
+
+// fail notes that a push-pull has broken. If many members pull from one peer over a slow link, all may time out, and would again if
+// they retried at once. So each backs off from that peer for a random time, which grows with the failures and the number of members.
+func (p *pull) fail(now time.Duration, dial *swim.Dial, members int, rng *rand.Rand) {
+	if dial != p.dial {
+		return
+	}
+	p.dial, p.batch = nil, max(p.batch/2, minBatch)
+	p.failures++
+	most := (now - p.began) * time.Duration(min(p.failures+min(members/4, maxFirstDelay), members)) // enough for all in turn
+	p.next, p.failedPeer, p.backoffEnds = now, dial.To, now+time.Duration(rng.Int64N(int64(most)+1))
+}
+
+// NextSource returns the address of a member that may have metadata that this node lacks. It is not valid if nothing is lacking, or
+// a pull is under way. Only a few members ask the owner, and the others fetch from each other.
+func (r *Replicator) NextSource(now time.Duration, view member.View) netip.AddrPort {
+	if r.pull.isBusy(now) {
+		return netip.AddrPort{}
+	}
+	var source member.Member
+	nearest := uint64(math.MaxUint64)
+	for id := range r.store.Lacking() {
+		m := view.Get(string(id))
+		if distance := m.Place - r.pull.lastOwner - 1; m.State.Live() && distance < nearest {
+			nearest, source = distance, m
+		}
+	}
+	if source.Name != "" && (r.rng.IntN(view.Live()) >= ownerFanIn || r.pull.isBackingOff(now, source.Addr)) {
+		for _, m := range view.Pick(r.rng, 1, func(member.Member) bool { return true }) {
+			source = m
+		}
+	}
+	return source.Addr
+}

@@ -1,0 +1,147 @@
+// Package values replicates the members' metadata between their stores (package store). It performs no I/O and does not call the
+// protocol core: each input takes the time and a view of the members, and returns an [Outcome] for the caller to apply.
+//
+//	gossip.go    changes are piggybacked on UDP packets
+//	exchange.go  a push-pull over TCP repairs what gossip has missed
+//	pull.go      large values are fetched in batches
+//	early.go     metadata that arrives before its member is listed is kept
+//	arrival.go   a new member is reported only when its metadata is here
+package values
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/gossip"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// A Replicator keeps a store in step with those of the other members, for one run of a node. It is not safe for concurrent use.
+type Replicator struct {
+	cfg      swim.Config
+	self     string
+	store    *store.Store
+	rng      *rand.Rand
+	queue    *gossip.Queue[string] // members whose changes are still to be gossiped
+	early    early
+	pull     pull
+	arrivals map[string]*arrival // nil if there are none, because a map never shrinks
+	out      Outcome             // of the current input
+}
+
+// An Outcome is what the caller has to do after an input. It is valid until the next input.
+type Outcome struct {
+	Updates   []Update
+	Gossip    bool           // there is a change that no packet has carried yet
+	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
+	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
+	PullUntil time.Duration  // if not zero, the current push-pull fetches large values, and no other is needed before
+}
+
+// An Update is about the metadata of one member.
+type Update struct {
+	Name    string
+	Hash    uint64 // of its metadata, for the fingerprint of the membership table
+	Changed bool   // a peer's change was merged
+	Err     error  // a part was rejected; the other fields are unset, except Name
+}
+
+// New returns a Replicator for the node cfg.Self, with the gossip settings and the random source of cfg.
+func New(cfg swim.Config, s *store.Store) *Replicator {
+	return &Replicator{
+		cfg: cfg, self: cfg.Self.Name, store: s, rng: cfg.Rand, queue: gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes),
+		early: early{pieces: map[string][]earlyPiece{}}, pull: pull{batch: 4 * minBatch},
+	}
+}
+
+// flush returns the outcome of the current input.
+func (r *Replicator) flush() Outcome {
+	out := r.out
+	r.out = Outcome{Updates: swim.Reuse(out.Updates)}
+	return out
+}
+
+// Begin starts the metadata of a process that has just been listed, which may be this one. replaces says that the member's previous
+// process was listed as alive. A peer is arriving from now on: see EndArrivals.
+func (r *Replicator) Begin(now time.Duration, view member.View, m *member.Member, replaces bool) Outcome {
+	r.store.Begin(types.NodeId(m.Name), m.Stamp.Life)
+	r.noteUpdate(Update{Name: m.Name}, true)
+	if m.Name != r.self {
+		r.beginArrival(now, m.Name, replaces)
+	}
+	for _, e := range r.early.take(m.Name) {
+		if e.isDigest {
+			r.store.Expect(types.NodeId(m.Name), view.Get(m.Name).Stamp.Life, e.piece)
+		} else {
+			r.merge(now, view, e.from, e.piece, e.forward)
+		}
+	}
+	return r.flush()
+}
+
+// Publish spreads the changes that the application has made to this node's metadata.
+func (r *Replicator) Publish() Outcome {
+	r.noteUpdate(Update{Name: r.self}, true)
+	return r.flush()
+}
+
+// noteUpdate reports that a member's metadata has changed, and queues it for gossip if forward is set.
+func (r *Replicator) noteUpdate(u Update, forward bool) {
+	u.Hash = r.store.Hash(types.NodeId(u.Name))
+	r.out.Updates = append(r.out.Updates, u)
+	if u.Hash != 0 && forward {
+		r.queue.Add(u.Name, false)
+		r.out.Gossip = true
+	}
+}
+
+// merge applies a delta that the member from has sent. forward says that other members may lack it.
+func (r *Replicator) merge(now time.Duration, view member.View, from string, delta []byte, forward bool) {
+	id, life, ok := store.About(delta)
+	if !ok {
+		return
+	}
+	m := view.Get(string(id))
+	switch order := life.Compare(m.Stamp.Life); {
+	case !m.State.Live() || order > 0: // that process is not listed yet
+		r.early.keep(string(id), earlyPiece{from: from, piece: delta, forward: forward, since: now})
+		return
+	case order < 0:
+		return
+	}
+	merged, err := r.store.Merge(delta, forward)
+	if err != nil {
+		r.out.Updates = append(r.out.Updates, Update{Name: string(merged.ID), Err: err})
+	}
+	r.out.Renew = r.out.Renew || merged.Invented
+	if sender := view.Get(from); merged.More && !r.pull.isBusy(now) && sender.State.Live() && from != r.self {
+		r.out.Missing = sender.Addr
+	}
+	if merged.News {
+		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
+	}
+}
+
+// retention is how long the metadata of a member is kept after it has failed or left.
+const retention = time.Minute
+
+// Forget drops the metadata of processes that were never listed, and of members that have been gone for a minute, unless keep
+// is true for them. It returns the names of those members. It looks at all members, so call it only every few seconds.
+func (r *Replicator) Forget(now time.Duration, view member.View, keep func(types.NodeId) bool) (dropped []types.NodeId) {
+	r.early.expire(now)
+	for id := range r.store.EachID() {
+		if m := view.Get(string(id)); !m.State.Live() && now-m.Since >= retention && string(id) != r.self && !keep(id) {
+			dropped = append(dropped, id)
+		}
+	}
+	slices.Sort(dropped)
+	for _, id := range dropped {
+		r.store.Drop(id)
+	}
+	return dropped
+}
