@@ -83,7 +83,6 @@ type Engine struct {
 	idle     map[int]net.Conn                    // idle connections, by the peer's slot on the ring
 	changed  chan struct{}                       // nil, or closed after the next input: see Until
 	joining  joining
-	lateness lateness
 }
 
 // New makes the node a cluster of one. From then on the node belongs to the engine; use Do. The engine reads nothing from the

@@ -134,7 +134,6 @@ func (e *Engine) tick() {
 	if !closed {
 		e.group.Add(1)
 	}
-	e.lateness.noteWaking(time.Since(e.began), e.wake)
 	e.wake = member.Never
 	e.mu.Unlock()
 	if !closed {

@@ -52,7 +52,7 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 		Name: self.Name, Addr: self.Addr, Release: n.Release(self.Name), Began: began, Time: time.Now(),
 		Health: core.Health(), Alone: core.CutOff(), Unheard: core.Apart(), Table: view.Fingerprint(),
 		Majority: n.Quorum.InQuorum(), ConflictingVoters: slices.Clone(n.ConflictingVoters()),
-		Late:    in.engine.WorstDelayLocked(now),
+		Late:    core.WorstDelay(now),
 		Members: make([]report.Member, 0, view.Len()), Changes: slices.Clone(in.history.changes),
 		Settings: map[string]string{
 			"ProbeInterval": protocol.ProbeInterval.String(), "ProbeTimeout": protocol.ProbeTimeout.String(),
