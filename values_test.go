@@ -50,6 +50,29 @@ func TestAValueThatWouldTakeTooMuchMemoryIsTooLarge(t *testing.T) {
 	}
 }
 
+func TestGetOfAScalarTakesTwoAllocations(t *testing.T) {
+	type role string
+	checkGetAllocations(t, "10.0.0.7:8080")
+	checkGetAllocations(t, role("primary"))
+	checkGetAllocations(t, -70_000)
+	checkGetAllocations(t, time.Hour)
+	checkGetAllocations(t, 0.25)
+	checkGetAllocations(t, true)
+}
+
+func checkGetAllocations[T comparable](t *testing.T, want T) {
+	b, _ := codec.Encode(want)
+	m := Member{Name: "a", values: published(map[string][]byte{"key": b})}
+	allocations := testing.AllocsPerRun(1000, func() {
+		if got, err := Get[T](m, "key"); got != want {
+			t.Fatalf("got %v, %v; want %v", got, err, want)
+		}
+	})
+	if allocations > 2 {
+		t.Errorf("Get[%T] takes %v allocations", want, allocations)
+	}
+}
+
 // docs/limits.md states these limits.
 func TestTheLimitsStandOnThePage(t *testing.T) {
 	page, err := os.ReadFile("docs/limits.md")

@@ -17,37 +17,51 @@ import (
 )
 
 // Decode decodes an untrusted value as a T. It returns [ErrTooLarge] if the result would exceed [MaxDecoded], and another error if
-// b is malformed or does not fit a T. The value is then zero.
+// b is malformed or does not fit a T. The value is then zero. A string or a number takes at most two allocations.
 func Decode[T any](b []byte) (value T, err error) {
-	if b, err = sanitize(b); err == nil {
-		err = weigh(b, reflect.TypeFor[T]())
+	state := new(struct { // one allocation for both, since both escape
+		r     bytes.Reader
+		value T
+	})
+	d := msgpack.GetDecoder()
+	if err = check(d, &state.r, b, reflect.TypeFor[T]()); err != nil {
+		return value, err
 	}
-	if err == nil {
-		err = unmarshal(b, &value)
+	if err = unmarshal(d, &state.value); err != nil {
+		return value, err
 	}
-	if err != nil {
-		var zero T
-		return zero, err
+	if err = atEnd(&state.r); err != nil {
+		return value, err
 	}
-	return value, nil
+	msgpack.PutDecoder(d) // only now: a failure can leave state in d that Reset does not clear
+	return state.value, nil
 }
 
-// unmarshal decodes b into value. It turns panics of msgpack into errors: for example, an array or a []byte cannot be a key of a
-// map[any]any. It also rejects trailing bytes, because the first letter of unencoded text would pass for a number.
-func unmarshal(b []byte, value any) (err error) {
+// check runs the first two passes over b, with t as the target type. If they succeed, d reads the sanitized value through r.
+func check(d *msgpack.Decoder, r *bytes.Reader, b []byte, t reflect.Type) (err error) {
+	rewind := func() { r.Reset(b); d.Reset(r) }
+	if rewind(); !skipScalar(d) || r.Len() > 0 { // a single scalar is safe as it is
+		if b, err = sanitize(b); err != nil {
+			return err
+		}
+	}
+	rewind()
+	err = weigh(d, t)
+	rewind()
+	return err
+}
+
+// unmarshal decodes the next value. It turns panics of msgpack into errors: for example, an array cannot be a key of a map[any]any.
+func unmarshal(d *msgpack.Decoder, value any) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("msgpack: %v", r)
 		}
 	}()
-	r := bytes.NewReader(b)
-	if err := msgpack.NewDecoder(r).Decode(value); err != nil {
-		return err
-	}
-	return atEnd(r)
+	return d.Decode(value)
 }
 
-// atEnd returns an error if bytes are left.
+// atEnd rejects trailing bytes, because the first letter of unencoded text would pass for a number.
 func atEnd(r *bytes.Reader) error {
 	if r.Len() > 0 {
 		return errTrailing
@@ -62,15 +76,11 @@ func DecodeAny(b []byte) (any, error) { return decodeAny(b, "%v") }
 
 // decodeAny converts map keys to strings with the given fmt format.
 func decodeAny(b []byte, format string) (any, error) {
-	b, err := sanitize(b)
-	if err == nil {
-		err = weigh(b, reflect.TypeFor[any]())
-	}
-	if err != nil {
+	r := new(bytes.Reader)
+	d := msgpack.NewDecoder(r)
+	if err := check(d, r, b, reflect.TypeFor[any]()); err != nil {
 		return nil, err
 	}
-	r := bytes.NewReader(b)
-	d := msgpack.NewDecoder(r)
 	d.SetMapDecoder(func(d *msgpack.Decoder) (any, error) {
 		size, err := d.DecodeMapLen()
 		m := make(map[string]any, max(size, 0))

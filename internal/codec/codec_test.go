@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"math"
 	"reflect"
 	"runtime"
@@ -107,4 +108,21 @@ func TestATypeMayWriteSeveralValues(t *testing.T) {
 	if got, failed := Decode[point](b); err != nil || failed != nil || got != (point{1, 2}) {
 		t.Errorf("%v, %v, %v", got, err, failed)
 	}
+}
+
+// Decoding never panics, and the shortcut for scalars skips only values that sanitize leaves unchanged.
+func FuzzDecode(f *testing.F) {
+	for _, b := range []string{"", "\xa2ab", "\xa3ab", "\xcd\x01\x2c", "\x01\x02", "\xc1", "\x81\x91\x01\xc0", "\xd6\xff\x00\x00\x00\x01"} {
+		f.Add([]byte(b))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_, _ = Decode[map[any]any](b)
+		_, _ = Decode[point](b)
+		_, _ = DecodeAny(b)
+		if r := bytes.NewReader(b); skipScalar(msgpack.NewDecoder(r)) && r.Len() == 0 {
+			if safe, err := sanitize(b); err != nil || !bytes.Equal(safe, b) {
+				t.Errorf("sanitize turns the scalar %q into %q, %v", b, safe, err)
+			}
+		}
+	})
 }

@@ -32,10 +32,10 @@ func appendSanitized(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 	}
 	var parts int
 	switch {
-	case msgpcode.IsFixedArray(code), code == msgpcode.Array16, code == msgpcode.Array32:
+	case isArray(code):
 		parts, err = d.DecodeArrayLen()
 		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Array32), uint32(parts))
-	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
+	case isMap(code):
 		parts, err = d.DecodeMapLen()
 		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Map32), uint32(parts))
 		parts *= 2
@@ -51,4 +51,18 @@ func appendSanitized(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 		b, err = appendSanitized(b, d, depth+1)
 	}
 	return b, err
+}
+
+// skipScalar skips the next value if it is a complete scalar, which sanitize would copy unchanged, and reports whether it was.
+func skipScalar(d *msgpack.Decoder) bool {
+	code, err := d.PeekCode()
+	return err == nil && !isArray(code) && !isMap(code) && !msgpcode.IsExt(code) && d.Skip() == nil
+}
+
+func isArray(code byte) bool {
+	return msgpcode.IsFixedArray(code) || code == msgpcode.Array16 || code == msgpcode.Array32
+}
+
+func isMap(code byte) bool {
+	return msgpcode.IsFixedMap(code) || code == msgpcode.Map16 || code == msgpcode.Map32
 }

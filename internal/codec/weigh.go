@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"reflect"
@@ -18,9 +17,9 @@ const MaxDecoded = 32 << 20
 // ErrTooLarge means that a decoded value would exceed [MaxDecoded].
 var ErrTooLarge = fmt.Errorf("decoding would take more than %d MiB of memory", MaxDecoded>>20)
 
-// weigh returns an error if decoding b as a t would take more than MaxDecoded, or would overflow an integer. b must come from sanitize.
-func weigh(b []byte, t reflect.Type) error {
-	s := scale{d: msgpack.NewDecoder(bytes.NewReader(b)), left: MaxDecoded}
+// weigh returns an error if the next value, decoded as a t, would exceed MaxDecoded or overflow an integer. It must be sanitized.
+func weigh(d *msgpack.Decoder, t reflect.Type) error {
+	s := scale{d: d, left: MaxDecoded}
 	if s.value(t); s.left < 0 {
 		return ErrTooLarge
 	}
