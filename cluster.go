@@ -16,8 +16,7 @@ import (
 // A cluster is a copy of the protocol's membership list, for the methods of [Node]. It is written under the engine's lock, and read
 // without it.
 type cluster struct {
-	living   atomic.Pointer[tree.Map[*Member]] // by name; immutable
-	count    atomic.Int64                      // of live members
+	living   atomic.Pointer[snapshot]
 	majority atomic.Bool
 
 	mu      sync.Mutex // guards what follows; taken after the engine's lock
@@ -25,6 +24,13 @@ type cluster struct {
 	loops   map[*loop]struct{}
 	ended   bool
 	stats   Stats // only Joined, Failed and Left
+}
+
+// A snapshot is an immutable list of the live members.
+type snapshot struct {
+	members tree.Map[*Member] // by name
+	count   int
+	hashed  *hashedNames // shared with later snapshots until a member joins or goes
 }
 
 // A row is a member, with counts of its joins and updates.
@@ -93,17 +99,16 @@ func isSame(a, b *Member) bool {
 
 // replace changes the member of a row. It is called with the lock held.
 func (c *cluster) replace(r *row, m Member) {
-	list := c.list()
-	if living(*r.Member) {
-		c.count.Add(-1)
+	live := *c.snapshot()
+	if was := living(*r.Member); was && !living(m) {
+		live.members, live.count, live.hashed = live.members.Without(m.Name), live.count-1, new(hashedNames)
+	} else if !was && living(m) {
+		live.count, live.hashed = live.count+1, new(hashedNames)
 	}
 	if r.Member = &m; living(m) {
-		c.count.Add(1)
-		list = list.With(m.Name, &m)
-	} else {
-		list = list.Without(m.Name)
+		live.members = live.members.With(m.Name, &m)
 	}
-	c.living.Store(&list)
+	c.living.Store(&live)
 }
 
 // restarted records that a new process has replaced a live member. The old process counts as left or failed.
@@ -196,11 +201,13 @@ func (c *cluster) isAwaited(name string) bool {
 func living(m Member) bool { return m.State == Alive || m.State == Suspect }
 
 // list returns the live members, sorted by name.
-func (c *cluster) list() (list tree.Map[*Member]) {
-	if living := c.living.Load(); living != nil {
-		list = *living
+func (c *cluster) list() tree.Map[*Member] { return c.snapshot().members }
+
+func (c *cluster) snapshot() *snapshot {
+	if live := c.living.Load(); live != nil {
+		return live
 	}
-	return list
+	return &snapshot{hashed: new(hashedNames)}
 }
 
 // A loop is one iteration over Node.Events. It keeps the state that it has delivered, and the names of the members that have

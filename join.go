@@ -35,7 +35,7 @@ func (n *Node) look() {
 	}
 }
 
-func (n *Node) alone() bool { return n.cluster.count.Load() <= 1 }
+func (n *Node) alone() bool { return n.cluster.snapshot().count <= 1 }
 
 // names returns the addresses of Join and Discover.
 func (n *Node) names(ctx context.Context) (names []string, err error) {

@@ -3,7 +3,9 @@ package nekton
 import (
 	"cmp"
 	"slices"
+	"sync"
 
+	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -12,10 +14,8 @@ import (
 // depends only on the key and the members' names, so all nodes with the same list agree, whatever their version. Keys are spread
 // evenly, and when a member joins or leaves, only its own keys move.
 //
-//	owner := nekton.Owners(key, node.Members(), 1)[0]
-//
-// Filter the list first to exclude members that must not own keys, such as those that are draining. Duplicate names count once. An
-// empty list, which [Node.Members] may return after [Node.Close], yields no owners.
+// Use this function for a list of your own, such as the members that are not draining. To choose among all live members, use
+// [Node.Owners], which is faster. Duplicate names count once, and an empty list yields no owners.
 //
 // Ownership is not a lock. Two nodes may choose different owners while their lists differ: briefly after a join, a leave or a
 // process crash, for seconds after a host failure, and throughout a network partition. For mutual exclusion, use package lease.
@@ -23,26 +23,92 @@ import (
 // If rebalancing is expensive, delay it: a failed member often restarts under the same name within a minute. If many members fail
 // at once, a partition is the likelier cause; see [Node.InMajority]. The program in examples/shards shows how to wait.
 func Owners(key string, members []Member, count int) []Member {
-	type bid struct {
-		weight uint64
-		member *Member
-	}
-	highest := func(a, b bid) int {
-		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.member.Name, b.member.Name))
-	}
 	count = max(0, min(count, len(members)))
-	hash := member.Hash(key)
-	best := make([]bid, 0, count+1)
+	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
 	for i := range members {
-		b := bid{member.Hash(members[i].Name, hash), &members[i]}
-		if at, twice := slices.BinarySearchFunc(best, b, highest); at < count && !twice {
-			best = slices.Insert(best, at, b)
-			best = best[:min(count, len(best))]
+		if w := weight(member.Hash(members[i].Name), keyHash); w >= least {
+			best, least = rank(best, count, bid{w, members[i].Name, i})
 		}
 	}
 	owners := make([]Member, len(best))
 	for i, b := range best {
-		owners[i] = *b.member
+		owners[i] = members[b.index]
 	}
 	return owners
+}
+
+// Owners returns the same members as [Owners] for the list of [Node.Members]. It takes no lock, copies no list and hashes only the
+// key, so it is cheap enough to call for every request.
+//
+//	owner := node.Owners(key, 1)[0]
+//
+// For a positive count, the result has at least one member until the node is closed.
+func (n *Node) Owners(key string, count int) []Member {
+	live := n.cluster.snapshot()
+	names, hashes := live.hashed.of(live.members)
+	count = max(0, min(count, len(names)))
+	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
+	for i, nameHash := range hashes {
+		if w := weight(nameHash, keyHash); w >= least {
+			best, least = rank(best, count, bid{w, names[i], i})
+		}
+	}
+	owners := make([]Member, len(best))
+	for i, b := range best {
+		owners[i] = *live.members.Get(b.name)
+	}
+	return owners
+}
+
+// usualOwners is the number of owners that can be ranked without an allocation.
+const usualOwners = 8
+
+// weight equals member.Hash(name, keyHash), computed from the hash of the name. All releases must agree on it.
+func weight(nameHash, keyHash uint64) uint64 {
+	x := nameHash + keyHash + 0x9e3779b97f4a7c15
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// A bid is a member's weight for one key.
+type bid struct {
+	weight uint64
+	name   string
+	index  int // in the list of members
+}
+
+// rank adds b to best, which keeps the count highest bids in descending order. least is the weight that a further bid needs.
+func rank(best []bid, count int, b bid) (ranked []bid, least uint64) {
+	at, duplicate := slices.BinarySearchFunc(best, b, func(a, b bid) int {
+		if a.weight != b.weight {
+			return cmp.Compare(b.weight, a.weight)
+		}
+		return cmp.Compare(a.name, b.name)
+	})
+	if at < count && !duplicate {
+		best = slices.Insert(best[:min(len(best), count-1)], at, b)
+	}
+	if count > 0 && len(best) == count {
+		least = best[count-1].weight
+	}
+	return best, least
+}
+
+// hashedNames holds the names of the live members and their hashes. It is filled on first use, so that a node that never calls
+// [Node.Owners] does not pay for it.
+type hashedNames struct {
+	once   sync.Once
+	names  []string
+	hashes []uint64
+}
+
+// of returns the names of members and their hashes. Every call must pass members with the same names.
+func (h *hashedNames) of(members tree.Map[*Member]) ([]string, []uint64) {
+	h.once.Do(func() {
+		for m := range members.All() {
+			h.names, h.hashes = append(h.names, m.Name), append(h.hashes, member.Hash(m.Name))
+		}
+	})
+	return h.names, h.hashes
 }
