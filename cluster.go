@@ -3,7 +3,6 @@ package nekton
 import (
 	"context"
 	"iter"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,11 +18,13 @@ type cluster struct {
 	living   atomic.Pointer[snapshot]
 	majority atomic.Bool
 
-	mu      sync.Mutex // guards what follows; taken after the engine's lock
-	members map[string]*row
-	loops   map[*loop]struct{}
-	ended   bool
-	stats   Stats // only Joined, Failed and Left
+	mu       sync.Mutex // guards what follows; taken after the engine's lock
+	members  map[string]*row
+	departed []*row // the rows of members that failed or left, by Since
+	maxGone  int    // the limit of departed; the protocol remembers as many
+	loops    map[*loop]struct{}
+	ended    bool
+	stats    Stats // only Joined, Failed and Left
 }
 
 // A snapshot is an immutable list of the live members.
@@ -83,9 +84,10 @@ func (c *cluster) setMissed(m Member) {
 	defer c.mu.Unlock()
 	switch r := c.members[m.Name]; {
 	case r == nil:
-		c.members[m.Name] = &row{Member: &m}
+		c.members[m.Name] = &row{Member: &Member{}}
+		c.replace(c.members[m.Name], m)
 	case !living(*r.Member):
-		r.Member = &m
+		c.replace(r, m)
 	}
 }
 
@@ -105,8 +107,11 @@ func (c *cluster) replace(r *row, m Member) {
 	} else if !was && living(m) {
 		live.count, live.hashed = live.count+1, new(hashedNames)
 	}
+	c.removeDeparted(r)
 	if r.Member = &m; living(m) {
 		live.members = live.members.With(m.Name, &m)
+	} else {
+		c.addDeparted(r)
 	}
 	c.living.Store(&live)
 }
@@ -141,61 +146,12 @@ func (c *cluster) setMajority(is bool) {
 	}
 }
 
-// rememberGone is how long members that failed or left are listed.
-const rememberGone = 24 * time.Hour
-
-// maxGone is how many of them are listed. The protocol remembers as many.
-const maxGone = 1 << 14
-
-// gone returns the members that failed or left.
-func (c *cluster) gone() []Member {
-	c.forget()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	gone := []Member{} // in JSON, nil would be null
-	for _, r := range c.members {
-		if !living(*r.Member) && time.Since(r.Since) <= rememberGone {
-			gone = append(gone, *r.Member)
-		}
-	}
-	if len(gone) > maxGone {
-		slices.SortFunc(gone, func(a, b Member) int { return b.Since.Compare(a.Since) })
-		for _, m := range gone[maxGone:] {
-			if !c.isAwaited(m.Name) {
-				delete(c.members, m.Name)
-			}
-		}
-		gone = gone[:maxGone]
-	}
-	return gone
-}
-
 // failedLately reports whether a member failed so recently that it may be restarting.
 func (c *cluster) failedLately(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.members[name]
 	return r != nil && r.State == Failed && time.Since(r.Since) < restartTime
-}
-
-// forget drops the members that have been gone for longer than rememberGone. It is called periodically, since few applications call
-// Gone.
-func (c *cluster) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.members, func(name string, r *row) bool {
-		return !living(*r.Member) && time.Since(r.Since) > rememberGone && !c.isAwaited(name)
-	})
-}
-
-// isAwaited reports whether an event loop has yet to deliver the member's Gone event. It is called with the lock held.
-func (c *cluster) isAwaited(name string) bool {
-	for l := range c.loops {
-		if _, told := l.told[name]; told {
-			return true
-		}
-	}
-	return false
 }
 
 func living(m Member) bool { return m.State == Alive || m.State == Suspect }
@@ -215,20 +171,41 @@ func (c *cluster) snapshot() *snapshot {
 type loop struct {
 	waiting []string // "" stands for a change of quorum
 	waits   map[string]bool
-	told    map[string]row
+	told    map[string]delivered
 	inMajor bool
 	wake    chan struct{} // capacity 1
+}
+
+// delivered is the state of a live member that a loop has last reported.
+type delivered struct {
+	row
+	current *row // outlives the row's entry in cluster.members, so that the loop can still report Gone
 }
 
 // tell marks a member as changed in all loops, and wakes them. It is called with the lock held.
 func (c *cluster) tell(name string) {
 	for l := range c.loops {
 		l.add(name)
+		c.prune(l)
 		select {
 		case l.wake <- struct{}{}:
 		default:
 		}
 	}
+}
+
+// prune bounds the backlog of a stalled loop. It drops the members that joined, went and were forgotten without an event.
+func (c *cluster) prune(l *loop) {
+	if len(l.waiting) <= 2*(len(c.members)+len(l.told)) {
+		return
+	}
+	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
+		if _, known := l.told[name]; known || name == "" || c.members[name] != nil {
+			return false
+		}
+		delete(l.waits, name)
+		return true
+	})
 }
 
 func (l *loop) add(name string) {
@@ -271,7 +248,7 @@ func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
 func (c *cluster) enter() *loop {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := &loop{waits: map[string]bool{}, told: map[string]row{}, wake: make(chan struct{}, 1)}
+	l := &loop{waits: map[string]bool{}, told: map[string]delivered{}, wake: make(chan struct{}, 1)}
 	if c.ended {
 		close(l.wake)
 		return l
@@ -316,20 +293,24 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 				if now {
 					kind = MajorityGained
 				}
-				return Event{Kind: kind, Member: *c.members[self].Member, Time: time.Now()}, true
+				e = Event{Kind: kind, Member: Member{Name: self, State: Left}, Time: time.Now()}
+				if r := c.members[self]; r != nil { // a closed node is forgotten like any other
+					e.Member = *r.Member
+				}
+				return e, true
 			}
 			continue
 		}
 		told, known := l.told[name] // has only live members
 		r := c.members[name]
 		switch {
+		case known && (told.joined != told.current.joined || !living(*told.current.Member)): // it failed or left, and may have rejoined
+			delete(l.told, name)
+			return Event{Kind: Gone, Member: *told.current.last, Time: told.current.last.Since}, true
 		case r == nil || told.updated == r.updated:
 			l.done()
-		case known && (told.joined != r.joined || !living(*r.Member)): // it failed or left, and may have rejoined
-			delete(l.told, name)
-			return Event{Kind: Gone, Member: *r.last, Time: r.last.Since}, true
 		case living(*r.Member):
-			l.told[name] = *r
+			l.told[name] = delivered{*r, r}
 			if !known {
 				return Event{Kind: Joined, Member: *r.Member, Time: time.Now()}, true
 			}

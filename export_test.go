@@ -25,3 +25,10 @@ func (n *Node) Meet(count int) {
 
 // ProtocolOf returns the settings of the protocol core for a Timing, with the defaults applied.
 func ProtocolOf(t Timing) any { return t.protocol() }
+
+// StartWithMaxMembers is Start with another bound on listed and remembered members.
+func StartWithMaxMembers(c Config, maxMembers int) (*Node, error) {
+	protocol := c.Timing.protocol()
+	protocol.MaxMembers = maxMembers
+	return start(c, protocol)
+}

@@ -9,7 +9,7 @@ import (
 
 // A node forgets members that are gone, in its loops over events and in its table, even if nothing else happens.
 func TestWhoIsGoneIsForgotten(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}}
+	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
 	l := c.enter()
 	var events []string
 	for i := range 10 {
@@ -31,17 +31,17 @@ func TestWhoIsGoneIsForgotten(t *testing.T) {
 	if c.forget(); len(c.members) > 0 {
 		t.Errorf("a day later, %d are remembered", len(c.members))
 	}
-	for i := range maxGone + 10 {
+	for i := range c.maxGone + 10 {
 		c.set(Member{Name: fmt.Sprint("x", i), State: Left, Since: time.Now()})
 	}
-	if gone := c.gone(); len(gone) != maxGone || len(c.members) != maxGone {
-		t.Errorf("%d are shown as gone, and %d are remembered", len(gone), len(c.members))
+	if len(c.members) != c.maxGone || c.members["x9"] != nil || c.gone()[0].Name != "x109" {
+		t.Errorf("%d are remembered, want the latest %d", len(c.members), c.maxGone)
 	}
 }
 
 // The body of a loop may take longer than members that are gone are remembered.
 func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}}
+	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
 	l := c.enter()
 	c.set(Member{Name: "m", State: Alive})
 	first, _ := c.next(l, "")
@@ -59,7 +59,7 @@ func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
 
 // A member was suspect while the body of a loop was busy, and is alive again.
 func TestAnUpdateHasNews(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}}
+	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
 	l := c.enter()
 	c.set(Member{Name: "m", State: Alive})
 	c.next(l, "")

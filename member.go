@@ -69,7 +69,7 @@ func (e *noValue) Unwrap() error { return ErrNoValue }
 func (m Member) Values() map[string]any {
 	values := map[string]any{}
 	for key, b := range m.values.All() {
-		if key == checkKey {
+		if isReservedKey(key) {
 			continue
 		}
 		value, err := codec.DecodeAny(b)

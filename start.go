@@ -22,11 +22,12 @@ import (
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
 
-func start(c Config) (*Node, error) {
+func start(c Config, protocol swim.Config) (*Node, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func start(c Config) (*Node, error) {
 	}
 	n := &Node{
 		name: c.Name, config: c,
-		cluster: cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}},
+		cluster: cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: protocol.MaxMembers},
 		topics:  map[string]*handler{},
 		inflight: [...]*inflight{
 			applicationTraffic: newInflight(applicationShared, applicationLimit),
@@ -55,7 +56,7 @@ func start(c Config) (*Node, error) {
 	_ = setKeys(&n.keys, c.Keys) // already validated by check
 	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
-	if err := n.run(t); err != nil {
+	if err := n.run(t, protocol); err != nil {
 		n.end(err)
 		return nil, errors.Join(err, t.Close())
 	}
@@ -74,7 +75,7 @@ func listen(network Network, addr string) (transport.Transport, error) {
 }
 
 // run starts the engine and the node's background goroutines.
-func (n *Node) run(t transport.Transport) error {
+func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	at := t.LocalAddr()
 	if n.name == "" {
 		host, err := os.Hostname()
@@ -90,7 +91,6 @@ func (n *Node) run(t transport.Transport) error {
 		return fmt.Errorf("advertise: %w", err)
 	}
 	n.likely = likely(n.config.Network, at)
-	protocol := n.config.Timing.protocol()
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
 		Name: n.name, Release: release(), Protocol: protocol, Store: store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},

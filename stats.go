@@ -44,7 +44,7 @@ func (n *Node) Stats() Stats {
 		s.Alive, s.Suspect, s.HealthScore = view.Live()-view.Suspects(), view.Suspects(), node.Core().Health()
 		s.FalseAlarms, s.Answers, s.AnswerTime = uint64(c.FalseAlarms), uint64(c.Answers), c.AnswerTime
 	})
-	s.Gone, s.InMajority = len(n.Gone()), n.InMajority()
+	s.Gone, s.InMajority = n.cluster.forget(), n.InMajority()
 	t := n.engine.Traffic()
 	s.PacketsSent, s.PacketsReceived, s.BytesSent, s.BytesReceived = t.PacketsOut, t.PacketsIn, t.PacketBytesOut, t.PacketBytesIn
 	s.MessagesLost, s.KeyUses, s.Refused = n.lost.Load(), n.keys.Uses(), n.engine.Refused()

@@ -113,6 +113,7 @@ func (s *Store) Retell(id types.NodeId) bool {
 func (s *Store) Drop(id types.NodeId) {
 	if r := s.records[id]; r != s.own {
 		delete(s.records, id)
+		delete(s.lacking, id)
 		if r != nil {
 			s.bytes -= r.bytes
 		}

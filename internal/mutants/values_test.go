@@ -10,4 +10,9 @@ var valuesMutants = []mutant{
 		"news || !told.Empty()", "news && !told.Empty()"},
 	{"a value may take any memory", "internal/codec.TestAValueTakesLimitedMemory", "internal/codec/weigh.go",
 		"s.value(t); s.left < 0", "s.value(t); false"},
+	{"dropped members stay in the set of incomplete replicas", ".TestEverNewNamesLevelOff", "store/store.go",
+		"		delete(s.records, id)\n		delete(s.lacking, id)\n", "		delete(s.records, id)\n"},
+	{"departed members are not bounded", ".TestEverNewNamesLevelOff", "gone.go",
+		"(r.Since), r)\n	c.forgetLocked()", "(r.Since), r)\n	c.maxGone++"},
+	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "cluster.go", "		c.prune(l)\n", ""},
 }
