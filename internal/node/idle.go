@@ -30,7 +30,7 @@ const farthest = 16
 
 // keepsIdle is false without a probe interval: nobody probes then, and there would be no pause between two dials.
 func (n *Node) keepsIdle() bool {
-	return !n.cfg.NoIdleStreams && !n.memberlist && n.cfg.Protocol.ProbeInterval > 0
+	return !n.cfg.NoIdleStreams && !n.memberlist && n.cfg.Protocol.Rules == swim.Nekton && n.cfg.Protocol.ProbeInterval > 0
 }
 
 // neighbors returns up to count members that keep idle connections, the nearest first. step is 1 for successors on the ring, and -1 for
@@ -132,8 +132,8 @@ func (n *Node) acceptIdle(now time.Duration, ping, ack *swim.Frame) {
 }
 
 // openedIdle notes whether the other side has agreed to keep a connection of ours open. If not, our member lists may still differ,
-// and we try again.
-func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) {
+// and we try again. It returns the slot, or 0.
+func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) (kept int) {
 	slot := dial.First.Idle
 	s := n.idle[slot]
 	switch {
@@ -142,9 +142,11 @@ func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) {
 		ack.Idle, s.open = slot, true
 		n.idle[slot] = s
 		n.core.StreamStays(now, s.name)
+		return slot
 	default:
 		delete(n.idle, slot)
 	}
+	return 0
 }
 
 func appendPlace(state []byte, place int) []byte {

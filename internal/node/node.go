@@ -48,6 +48,7 @@ type Config struct {
 	Protocol swim.Config // Self, Rand and Wire are those of Open
 
 	NoIdleStreams bool // none is kept with the neighbours on the ring
+	Parts         Part // what the owner supports, and the node announces with its own parts
 
 	// On memberlist's wire:
 	Suffix   string  // what follows the program's id in the names of members

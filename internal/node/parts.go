@@ -21,7 +21,8 @@ const (
 	_                            // no member has ever said it
 	tellsVoters                  // it tells its list of voters, and follows when they change: see voters.go
 
-	farStreams Part = 1 << 5 // it accepts idle connections from more than the two preceding members: see idle.go
+	KeptRequests Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
+	farStreams   Part = 1 << 5 // it accepts idle connections from more than the two preceding members: see idle.go
 )
 
 // ours has all parts that this release knows.
@@ -30,9 +31,9 @@ const ours = idleStreams | tellsVoters | farStreams
 // parts are those that this node knows, with its settings.
 func (n *Node) parts() Part {
 	if !n.keepsIdle() {
-		return ours &^ (idleStreams | farStreams)
+		return n.cfg.Parts | ours&^(idleStreams|farStreams)
 	}
-	return ours
+	return n.cfg.Parts | ours
 }
 
 // Knows reports whether a member knows a part. It is false until the member has answered us.
