@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
@@ -45,4 +46,20 @@ func (n *Node) SetEncrypted(is bool) {
 	if n.open {
 		n.core.SetEncrypted(is)
 	}
+}
+
+// Core is the part of swim.Core that the layers above may use. It has no method that changes the core: every input goes through
+// the Node, so that the other parts follow it.
+type Core interface {
+	View() member.View
+	CutOff() bool
+	Apart() bool
+	Meeting() bool
+	Health() int
+	Stats() swim.Stats
+	Unmet() []swim.Unmet
+	Told(name string) bool
+	Pinged() time.Duration
+	RoundTrip(name string) time.Duration
+	LastStall() (end, length time.Duration)
 }
