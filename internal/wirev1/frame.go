@@ -15,30 +15,31 @@ import (
 
 // AppendFrame writes one message of a stream:
 //
-//	00 ping       as in a packet
-//	02 ack        as in a packet
+//	00 ping       as in a packet, with the State as its extension
+//	02 ack        the same
 //	06 push-pull  Bare, Join, Nodes, UserStateLen │ a map for each row │ state of the application
 //	08 user       UserMsgLen │ message of the application
 //	0d error      Error
 //
 // Our own row is the first of a table. Frames of other kinds do not exist here, and write nothing.
-func (Wire) AppendFrame(b []byte, f *swim.Frame) []byte {
-	b, state := appendHead(b, f)
+func (w Wire) AppendFrame(b []byte, f *swim.Frame) []byte {
+	b, state := w.appendHead(b, f)
 	return append(b, state...)
 }
 
-// SplitFrame returns the same in two parts. The State is the second one, and is not copied.
-func (Wire) SplitFrame(f *swim.Frame) (head, state []byte) { return appendHead(nil, f) }
+// SplitFrame returns the same in two parts. The State of a push-pull or a user message is the second one, and is not copied.
+func (w Wire) SplitFrame(f *swim.Frame) (head, state []byte) { return w.appendHead(nil, f) }
 
-func appendHead(b []byte, f *swim.Frame) (head, state []byte) {
+func (w Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
 	switch f.Kind {
 	case swim.FrameOpen, swim.FrameAnswer:
 		return appendTable(b, f), f.State
 	case swim.FramePing:
 		m := probe.Message{Kind: probe.Ping, Seq: f.Seq, Name: f.Name}
-		return appendProbe(b, &swim.Packet{From: f.From.Name, ReplyTo: f.From.Addr, Probe: m}), nil
+		return w.appendProbeWithExtensions(b, &swim.Packet{From: f.From.Name, ReplyTo: f.From.Addr, Probe: m, Extension: f.State}), nil
 	case swim.FrameAck:
-		return appendProbe(b, &swim.Packet{Print: f.Print, Probe: probe.Message{Kind: probe.Ack, Seq: f.Seq}}), nil
+		m := probe.Message{Kind: probe.Ack, Seq: f.Seq}
+		return w.appendProbeWithExtensions(b, &swim.Packet{Print: f.Print, Probe: m, Extension: f.State}), nil
 	case swim.FrameMessage:
 		return appendInt(append(b, typeUser, 0x81), "UserMsgLen", len(f.State)), f.State
 	case swim.FrameRefusal:
@@ -99,10 +100,10 @@ func (Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	}
 	switch b[0] {
 	case typePing:
-		f.Kind, f.Seq, f.Name = swim.FramePing, head.seq, string(head.name)
+		f.Kind, f.Seq, f.Name, f.State = swim.FramePing, head.seq, string(head.name), head.extension
 		return nil
 	case typeAck:
-		f.Kind, f.Seq, f.Print = swim.FrameAck, head.seq, head.print()
+		f.Kind, f.Seq, f.Print, f.State = swim.FrameAck, head.seq, head.print(), head.extension
 		return nil
 	case typeError:
 		f.Kind, f.Refusal = swim.FrameRefusal, string(head.text[:min(len(head.text), 1024)])

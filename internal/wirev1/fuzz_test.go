@@ -29,10 +29,12 @@ func text(claims []member.Claim) (n int) {
 }
 
 func FuzzPacket(f *testing.F) {
+	w := Wire{Refusals: true}
 	seeds(f, true)
+	f.Add(w.AppendPacket(nil, extendedPacket()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var p, again swim.Packet
-		err := Wire{}.ParsePacket(b, &p)
+		err := w.ParsePacket(b, &p)
 		if len(p.Claims)+len(p.Pieces) > maxMessages || text(p.Claims) > len(b) {
 			t.Fatalf("%d bytes became %d claims and %d pieces", len(b), len(p.Claims), len(p.Pieces))
 		}
@@ -44,7 +46,7 @@ func FuzzPacket(f *testing.F) {
 				c.From = p.From // the member that passes it on is the accuser
 			}
 		}
-		if err := (Wire{}).ParsePacket(Wire{}.AppendPacket(nil, &p), &again); err != nil || !reflect.DeepEqual(p, again) {
+		if err := w.ParsePacket(w.AppendPacket(nil, &p), &again); err != nil || !reflect.DeepEqual(p, again) {
 			t.Fatalf("%+v\nbecame %+v, %v", p, again, err)
 		}
 	})
@@ -52,6 +54,7 @@ func FuzzPacket(f *testing.F) {
 
 func FuzzFrame(f *testing.F) {
 	seeds(f, false)
+	f.Add(Wire{}.AppendFrame(nil, &swim.Frame{Kind: swim.FramePing, State: []byte("query")}))
 	row := repair.Row{Claim: member.Claim{Name: "a", Addr: netip.MustParseAddrPort("10.0.0.1:7946"), State: member.Alive,
 		Versions: [6]byte{1, 5, 2}}}
 	table := Wire{}.AppendFrame(nil, &swim.Frame{Kind: swim.FrameOpen, Join: true, Rows: []repair.Row{row}})

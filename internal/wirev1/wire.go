@@ -6,8 +6,8 @@
 // encryption, checksums, compression) belongs to package seal, for which Compress, Decompress
 // and ReadMessage are here.
 //
-// This package writes the same bytes as memberlist. It reads all that memberlist's members write,
-// also with fields of later versions.
+// This package writes the same bytes as memberlist, apart from the fields in extension.go. It reads
+// all that memberlist's members write, also with fields of later versions.
 package wirev1
 
 import (
@@ -24,7 +24,10 @@ import (
 var ErrMalformed = errors.New("malformed")
 
 // Wire is memberlist's wire. It has no state, and may be used concurrently.
-type Wire struct{}
+type Wire struct {
+	// Refusals enables the field Refused, which fast crash detection needs. Otherwise it is neither written nor read.
+	Refusals bool
+}
 
 // Memberlist is part of swim.Wire.
 func (Wire) Memberlist() bool { return true }
@@ -33,21 +36,21 @@ func (Wire) Memberlist() bool { return true }
 const partOverhead = 2
 
 // PacketSize is part of swim.Wire.
-func (Wire) PacketSize(p *swim.Packet) int {
+func (w Wire) PacketSize(p *swim.Packet) int {
 	size := 2 // of a compound
 	if p.Probe.Kind != 0 {
-		size += partOverhead + len(appendProbe(make([]byte, 0, 256), p))
+		size += partOverhead + len(w.appendProbeWithExtensions(make([]byte, 0, 256), p))
 	}
 	return size
 }
 
 // ClaimSize is part of swim.Wire.
-func (Wire) ClaimSize(c *member.Claim) int {
-	return partOverhead + len(appendClaim(make([]byte, 0, 768), c, "")) + len(c.Name) // of the accuser, if none is named
+func (w Wire) ClaimSize(c *member.Claim) int {
+	return partOverhead + len(w.appendClaimWithExtensions(make([]byte, 0, 768), c, "")) + len(c.Name) // of the accuser, if none is named
 }
 
 // AppendPacket writes a packet. It writes nothing if the packet is empty.
-func (Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
+func (w Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	n := len(p.Claims) + len(p.Pieces)
 	if p.Probe.Kind != 0 {
 		n++
@@ -55,16 +58,16 @@ func (Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	if n == 0 {
 		return b
 	}
-	return appendMessages(b, p, 0, n)
+	return w.appendMessages(b, p, 0, n)
 }
 
 // appendMessages writes the messages of a packet from i to j. One is written as it is, and more as
 // a compound. A compound has at most 255 parts. If there are more messages, its parts are compounds.
 //
 //	07 │ n │ n × length, 2 bytes │ n × message
-func appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
+func (w Wire) appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
 	if j-i == 1 {
-		return appendMessage(b, p, i)
+		return w.appendMessage(b, p, i)
 	}
 	step := 1
 	for j-i > 255*step {
@@ -76,7 +79,7 @@ func appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
 	b = append(b, make([]byte, partOverhead*n)...)
 	for ; i < j; i += step {
 		start := len(b)
-		b = appendMessages(b, p, i, min(i+step, j))
+		b = w.appendMessages(b, p, i, min(i+step, j))
 		binary.BigEndian.PutUint16(b[length:], uint16(len(b)-start))
 		length += partOverhead
 	}
@@ -84,24 +87,24 @@ func appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
 }
 
 // appendMessage writes one: the probe comes first, then the claims, then what the application says.
-func appendMessage(b []byte, p *swim.Packet, i int) []byte {
+func (w Wire) appendMessage(b []byte, p *swim.Packet, i int) []byte {
 	if p.Probe.Kind != 0 {
 		if i == 0 {
-			return appendProbe(b, p)
+			return w.appendProbeWithExtensions(b, p)
 		}
 		i--
 	}
 	if i < len(p.Claims) {
-		return appendClaim(b, &p.Claims[i], p.From)
+		return w.appendClaimWithExtensions(b, &p.Claims[i], p.From)
 	}
 	return append(append(b, typeUser), p.Pieces[i-len(p.Claims)]...)
 }
 
-// ParsePacket reads a packet into p, whose memory is used again. Payload and pieces are parts of b.
+// ParsePacket reads a packet into p, whose memory is used again. Payload, Extension and pieces are parts of b.
 // If there is an error, all other messages of the packet are in p.
-func (Wire) ParsePacket(b []byte, p *swim.Packet) error {
+func (w Wire) ParsePacket(b []byte, p *swim.Packet) error {
 	*p = swim.Packet{Claims: p.Claims[:0], Pieces: p.Pieces[:0]}
-	if !parseMessages(b, p, 0) {
+	if !w.parseMessages(b, p, 0) {
 		return ErrMalformed
 	}
 	return nil
@@ -112,9 +115,9 @@ const (
 	maxMessages = 1 << 13 // of a packet: as many as fit one that is not compressed
 )
 
-func parseMessages(b []byte, p *swim.Packet, level int) (ok bool) {
+func (w Wire) parseMessages(b []byte, p *swim.Packet, level int) (ok bool) {
 	if len(b) == 0 || b[0] != typeCompound {
-		return parseMessage(b, p)
+		return w.parseMessage(b, p)
 	}
 	if len(b) < 2 || len(b) < 2+partOverhead*int(b[1]) || b[1] == 0 || level == maxLevels {
 		return false
@@ -126,13 +129,13 @@ func parseMessages(b []byte, p *swim.Packet, level int) (ok bool) {
 		if size > len(b) {
 			return false
 		}
-		ok = parseMessages(b[:size:size], p, level+1) && ok
+		ok = w.parseMessages(b[:size:size], p, level+1) && ok
 		b = b[size:]
 	}
 	return ok
 }
 
-func parseMessage(b []byte, p *swim.Packet) (ok bool) {
+func (w Wire) parseMessage(b []byte, p *swim.Packet) (ok bool) {
 	if len(b) == 0 || len(p.Claims)+len(p.Pieces) >= maxMessages {
 		return false
 	}
@@ -145,6 +148,7 @@ func parseMessage(b []byte, p *swim.Packet) (ok bool) {
 	if r.bad {
 		return false
 	}
+	f.refused = f.refused && w.Refusals
 	var c member.Claim
 	switch b[0] {
 	case typePing:
@@ -167,6 +171,7 @@ func parseMessage(b []byte, p *swim.Packet) (ok bool) {
 		}
 	}
 	if ok {
+		c.Refused = f.refused && isAccusation(&c)
 		p.Claims = append(p.Claims, c)
 	}
 	return ok
