@@ -78,7 +78,7 @@ func (e *Engine) noteAccusation(c *member.Change) {
 func (e *Engine) checkInterfaces(from AddressSources) {
 	if from.Interfaces != nil {
 		addrs := from.Interfaces()
-		e.Do(func(now time.Duration, n *node.Node) { n.Core().Host(now, addrs) })
+		e.Do(func(now time.Duration, n *node.Node) { n.Host(now, addrs) })
 	}
 }
 
@@ -88,7 +88,7 @@ func (e *Engine) checkHostname(ctx context.Context, from AddressSources) bool {
 	defer cancel()
 	addr, err := from.Resolve(ctx)
 	if addr.IsValid() {
-		e.Do(func(now time.Duration, n *node.Node) { n.Core().Relocate(now, addr) })
+		e.Do(func(now time.Duration, n *node.Node) { n.Relocate(now, addr) })
 	}
 	return err == nil
 }

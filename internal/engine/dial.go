@@ -142,8 +142,8 @@ func (e *Engine) readReplies(s *transport.Stream, framing seal.Framing, d *swim.
 		received := *f
 		*f, more = e.deliverFrame(s, d, &received)
 		e.mergeState(&received, false)
-		if received.Idle != 0 {
-			e.watchIdle(s, received.Idle, d.First.Seq)
+		if slot := cmp.Or(f.Idle, received.Idle); slot != 0 {
+			e.watchIdle(s, slot, d.First.Seq)
 			return nil
 		}
 		if f.Kind == 0 {

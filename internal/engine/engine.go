@@ -156,7 +156,7 @@ func (e *Engine) ReceivedOnStreams() uint64 { return e.streams.Received() }
 // Leave announces a graceful leave. It waits until some members have acknowledged it and the node's broadcasts are sent, or no other member
 // is left, or ctx ends. It returns how many members have acknowledged, and how many that may be alive have not.
 func (e *Engine) Leave(ctx context.Context) (heard, missed int) {
-	e.input(func(now time.Duration, n *node.Node) { n.Core().Leave(now) })
+	e.input(func(now time.Duration, n *node.Node) { n.Leave(now) })
 	_ = e.Until(ctx, func(n *node.Node) (done bool) {
 		heard, missed, done = n.Departed()
 		return done

@@ -107,10 +107,10 @@ func (e *Engine) deliverFrame(s *transport.Stream, d *swim.Dial, f *swim.Frame) 
 	here := transport.AddrOf(s.Conn().LocalAddr()).Addr()
 	e.input(func(now time.Duration, n *node.Node) {
 		if d == nil || e.cfg.Transport.LocalAddr().Addr().IsUnspecified() {
-			n.Core().Reached(now, here)
+			n.Reached(now, here)
 		}
 		if d == nil {
-			n.Core().Spoke(f.From.Name, netip.AddrPortFrom(s.Peer().Addr(), 0))
+			n.Spoke(f.From.Name, netip.AddrPortFrom(s.Peer().Addr(), 0))
 		}
 		answer, more = n.Frame(now, d, f)
 		e.noteFrame(f)

@@ -39,7 +39,7 @@ func (e *Engine) warnOfStall(at netip.AddrPort) {
 // checkSystem logs the problems around this node that last until an operator fixes them.
 func (e *Engine) checkSystem() {
 	e.mu.Lock()
-	peer, found := e.node.Core().TakeForeign()
+	peer, found := e.node.TakeForeign()
 	e.mu.Unlock()
 	if found && e.pace.Due("foreign") {
 		e.cfg.Logger.Warn("nekton: ignoring a process of another cluster at the address of a former member; set Config.Cluster",

@@ -142,7 +142,7 @@ func (e *Engine) Talk() bool {
 	e.program.hasMessages.Store(has)
 	e.program.fillMu.Unlock()
 	if has {
-		e.input(func(_ time.Duration, n *node.Node) { n.Core().News() })
+		e.input(func(_ time.Duration, n *node.Node) { n.News() })
 		e.tick() // so that the round has begun when Talk returns
 	}
 	return has
@@ -247,7 +247,7 @@ func (e *Engine) awaitJoiner(f, answer *swim.Frame) (listed bool) {
 	defer cancel()
 	_ = e.Until(ctx, func(n *node.Node) bool { return listsAll(n, f.Rows) || !n.Core().Meeting() })
 	e.input(func(_ time.Duration, n *node.Node) {
-		*answer, listed = n.Core().Answer(f), listsAll(n, f.Rows)
+		*answer, listed = n.Answer(f), listsAll(n, f.Rows)
 	})
 	return listed
 }

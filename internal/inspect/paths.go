@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
@@ -32,7 +32,6 @@ const (
 // Receivers ignore padding, both as a record of a packet and as an entry of a frame.
 const (
 	paddingRecord   = 2
-	hasPadding      = 7
 	framePadding    = 4 << 10 // bytes: several full TCP segments
 	paddingOverhead = 4       // bytes: the record's length and kind
 )
@@ -162,7 +161,7 @@ func (in *Inspector) NoteAck(seq uint32) {
 // pingTCP sends a ping that fills several TCP segments.
 func (in *Inspector) pingTCP(ctx context.Context, m *member.Member) (connected bool, err error) {
 	f := swim.Frame{Kind: swim.FramePing, From: in.engine.Self(), Name: m.Name, Life: m.Stamp.Life}
-	f.State = fields.Append([]byte{hasPadding}, make([]byte, framePadding))
+	f.State = entries.Append(nil, entries.Padding, make([]byte, framePadding))
 	_, connected, err = in.engine.RoundTrip(ctx, in.engine.Layer(), probe.Peer{Name: m.Name, Addr: m.Addr}, &f)
 	return connected, err
 }

@@ -5,35 +5,25 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/nekton-go/nekton/internal/fields"
-	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 )
 
 // A query is an entry in the state of a ping over TCP, and its answer is an entry in the ack. Nodes of the first release skip the entry,
-// and send a plain ack. The client need not be a member or know the cluster's name:
-//
-//	8 │ question    JSON of report.Question
-//	9 │ answer      JSON of report.Answer
-//
-// Entries below 7 are in package node: see exchange.go there.
-const (
-	hasQuestion = 8
-	hasAnswer   = 9
-)
+// and send a plain ack. The client need not be a member or know the cluster's name. Both entries are JSON.
 
 // appendQuery appends a query to the state of a ping.
 func appendQuery(state []byte, q report.Question) []byte {
 	b, _ := json.Marshal(q) // a Question always encodes
-	return fields.Append(append(state, hasQuestion), b)
+	return entries.Append(state, entries.Question, b)
 }
 
 // answerIn returns the answer in the state of an ack. The error is report.ErrSilent if there is none, and report.ErrTooLarge if
 // decoding it would take too much memory.
 func answerIn(state []byte) (a report.Answer, err error) {
-	b, ok := node.EntryIn(state, hasAnswer)
+	b, ok := entries.Find(state, entries.Answer)
 	if !ok {
 		return a, report.ErrSilent
 	}
@@ -48,7 +38,7 @@ func queryIn(f *swim.Frame) (q report.Question, found bool) {
 	if f.Kind != swim.FramePing {
 		return q, false
 	}
-	b, ok := node.EntryIn(f.State, hasQuestion)
+	b, ok := entries.Find(f.State, entries.Question)
 	return q, ok && json.Unmarshal(b, &q) == nil
 }
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/report"
@@ -138,14 +138,14 @@ func FuzzQueryAndAnswer(f *testing.F) {
 	f.Add([]byte(`{"summary":true,"of":"b"}`))
 	f.Add([]byte(`{"name":"a","settings":{"k":"v"},"members":[{"addr":"10.0.0.1:1","why":{"accusers":["b"]},"values":{"k":[{},1,"\""]}}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		for _, state := range [][]byte{text, fields.Append([]byte{hasQuestion}, text)} {
+		for _, state := range [][]byte{text, entries.Append(nil, entries.Question, text)} {
 			if q, ok := queryIn(&swim.Frame{Kind: swim.FramePing, State: state}); ok {
 				if again, _ := queryIn(&swim.Frame{Kind: swim.FramePing, State: appendQuery(nil, q)}); again != q || q.Referred {
 					t.Errorf("%+v became %+v", q, again)
 				}
 			}
 		}
-		a, err := answerIn(fields.Append([]byte{hasAnswer}, text))
+		a, err := answerIn(entries.Append(nil, entries.Answer, text))
 		if errors.Is(err, report.ErrSilent) {
 			t.Fatal("the entry was not found")
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
@@ -139,7 +139,7 @@ func (in *Inspector) encodeAnswer(q report.Question) ([]byte, error) {
 		}
 		switch {
 		case err == nil:
-			return fields.Append([]byte{hasAnswer}, b), nil
+			return entries.Append(nil, entries.Answer, b), nil
 		case !errors.Is(err, report.ErrTooLarge) || q.NoValues && q.Summary:
 			return nil, err
 		}
