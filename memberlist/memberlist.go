@@ -20,7 +20,6 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/wirev1"
-	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -38,7 +37,7 @@ type Memberlist struct {
 	began     time.Time
 
 	mu     sync.Mutex // guards what follows
-	core   *swim.Core
+	core   node.Core
 	rivals map[netip.AddrPort]time.Duration // when each name conflict was last reported
 
 	left  atomic.Bool
@@ -321,7 +320,7 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("memberlist: %w", err)
 	}
-	m.engine.Do(func(now time.Duration, n *node.Node) { n.Core().Update(now, meta) })
+	m.engine.Do(func(now time.Duration, n *node.Node) { n.Update(now, meta) })
 	ctx, cancel := within(timeout)
 	defer cancel()
 	if err := m.engine.Until(ctx, func(n *node.Node) bool { return n.Core().Told(m.config.Name) }); err != nil {

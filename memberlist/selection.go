@@ -28,7 +28,7 @@ func (m *Memberlist) selectNodes() {
 		if preferred != nil && preferred.Name != m.config.Name {
 			s.Always = preferred.Name
 		}
-		m.engine.Do(func(_ time.Duration, n *node.Node) { m.core.Select(s) })
+		m.engine.Do(func(_ time.Duration, n *node.Node) { n.Select(s) })
 		select {
 		case <-ticker.C:
 		case <-m.ended:
