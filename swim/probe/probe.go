@@ -240,6 +240,8 @@ func (p *Prober) continueProbe(now time.Duration, q *probe, view member.View) {
 	switch {
 	case q.indirect && q.seeksWay(view):
 		p.askOthers(now, q, view)
+	case p.isPlain(q) && now >= q.timeout:
+		p.fail(now, q)
 	case q.indirect || !q.why.asksOthers() && (q.refused || q.next >= q.timeout):
 		p.fail(now, q)
 	case q.asked <= retries && !p.isPlain(q) && !q.why.IsStranger() && now < q.timeout && !q.refused:

@@ -33,6 +33,9 @@ func (p *Prober) askOthers(now time.Duration, q *probe, view member.View) {
 		q.helpers = 0
 	}
 	wait := max(q.timeout-now, (q.timeout-q.start)*2/5, p.patience())
+	if p.isPlain(q) {
+		wait = q.timeout - now
+	}
 	q.next = now + wait
 	relays := p.pickRelays(q, view)
 	q.allAsked = stranger || len(relays) < q.helpers
