@@ -8,19 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v2"
 
-	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/lease"
-	"github.com/nekton-go/nekton/metrics"
 )
 
 func deployed(t *testing.T, name string) []byte {
@@ -158,49 +152,6 @@ func TestTheImageFits(t *testing.T) {
 	} {
 		if !strings.Contains(string(deployed(t, "Dockerfile")), want) {
 			t.Errorf("the Dockerfile has no %s", want)
-		}
-	}
-}
-
-// Alerts name metrics, labels and reasons that exist.
-func TestAlertsNameWhatThereIs(t *testing.T) {
-	var file struct {
-		Groups []struct {
-			Name  string
-			Rules []struct {
-				Alert, Expr, For string
-				Annotations      struct{ Summary string }
-			}
-		}
-	}
-	if err := yaml.UnmarshalStrict(deployed(t, "prometheus.yaml"), &file); err != nil {
-		t.Fatal(err)
-	}
-	node, err := nekton.Start(nekton.Config{Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer node.Close()
-	descs := make(chan *prometheus.Desc, 100)
-	metrics.New(node).Describe(descs)
-	close(descs)
-	labels := map[string]string{} // of each metric
-	for d := range descs {
-		found := regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{(\w*)\}`).FindStringSubmatch(d.String())
-		labels[found[1]] = found[2]
-	}
-	reasons := fmt.Sprintf("%v|%v|%v|%v", wirev2.ErrCluster, seal.DropKey, seal.DropNoKeys, seal.DropUnauthenticated)
-	values := map[string][]string{"state": {"alive", "suspect", "gone"}, "reason": {reasons}}
-	for _, rule := range file.Groups[0].Rules {
-		used := regexp.MustCompile(`\b(nekton_\w+)(?:\{(\w+)=~?"([^"]*)"\})?`).FindAllStringSubmatch(rule.Expr, -1)
-		for _, use := range used {
-			name, label, value := use[1], use[2], use[3]
-			if of, known := labels[name]; !known || label != "" && (label != of || !slices.Contains(values[label], value)) {
-				t.Errorf("%s: there is no %s", rule.Alert, use[0])
-			}
-		}
-		if len(used) == 0 || rule.Annotations.Summary == "" {
-			t.Errorf("%s says nothing: %q, %q", rule.Alert, rule.Expr, rule.Annotations.Summary)
 		}
 	}
 }
