@@ -144,12 +144,16 @@ const (
 	fixAdvertise   = "set Config.Advertise to an address that peers can reach, or leave it empty if there is no NAT or port mapping"
 )
 
-// rivalOf returns a name that has moved from one address to another and back within a few minutes.
+// rivalOf returns a name that has moved from one address to another and back within a few minutes, without failing or leaving in
+// between. A container that is restarted may well get an earlier address again.
 func rivalOf(r *Reply) string {
 	places := map[string][]string{}
 	for _, c := range r.Changes {
 		if c.What == Rivalled {
 			return c.Member
+		}
+		if c.What == Failed || c.What == Left {
+			delete(places, c.Member)
 		}
 		at := c.Addr.String()
 		if list := places[c.Member]; r.Time.Sub(c.Time) < 10*time.Minute && (len(list) == 0 || list[len(list)-1] != at) &&
