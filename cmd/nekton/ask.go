@@ -51,7 +51,7 @@ func (c *command) asking(ctx context.Context, help string, more int) (cfg nekton
 
 // askAll asks all members. It fails if the user ends it, since those that were not asked would look dead.
 func askAll(ctx context.Context, cfg *nekton.Config) (*report.Cluster, error) {
-	cluster, err := report.AskAll(ctx, cfg)
+	cluster, err := report.AskAll(ctx, clusterLearner{cfg})
 	switch {
 	case ctx.Err() != nil:
 		return nil, errInterrupted
@@ -59,6 +59,19 @@ func askAll(ctx context.Context, cfg *nekton.Config) (*report.Cluster, error) {
 		return nil, unanswered(ctx, cfg, err)
 	}
 	return cluster, nil
+}
+
+// A clusterLearner takes the cluster name from the first answer, which [report.AskAll] awaits before it sends any other query. A query
+// that times out is followed by a plain ping. Without the name, a paused node would log that as rejected traffic when it resumes.
+type clusterLearner struct{ *nekton.Config }
+
+// Inspect is part of [report.Source].
+func (l clusterLearner) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	a, err := l.Config.Inspect(ctx, address, q)
+	if err == nil && address == "" && q.Of == "" {
+		l.Cluster = a.Settings["Cluster"]
+	}
+	return a, err
 }
 
 // unanswered turns the error of a failed query into a message with the address, the cause and a hint.
