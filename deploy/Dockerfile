@@ -2,13 +2,21 @@
 #
 #   docker build -f deploy/Dockerfile -t nekton .
 #   docker run --rm nekton version
-FROM golang:1.25 AS build
+#
+# GO_IMAGE replaces the image of the build stage. It needs only the go command, and no shell. Without a registry, deploy/go-image.sh
+# makes one from the local Go installation.
+ARG GO_IMAGE=golang:1.26
+FROM ${GO_IMAGE} AS build
+ENV CGO_ENABLED=0
+WORKDIR /empty
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /nekton ./cmd/nekton
+RUN ["go", "build", "-trimpath", "-o", "/nekton", "./cmd/nekton"]
 
 FROM scratch
 COPY --from=build /nekton /nekton
+# A new volume that is mounted here takes over the owner, so that nekton keygen can write to it.
+COPY --from=build --chown=65532:65532 /empty /etc/nekton
 USER 65532:65532
 EXPOSE 7946/tcp 7946/udp 8080/tcp
 ENTRYPOINT ["/nekton"]

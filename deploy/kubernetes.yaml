@@ -1,18 +1,24 @@
 # An encrypted three-member cluster of nekton agent, with a quorum of two. Build the image from deploy/Dockerfile, push it to your
 # registry or load it into the cluster, and set image below. Then:
 #
-#   kubectl create secret generic nekton --from-literal=keys="$(openssl rand -base64 32)"
+#   nekton keygen keys
+#   kubectl create secret generic nekton --from-file=keys
 #   kubectl apply -f deploy/kubernetes.yaml
-#   kubectl exec nekton-0 -- /nekton doctor -keys /etc/nekton/keys localhost:7946
+#   kubectl exec nekton-0 -- /nekton doctor -keys /etc/nekton/keys localhost
 #
 # To run your own application, replace image and args. Set Config.Join to "nekton", Config.Voters to the names below, and Config.Keys
 # with nekton.ParseKeys. Package status serves /live and /ready, and package metrics provides the collector for /metrics.
 #
-# To grow the cluster, raise replicas and leave -voters alone: not every member has to vote. To add voters too, wait until the new pods
-# run, then add ONE name to -voters and let that rollout finish before you add the next. Each such rollout interrupts quorum and leases
-# briefly; an application avoids that with Node.ChangeVoters. Never change two or more names in one rollout: the old and the new
-# list can then each form a quorum. Both sides stop while they see each other, but during a network partition both would carry on.
+# To grow the cluster, raise replicas: not every member has to vote. To grow to five voters, wait until five pods are ready, then add
+# nekton-3 and nekton-4 to the ConfigMap. The agents follow it without a restart. docs/operations.md has the steps.
 
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: nekton
+data:
+  voters.json: '["nekton-0", "nekton-1", "nekton-2"]'
+---
 # A headless service: its DNS name resolves to the addresses of all members.
 apiVersion: v1
 kind: Service
@@ -23,8 +29,10 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true # pods must find each other before they are ready
   selector: {app: nekton}
-  ports:
-    - {name: http, port: 8080}
+  ports: # a service mesh learns the ports from this list, and may drop traffic to any other
+    - {name: nekton-tcp, port: 7946, protocol: TCP, appProtocol: tcp}
+    - {name: nekton-udp, port: 7946, protocol: UDP}
+    - {name: http, port: 8080, protocol: TCP}
 ---
 apiVersion: apps/v1
 kind: StatefulSet # voters need stable names
@@ -34,14 +42,22 @@ spec:
   serviceName: nekton
   replicas: 3
   podManagementPolicy: Parallel # the start order does not matter
-  minReadySeconds: 15 # a restarted voter grants no new lease for 10 s. With Parallel, Kubernetes before 1.34 does not wait
   selector:
     matchLabels: {app: nekton}
   template:
     metadata:
       labels: {app: nekton}
+      annotations: # a sidecar hides the source of connections, and accepts them for a process that has crashed
+        traffic.sidecar.istio.io/excludeInboundPorts: "7946"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7946"
     spec:
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
+      automountServiceAccountToken: false
+      securityContext: # with that of the container, this meets the Pod Security level "restricted"
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints: # one host failure should not cost quorum
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -50,31 +66,40 @@ spec:
             matchLabels: {app: nekton}
       containers:
         - name: nekton
-          image: nekton
+          image: registry.invalid/nekton # replace this
           imagePullPolicy: IfNotPresent
           args:
             - agent
             - -join=nekton
-            - -voters=nekton-0,nekton-1,nekton-2
+            - -voters-file=/etc/nekton-voters/voters.json
             - -keys=/etc/nekton/keys
             - -metrics=:8080
           ports: # firewalls and NetworkPolicies must allow both TCP and UDP between members
             - {name: nekton-tcp, containerPort: 7946, protocol: TCP}
             - {name: nekton-udp, containerPort: 7946, protocol: UDP}
             - {name: http, containerPort: 8080, protocol: TCP}
+          resources: # a node that is starved of CPU is declared failed, so reserve some and set no CPU limit
+            requests: {cpu: 100m, memory: 64Mi}
           livenessProbe:
             httpGet: {path: /live, port: http}
           readinessProbe:
             httpGet: {path: /ready, port: http}
+            # A restarted voter grants no new lease for 10 s. Rolling updates and node drains both wait for readiness, whereas
+            # drains ignore minReadySeconds, and so do updates with Parallel before Kubernetes 1.34.
+            initialDelaySeconds: 15
+            periodSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts:
+          volumeMounts: # not with subPath, which never sees an update
             - {name: keys, mountPath: /etc/nekton, readOnly: true}
+            - {name: voters, mountPath: /etc/nekton-voters, readOnly: true}
       volumes:
         - name: keys
           secret: {secretName: nekton, defaultMode: 0440}
+        - name: voters
+          configMap: {name: nekton}
 ---
 # Node drains evict one member at a time.
 apiVersion: policy/v1

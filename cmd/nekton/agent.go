@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -25,12 +26,13 @@ import (
 )
 
 const agentHelp = `Runs one node and prints one line per event. On SIGINT or SIGTERM, or when its output pipe is
-closed, the node leaves the cluster gracefully.
+closed, the node leaves the cluster gracefully. Events go to stdout. With -log info, the log on stderr
+has membership and quorum changes too, with the reason for each failure.
 
   nekton agent -name a -listen 127.0.0.1:7001
   nekton agent -name b -listen 127.0.0.1:7002 -join 127.0.0.1:7001 -set color=blue
 
-The -keys file has one base64 key of 16, 24 or 32 random bytes per line (openssl rand -base64 32).
+The -keys file has one base64 key of 16, 24 or 32 random bytes per line (see nekton keygen).
 The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
 a comment. The agent reloads the file when it changes and on SIGHUP, so you can rotate keys or
 enable encryption without a restart. Roll out each step to all nodes before the next:
@@ -38,6 +40,10 @@ enable encryption without a restart. Roll out each step to all nodes before the 
                        step 1       step 2       step 3
   rotate a key         old, new     new, old     new
   enable encryption    none, new    new, none    new
+
+The -voters-file is a JSON array of names, such as ["a", "b", "c"]. The agent starts with that list.
+When the file changes, and on SIGHUP, it waits until every added voter is a live member, and then
+changes the voters of the whole cluster without losing quorum. Keep the file the same on all nodes.
 
 The exit status is 0 after a graceful leave, 1 if the node could not run, 2 for a usage error,
 and 3 if no peer acknowledged the leave.
@@ -80,12 +86,20 @@ func agent(ctx context.Context, c *command) error {
 		return nil
 	})
 	c.Func("voters", "comma-separated `names` of the nodes that count toward quorum", list(&cfg.Voters))
+	votersName := c.String("voters-file", "", "`file` with the voters, in place of -voters; see above")
 	scrape := c.String("metrics", "", "`host:port` on which to serve /metrics for Prometheus, and /live and /ready for Kubernetes")
+	dashboard := c.Bool("dashboard", false, "also serve the dashboard, which shows all metadata, at the -metrics address")
 	c.TextVar(&level, "log", level, "minimum `level` logged to stderr: debug, info, warn or error")
 	if args, err := c.parse(agentHelp); err != nil {
 		return err
 	} else if len(args) > 0 {
 		return usageError{fmt.Errorf("unexpected argument %q; to join that node, use -join %[1]s", args[0])}
+	}
+	if *dashboard && *scrape == "" {
+		return usageError{errors.New("-dashboard needs -metrics, the address to serve it on")}
+	}
+	if *votersName != "" && len(cfg.Voters) > 0 {
+		return usageError{errors.New("use either -voters or -voters-file")}
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(c.err, &slog.HandlerOptions{Level: level}))
 	file, err := openKeys(ctx, *keys)
@@ -94,17 +108,12 @@ func agent(ctx context.Context, c *command) error {
 	}
 	defer signal.Stop(file.asked)
 	cfg.Keys = file.keys
-	c.Visit(func(f *flag.Flag) {
-		if f.Name == "keys" && *keys == "" {
-			cfg.Logger.Warn("-keys is empty, so traffic is not encrypted; check for an unset variable")
+	if *votersName != "" {
+		if cfg.Voters, err = readVoters(*votersName); err != nil {
+			return err
 		}
-		if f.Name == "join" && len(cfg.Join) == 0 {
-			cfg.Logger.Warn("-join is empty, so the node has no seeds; check for an unset variable")
-		}
-		if f.Name == "voters" && len(cfg.Voters) == 0 {
-			cfg.Logger.Warn("-voters is empty, so the node never has quorum; check for an unset variable")
-		}
-	})
+	}
+	c.warnOfEmptyFlags(&cfg)
 	var listener net.Listener
 	if *scrape != "" { // before the node is a member, since it ends if that fails
 		if listener, err = net.Listen("tcp", *scrape); err != nil {
@@ -128,9 +137,19 @@ func agent(ctx context.Context, c *command) error {
 	p.say(time.Now(), "%s listens on %v", logs.Word(node.Name()), self.Addr)
 	if listener != nil {
 		p.say(time.Now(), "metrics are on http://%v/metrics", listener.Addr())
-		go serveMetrics(listener, node)
+		if *dashboard {
+			p.say(time.Now(), "the dashboard is on http://%v/", listener.Addr())
+		}
+		go serveHTTP(listener, node, *dashboard)
 	}
 	go file.follow(ctx, leave, node, cfg.Logger)
+	if *votersName != "" {
+		hangup := make(chan os.Signal, 1)
+		signal.Notify(hangup, syscall.SIGHUP)
+		defer signal.Stop(hangup)
+		voters := votersFile{name: *votersName, node: node, log: cfg.Logger, applied: cfg.Voters}
+		go voters.follow(ctx, hangup)
+	}
 	for e := range node.Events(ctx) {
 		p.tell(e)
 		if e.Kind == nekton.Gone && e.Member.Name == node.Name() {
@@ -145,6 +164,20 @@ func agent(ctx context.Context, c *command) error {
 	return nil
 }
 
+// warnOfEmptyFlags logs the flags that were given without a value.
+func (c *command) warnOfEmptyFlags(cfg *nekton.Config) {
+	c.Visit(func(f *flag.Flag) {
+		switch {
+		case f.Name == "keys" && f.Value.String() == "":
+			cfg.Logger.Warn("-keys is empty, so traffic is not encrypted; check for an unset variable")
+		case f.Name == "join" && len(cfg.Join) == 0:
+			cfg.Logger.Warn("-join is empty, so the node has no seeds; check for an unset variable")
+		case (f.Name == "voters" || f.Name == "voters-file") && len(cfg.Voters) == 0:
+			cfg.Logger.Warn("-" + f.Name + " is empty, so the node never has quorum; check for an unset variable")
+		}
+	})
+}
+
 // list is a flag with words between commas; it may be repeated.
 func list(words *[]string) func(string) error {
 	return func(s string) error {
@@ -157,14 +190,17 @@ func list(words *[]string) func(string) error {
 	}
 }
 
-// serveMetrics ends when the listener is closed.
-func serveMetrics(listener net.Listener, node *nekton.Node) {
+// serveHTTP serves metrics, probes and optionally the dashboard until the listener is closed.
+func serveHTTP(listener net.Listener, node *nekton.Node, dashboard bool) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(metrics.New(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	health := status.Handler(node) // the page would show values to everybody who may read metrics
-	mux.Handle("/live", health)
-	mux.Handle("/ready", health)
+	pages := status.Handler(node)
+	mux.Handle("/live", pages)
+	mux.Handle("/ready", pages)
+	if dashboard { // opt-in, because it shows metadata to every client that may read metrics
+		mux.Handle("/", pages)
+	}
 	_ = (&http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}).Serve(listener)
 }

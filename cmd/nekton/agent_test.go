@@ -212,7 +212,8 @@ func hangUp(t *testing.T) {
 }
 
 func TestEmptyFlagsAreLogged(t *testing.T) {
-	a := launch(t, "-name", "a", "-keys", "", "-voters", "")
+	a := launch(t, "-name", "a", "-keys", "", "-voters", "", "-voters-file", "")
+	a.line(`.*-voters-file is empty.*`)
 	a.line(`.*-keys is empty, so traffic is not encrypted.*`)
 	a.line(`.*-voters is empty, so the node never has quorum.*`)
 	launch(t, "-name", "b", "-join", "").line(`.*-join is empty, so the node has no seeds.*`)

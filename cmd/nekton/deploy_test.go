@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	goversion "go/version"
 	"io"
 	"net/http"
 	"os"
@@ -30,32 +32,40 @@ func deployed(t *testing.T, name string) []byte {
 type object struct {
 	Kind     string
 	Metadata struct{ Name string }
+	Data     map[string]string
 	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
 		Replicas    int
-		MinReady    int `yaml:"minReadySeconds"`
+		Ports       []struct{ Name, Port, Protocol string }
 		Template    struct {
 			Spec struct {
-				Containers []struct {
-					Args  []string
-					Ports []struct {
-						Name          string
-						ContainerPort string `yaml:"containerPort"`
-					}
-					LivenessProbe  probe `yaml:"livenessProbe"`
-					ReadinessProbe probe `yaml:"readinessProbe"`
-				}
+				Security struct {
+					Seccomp struct{ Type string } `yaml:"seccompProfile"`
+				} `yaml:"securityContext"`
+				Containers []container
 			}
 		}
 	}
 }
 
-type probe struct {
-	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
+type container struct {
+	Args  []string
+	Ports []struct {
+		Name, Protocol string
+		Port           string `yaml:"containerPort"`
+	}
+	Resources      struct{ Requests map[string]string }
+	LivenessProbe  probe `yaml:"livenessProbe"`
+	ReadinessProbe probe `yaml:"readinessProbe"`
 }
 
-// The members of the manifest run here, with its flags, and their probes succeed.
-func TestTheManifestMakesACluster(t *testing.T) {
+type probe struct {
+	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
+	Delay   int                         `yaml:"initialDelaySeconds"`
+}
+
+// manifest returns the objects of kubernetes.yaml by kind, and its container.
+func manifest(t *testing.T) (map[string]object, container) {
 	objects := map[string]object{}
 	for _, text := range bytes.Split(deployed(t, "kubernetes.yaml"), []byte("\n---\n")) {
 		var o object
@@ -64,59 +74,106 @@ func TestTheManifestMakesACluster(t *testing.T) {
 		}
 		objects[o.Kind] = o
 	}
-	service, set := objects["Service"].Metadata.Name, objects["StatefulSet"]
-	container, ports := set.Spec.Template.Spec.Containers[0], map[string]string{}
-	for _, p := range container.Ports {
-		ports[p.Name] = p.ContainerPort
-	}
-	_, usage, _ := runs(t, "agent", "-help")
-	if !strings.Contains(usage, `default ":`+ports["nekton-tcp"]+`"`) || ports["nekton-tcp"] != ports["nekton-udp"] {
-		t.Errorf("the ports are %v", ports)
-	}
-	if set.Spec.ServiceName != service {
-		t.Errorf("the services are %q and %q", service, set.Spec.ServiceName)
-	}
-	// A pod may be ready at once. When its voter lends again, others need a moment to notice.
-	if wait := time.Duration(set.Spec.MinReady) * time.Second; wait < lease.MaxTerm+lease.MaxTerm/4 {
-		t.Errorf("an update waits for %v, and a voter lends nothing for %v", wait, lease.MaxTerm)
-	}
+	return objects, objects["StatefulSet"].Spec.Template.Spec.Containers[0]
+}
 
-	keys := filepath.Join(t.TempDir(), "keys")
-	if err := os.WriteFile(keys, []byte("MDEyMzQ1Njc4OWFiY2RlZg==\n"), 0o440); err != nil {
-		t.Fatal(err)
+func TestTheManifestAgreesWithKubernetes(t *testing.T) {
+	objects, container := manifest(t)
+	service, set := objects["Service"], objects["StatefulSet"]
+	var inPod, inService []string
+	for _, p := range container.Ports {
+		inPod = append(inPod, p.Name+"="+p.Port+"/"+p.Protocol)
 	}
+	for _, p := range service.Spec.Ports {
+		inService = append(inService, p.Name+"="+p.Port+"/"+p.Protocol)
+	}
+	if want := "[nekton-tcp=7946/TCP nekton-udp=7946/UDP http=8080/TCP]"; fmt.Sprint(inPod) != want || fmt.Sprint(inService) != want {
+		t.Errorf("the pod has the ports %v and the service %v, want %s", inPod, inService, want)
+	}
+	if _, usage, _ := runs(t, "agent", "-help"); !strings.Contains(usage, `default ":7946"`) {
+		t.Error("the agent has another default port")
+	}
+	if set.Spec.ServiceName != service.Metadata.Name {
+		t.Errorf("the services are %q and %q", service.Metadata.Name, set.Spec.ServiceName)
+	}
+	// Only readiness delays both updates and drains. Once a voter grants leases again, candidates need a moment to notice.
+	if wait := time.Duration(container.ReadinessProbe.Delay) * time.Second; wait < lease.MaxTerm+lease.MaxTerm/4 {
+		t.Errorf("a pod may be ready after %v, but a voter grants no lease for %v", wait, lease.MaxTerm)
+	}
+	if profile := set.Spec.Template.Spec.Security.Seccomp.Type; profile != "RuntimeDefault" {
+		t.Errorf("the Pod Security level restricted rejects the seccomp profile %q", profile)
+	}
+	if requests := container.Resources.Requests; requests["cpu"] == "" || requests["memory"] == "" {
+		t.Errorf("with the requests %v, the pods get the least CPU and are evicted first", requests)
+	}
+}
+
+// The pods of the manifest run here with its flags, pass its probes, and grow to five voters as its comment says.
+func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
+	t.Parallel() // it waits for seconds
+	objects, container := manifest(t)
+	set, dir := objects["StatefulSet"], t.TempDir()
+	keys, voters := filepath.Join(dir, "keys"), filepath.Join(dir, "voters.json")
+	writeVoters := func(text string) {
+		if err := errors.Join(os.WriteFile(voters+"+", []byte(text), 0o644), os.Rename(voters+"+", voters)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	runs(t, "keygen", keys)
+	writeVoters(objects["ConfigMap"].Data["voters.json"])
+	join := "-join=" + objects["Service"].Metadata.Name
 	here := map[string]string{ // what has another value on this machine
-		"-join=" + service: "-join=", "-keys=/etc/nekton/keys": "-keys=" + keys, "-metrics=:" + ports["http"]: "-metrics=127.0.0.1:0",
+		join: "-join=", "-keys=/etc/nekton/keys": "-keys=" + keys, "-metrics=:8080": "-metrics=127.0.0.1:0",
+		"-voters-file=/etc/nekton-voters/voters.json": "-voters-file=" + voters,
 	}
-	var seed string
-	var agents []*process
-	for i := range set.Spec.Replicas {
-		args, found := []string{fmt.Sprintf("-name=%s-%d", set.Metadata.Name, i)}, 0
-		for _, arg := range container.Args[1:] {
-			if other, differs := here[arg]; differs {
-				arg, found = other, found+1
+	var pods []*process
+	scale := func(replicas int) {
+		for i := len(pods); i < replicas; i++ {
+			args := []string{fmt.Sprintf("-name=%s-%d", set.Metadata.Name, i)}
+			for _, arg := range container.Args[1:] {
+				if here[arg] == "" {
+					t.Fatalf("the test does not know the argument %s", arg)
+				}
+				args = append(args, here[arg])
 			}
-			if arg == "-join=" {
-				arg += seed
+			pods = append(pods, launch(t, args...))
+			here[join] = "-join=" + pods[0].line(`listens on (\S+)`)
+		}
+		for _, pod := range pods {
+			pod.line(`gained the majority: .*`)
+			for _, p := range []probe{container.LivenessProbe, container.ReadinessProbe} {
+				if got := get(t, pod.line(`metrics are on (\S+)/metrics`)+p.HTTPGet.Path); got != "ok\n" || p.HTTPGet.Port != "http" {
+					t.Errorf("the probe %v gets %q", p, got)
+				}
 			}
-			args = append(args, arg)
 		}
-		if found != len(here) {
-			t.Fatalf("the arguments are %q, without some of %v", container.Args, here)
-		}
-		a := launch(t, args...)
-		if seed == "" {
-			seed = a.line(`listens on (\S+)`)
-		}
-		agents = append(agents, a)
 	}
-	for _, a := range agents {
-		a.line(`gained the majority: .*`)
-		metrics := a.line(`metrics are on (\S+)`)
-		for _, p := range []probe{container.LivenessProbe, container.ReadinessProbe} {
-			if got := get(t, strings.TrimSuffix(metrics, "/metrics")+p.HTTPGet.Path); got != "ok\n" || ports[p.HTTPGet.Port] != ports["http"] {
-				t.Errorf("the probe %v gets %q", p, got)
-			}
+	scale(set.Spec.Replicas)
+	scale(5)
+	writeVoters(`["nekton-0", "nekton-1", "nekton-2", "nekton-3", "nekton-4"]`)
+	for _, pod := range pods {
+		pod.line(`voters file applied.*nekton-4.*`)
+	}
+	pods[0].exits(exitOK)
+	pods[1].exits(exitOK)
+	pods[2].exits(exitOK)
+	pods[4].line(`lost the majority: alive are \[nekton-3 nekton-4\], missing \[nekton-0 nekton-1 nekton-2\]`)
+}
+
+// The dashboard shows metadata, so -metrics alone does not serve it.
+func TestTheAgentServesTheDashboardOnlyOnRequest(t *testing.T) {
+	with := launch(t, "-name", "a", "-metrics", "127.0.0.1:0", "-dashboard").line(`the dashboard is on (\S+)`)
+	if page := get(t, with+"cluster.json"); !strings.Contains(page, `"names":["a"]`) {
+		t.Errorf("got %s", page)
+	}
+	without := launch(t, "-name", "b", "-metrics", "127.0.0.1:0").line(`metrics are on (\S+)metrics`)
+	for _, path := range []string{"", "cluster.json", "report.json"} {
+		response, err := http.Get(without + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if response.Body.Close(); response.StatusCode != http.StatusNotFound {
+			t.Errorf("/%s: %s", path, response.Status)
 		}
 	}
 }
@@ -146,10 +203,12 @@ func TestTheImageFits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	release := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(module)[1]
-	for _, want := range []string{
-		"FROM golang:" + string(release) + " ", "EXPOSE 7946/tcp 7946/udp 8080/tcp", `CMD ["agent", "-metrics", ":8080"]`,
-	} {
+	needs := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(module)[1]
+	has := regexp.MustCompile(`(?m)^ARG GO_IMAGE=golang:(\S+)`).FindSubmatch(deployed(t, "Dockerfile"))[1]
+	if goversion.Compare("go"+string(has), "go"+string(needs)) < 0 {
+		t.Errorf("the Dockerfile has Go %s, and the command needs %s", has, needs)
+	}
+	for _, want := range []string{"EXPOSE 7946/tcp 7946/udp 8080/tcp", `CMD ["agent", "-metrics", ":8080"]`} {
 		if !strings.Contains(string(deployed(t, "Dockerfile")), want) {
 			t.Errorf("the Dockerfile has no %s", want)
 		}

@@ -23,16 +23,21 @@ func readKeys(ctx context.Context, name string) (text []byte, keys [][]byte, err
 	if err = checkKeyFile(name); err == nil {
 		text, err = read(ctx, func() ([]byte, error) { return os.ReadFile(name) })
 	}
-	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
-		err = pathErr.Err
-	}
 	if err != nil {
-		return text, nil, fmt.Errorf("key file %s: %w", name, err)
+		return text, nil, fmt.Errorf("key file %s: %w", name, withoutPath(err))
 	}
 	if keys, err = nekton.ParseKeys(text); err != nil {
 		return text, nil, fmt.Errorf("key file %s: %s", name, strings.TrimPrefix(strings.TrimPrefix(err.Error(), "nekton: "), "keys: "))
 	}
 	return text, keys, nil
+}
+
+// withoutPath strips the operation and path from a file error, for a message that names the file itself.
+func withoutPath(err error) error {
+	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+		return pathErr.Err
+	}
+	return err
 }
 
 // checkKeyFile rejects directories and world-readable files.

@@ -5,6 +5,7 @@
 //	nekton doctor   diagnose a running cluster
 //	nekton why      explain the state and history of one member
 //	nekton page     serve a live dashboard of a running cluster
+//	nekton keygen   create a key file
 //	nekton keys     derive read-only keys
 //	nekton demo     run a local cluster through failures and recovery
 //	nekton sim      simulate a cluster in virtual time
@@ -54,6 +55,7 @@ func main() {
 const help = `nekton runs, inspects and simulates clusters: membership, failure detection, metadata and quorum.
 
   nekton agent    run one node and print its events
+  nekton keygen   create a key file for an encrypted cluster
   nekton demo     run a local cluster through failures and recovery
   nekton sim      simulate a cluster in virtual time
   nekton lab      explore the simulator in a browser
@@ -74,7 +76,7 @@ Run nekton COMMAND -help for details.
 func commands() map[string]func(context.Context, *command) error {
 	return map[string]func(context.Context, *command) error{
 		"demo": demo, "agent": agent, "sim": simulate, "lab": showLab, "members": members, "why": why,
-		"doctor": doctor, "page": showPage, "keys": readerKeys,
+		"doctor": doctor, "page": showPage, "keygen": keygen, "keys": readerKeys,
 	}
 }
 

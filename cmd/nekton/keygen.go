@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+const keygenHelp = `Creates a key file with one random 32-byte key, readable only by its owner. An existing file is
+validated and never changed, so the command can run before every start of a cluster.
+
+  nekton keygen keys
+  nekton agent -keys keys
+`
+
+// keygen is nekton keygen.
+func keygen(ctx context.Context, c *command) error {
+	words, err := c.parse(keygenHelp)
+	if err != nil {
+		return err
+	}
+	if len(words) != 1 || words[0] == "" {
+		return usageError{errors.New("want the path of the key file to create; see nekton keygen -help")}
+	}
+	name := words[0]
+	if _, err = os.Lstat(name); err == nil {
+		err = fs.ErrExist // checked first, since the directory may be read-only
+	} else {
+		err = createKeyFile(name)
+	}
+	switch {
+	case err == nil:
+		fmt.Fprintf(c.out, "Created %s with a new key.\n", name)
+	case errors.Is(err, fs.ErrExist):
+		if _, _, err := readKeys(ctx, name); err != nil {
+			return err
+		}
+		fmt.Fprintf(c.out, "%s exists and is unchanged.\n", name)
+	default:
+		return fmt.Errorf("key file %s: %w", name, withoutPath(err))
+	}
+	return nil
+}
+
+// createKeyFile writes a temporary file and links it into place. So the file is never seen half written, and of several processes that
+// create it at once, all but one get [fs.ErrExist].
+func createKeyFile(name string) error {
+	file, err := os.CreateTemp(filepath.Dir(name), ".nekton-key-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	key := make([]byte, 32)
+	rand.Read(key)
+	_, err = fmt.Fprintln(file, base64.StdEncoding.EncodeToString(key))
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return os.Link(file.Name(), name)
+}
