@@ -1,0 +1,65 @@
+# An encrypted three-node cluster of nekton agent, with a quorum of two. In this directory:
+#
+#   docker compose up -d --build                the dashboard is at http://127.0.0.1:8081, and at :8082 and :8083 for the other nodes
+#   docker compose kill node-3                  watch the failure; "docker compose start node-3" ends it
+#   docker compose up -d --scale worker=5       add members that do not vote
+#   docker compose exec node-1 /nekton doctor -keys /etc/nekton/keys localhost
+#   docker compose down -v                      remove the cluster and its key
+#
+# docs/operations.md says what each Docker operation looks like to the cluster.
+
+x-nekton: &nekton
+  build: {context: .., dockerfile: deploy/Dockerfile}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-node: &node
+  <<: *nekton
+  command:
+    - agent
+    - -cluster=compose
+    - -join=node-1,node-2,node-3
+    - -voters=node-1,node-2,node-3
+    - -keys=/etc/nekton/keys
+    - -metrics=:8080
+    - -dashboard
+  volumes: ["keys:/etc/nekton:ro"]
+  depends_on:
+    keygen: {condition: service_completed_successfully}
+  restart: unless-stopped
+  # Docker forwards the name of a stopped service to the host's name server, and a node would try to join whatever that returns.
+  # These two lines keep look-ups inside the network. Remove them from a service that needs other names.
+  dns: 127.0.0.1
+  dns_search: .
+
+services:
+  # Creates the key at the first start, and keeps it afterward.
+  keygen:
+    <<: *nekton
+    command: [keygen, /etc/nekton/keys]
+    volumes: ["keys:/etc/nekton"]
+    network_mode: none
+
+  # A node's name is its host name, and voters need stable names. Members talk to each other on the Compose network; the cluster port is
+  # published only for nekton doctor and the other queries. The dashboard has no authentication, so all ports stay on 127.0.0.1.
+  node-1:
+    <<: *node
+    hostname: node-1
+    ports: ["127.0.0.1:8081:8080", "127.0.0.1:7946:7946"]
+  node-2:
+    <<: *node
+    hostname: node-2
+    ports: ["127.0.0.1:8082:8080"]
+  node-3:
+    <<: *node
+    hostname: node-3
+    ports: ["127.0.0.1:8083:8080"]
+
+  # Members that do not vote. Each is named after its container ID.
+  worker:
+    <<: *node
+    scale: 0
+
+volumes:
+  keys:

@@ -1,0 +1,11 @@
+# Adds examples/scheduler to compose.yaml, as a second cluster on the same network. .ci/containers builds the program.
+x-scheduler: &scheduler
+  image: ${COMPOSE_PROJECT_NAME}-go # any local image will do, since the program is static
+  volumes: ["${NEKTON_CONTAINERS}/scheduler:/scheduler:ro"]
+  dns: 127.0.0.1
+  dns_search: .
+
+services:
+  a: {<<: *scheduler, command: [/scheduler, -name, a, a, b, c]}
+  b: {<<: *scheduler, command: [/scheduler, -name, b, a, b, c]}
+  c: {<<: *scheduler, command: [/scheduler, -name, c, a, b, c]}
