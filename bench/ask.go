@@ -4,21 +4,25 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/rpc"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
 )
 
-// askMany asks so many of the largest questions at once, on loopback, and returns how many got no answer.
-func askMany(questions int) (lost int64, err error) {
+// withEcho runs f with a node on loopback whose peer node-0 answers the topic "echo".
+func withEcho(f func(context.Context, *nekton.Node) error) (err error) {
 	var nodes [2]*nekton.Node
 	c := nekton.Config{Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
 	for i := range nodes {
 		c.Name = fmt.Sprint("node-", i)
 		if nodes[i], err = nekton.Start(c); err != nil {
-			return 0, err
+			return err
 		}
 		defer nodes[i].Kill()
 		self, _ := nodes[i].Member(c.Name)
@@ -27,20 +31,28 @@ func askMany(questions int) (lost int64, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := nodes[1].WaitJoined(ctx); err != nil {
-		return 0, err
+		return err
 	}
 	nodes[0].Handle("echo", func(m nekton.Message) ([]byte, error) { return m.Body, nil })
+	return f(ctx, nodes[1])
+}
+
+// askMany sends so many of the largest requests at once, and returns how many got no response.
+func askMany(questions int) (lost int64, err error) {
 	var count atomic.Int64
-	var group sync.WaitGroup
-	for range questions {
-		group.Go(func() {
-			if _, err := nodes[1].Ask(ctx, "node-0", "echo", make([]byte, nekton.MaxMessage)); err != nil {
-				count.Add(1)
-			}
-		})
-	}
-	group.Wait()
-	return count.Load(), nil
+	err = withEcho(func(ctx context.Context, n *nekton.Node) error {
+		var group sync.WaitGroup
+		for range questions {
+			group.Go(func() {
+				if _, err := n.Ask(ctx, "node-0", "echo", make([]byte, nekton.MaxMessage)); err != nil {
+					count.Add(1)
+				}
+			})
+		}
+		group.Wait()
+		return nil
+	})
+	return count.Load(), err
 }
 
 // sendMany is the nearest that memberlist has: as many messages on streams, without answers. It returns how many did not arrive.
@@ -64,4 +76,88 @@ func sendMany(messages int) (lost int64, err error) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	return int64(messages) - nodes[0].messages.Load(), nil
+}
+
+// roundTrips are sequential calls: the duration of each, and the CPU time per call at both ends, in seconds.
+type roundTrips struct {
+	took []float64
+	cpu  float64
+}
+
+// measure makes count calls, after one that opens the connection.
+func (r *roundTrips) measure(count int, call func() error) error {
+	err := call()
+	before, _ := used()
+	for i := 0; i < count && err == nil; i++ {
+		began := time.Now()
+		err = call()
+		r.took = append(r.took, time.Since(began).Seconds())
+	}
+	after, _ := used()
+	r.cpu = (after - before) / float64(count)
+	return err
+}
+
+// Echo is a service of net/rpc.
+type Echo struct{}
+
+// Echo returns the request.
+func (Echo) Echo(request []byte, response *[]byte) error { *response = request; return nil }
+
+func (b *bench) askRows() {
+	var trips [2]roundTrips
+	body := make([]byte, 100)
+	server := rpc.NewServer()
+	b.check(server.Register(Echo{}))
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	b.check(err)
+	defer listener.Close()
+	go func() {
+		if conn, err := listener.Accept(); err == nil {
+			server.ServeConn(conn)
+		}
+	}()
+	client, err := rpc.Dial("tcp", listener.Addr().String())
+	b.check(err)
+	defer client.Close()
+	b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
+	b.check(withEcho(func(ctx context.Context, n *nekton.Node) error {
+		return trips[1].measure(b.size.calls, func() error { _, err := n.Ask(ctx, "node-0", "echo", body); return err })
+	}))
+	const what = "Ask of 100 B on loopback, against net/rpc: "
+	b.percentiles(what+"round trip", func(i int) []float64 { return trips[i].took })
+	b.figure(what+"CPU time", duration, func(i int) float64 { return trips[i].cpu })
+}
+
+// leaseRows counts the connections that candidates open while other members hold the leases.
+func (b *bench) leaseRows() {
+	const members, leases = 13, 20
+	var u usage
+	b.virtual(func(t *testing.T) {
+		c := newCluster(t, kinds[1], members)
+		defer c.stop()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var held atomic.Int64
+		for _, m := range c.all {
+			m.(ours).SetVoters(name(0), name(1), name(2))
+			l := lease.New(m.(ours).Node)
+			for i := range leases {
+				go func() {
+					_ = l.Hold(ctx, fmt.Sprint("lease-", i), 5*time.Second, func(ctx context.Context, _ int64) error { // ends with ctx
+						held.Add(1)
+						defer held.Add(-1)
+						<-ctx.Done()
+						return nil
+					})
+				}()
+			}
+		}
+		time.Sleep(lease.MaxTerm + 10*time.Second)
+		u = c.during(b.size.load.Seconds(), func() { time.Sleep(b.size.load) })
+		if held.Load() != leases {
+			t.Errorf("%d of %d leases are held", held.Load(), leases)
+		}
+	})
+	b.alone(fmt.Sprintf("%d members wait for %d leases: TCP connections per second", members, leases), plain(u.dials))
 }

@@ -67,6 +67,25 @@ func (c *cluster) traffic(span time.Duration) (packets, bytes float64) {
 	return (morePackets - packets) / units, (moreBytes - bytes) / units
 }
 
+// usage is the traffic of a cluster, and the CPU time of this process in seconds.
+type usage struct{ packets, bytes, dials, cpu float64 }
+
+// during returns the usage while f runs, divided by units.
+func (c *cluster) during(units float64, f func()) usage {
+	read := func() (u usage) {
+		u.packets, u.bytes = sent(c.hosts)
+		u.cpu, _ = used()
+		for _, h := range c.hosts {
+			u.dials += float64(h.dials.Load())
+		}
+		return u
+	}
+	a := read()
+	f()
+	b := read()
+	return usage{(b.packets - a.packets) / units, (b.bytes - a.bytes) / units, (b.dials - a.dials) / units, (b.cpu - a.cpu) / units}
+}
+
 // loseHosts takes hosts away one after the other, after the first ones, which are gone. It returns how many seconds it took each time
 // until all knew it.
 func (c *cluster) loseHosts(t *testing.T, gone int) (took []float64) {

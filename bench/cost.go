@@ -26,8 +26,15 @@ import (
 // bytes per member that it knows. Set also looks a member up; members of memberlist have no values.
 type cost struct{ ping, gossip, pushPull, heap, set float64 }
 
-func measureCosts(size sizes) [2]cost {
-	return [2]cost{costOfMemberlist(size.table), costOfNekton(size.table)}
+func (b *bench) costRows() {
+	table := b.size.table
+	costs := [2]cost{costOfMemberlist(table), costOfNekton(table)}
+	b.figure(fmt.Sprintf("Heap per known member, %d members", table), bytes, func(i int) float64 { return costs[i].heap })
+	b.figure("CPU time per ping, no sockets", duration, func(i int) float64 { return costs[i].ping })
+	b.figure("CPU time per ping with 20 known updates, no sockets", duration, func(i int) float64 { return costs[i].gossip })
+	b.figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", table), duration,
+		func(i int) float64 { return costs[i].pushPull })
+	b.alone(fmt.Sprintf("CPU time to set a value and look up a member, %d members", table), duration(costs[1].set))
 }
 
 func perRun(f func(b *testing.B)) float64 {

@@ -78,3 +78,12 @@ func (c *crowd) gather(start kind, members int) error {
 	c.took = append(c.took, took)
 	return nil
 }
+
+func (b *bench) crowdRows() {
+	crowds, err := measureCrowds(b.size)
+	b.check(err)
+	b.times(fmt.Sprintf("Convergence after a mass start, loopback, %d busy processes", b.size.busy),
+		func(i int) []float64 { return crowds[i].took })
+	b.figure(fmt.Sprintf("Requests lost, 64 concurrent of 1 MB, %d busy processes", b.size.busy), plain,
+		func(i int) float64 { return float64(crowds[i].lost) })
+}

@@ -12,6 +12,8 @@ replace (
 replace hashicorp.example/memberlist2016 => github.com/hashicorp/memberlist v0.0.0-20160526233940-7c7d6bae440f
 
 require (
+	github.com/cespare/xxhash/v2 v2.3.0
+	github.com/dgryski/go-rendezvous v0.0.0-20200823014737-9f7001d12a5f
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
 	github.com/nekton-go/nekton v0.0.0-20261226051227-d3f0ec76bcfc

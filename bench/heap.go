@@ -27,9 +27,8 @@ type many struct {
 	rows    []repair.Row
 }
 
-// costAmid is what a whole node takes for each member that it knows, in bytes, and how long it takes to set a value and to look
-// a member up, in seconds.
-func costAmid(members int) (each, set float64) {
+// amidMany runs f with a whole node that knows so many members, or nearly. before is the size of the heap without that node.
+func amidMany(members int, f func(n *nekton.Node, before float64)) {
 	var network nektontest.Network
 	m := &many{wire: wirev2.New("")}
 	host := network.Host("others")
@@ -66,15 +65,23 @@ func costAmid(members int) (each, set float64) {
 		}
 	}
 	time.Sleep(5 * time.Second) // until the news has been told
-	each = (heap() - before) / float64(len(n.Members()))
-	set = perRun(func(b *testing.B) {
-		for i := 0; b.Loop(); i++ {
-			if _, there := n.Member("one"); !there || n.Set("key", i) != nil {
-				b.Fatal("no member, or no value")
-			}
-		}
-	})
+	f(n, before)
 	runtime.KeepAlive(m.rows)
+}
+
+// costAmid returns the heap that a node takes for each member that it knows, in bytes, and how long it takes to set a value and to
+// look a member up, in seconds.
+func costAmid(members int) (each, set float64) {
+	amidMany(members, func(n *nekton.Node, before float64) {
+		each = (heap() - before) / float64(len(n.Members()))
+		set = perRun(func(b *testing.B) {
+			for i := 0; b.Loop(); i++ {
+				if _, there := n.Member("one"); !there || n.Set("key", i) != nil {
+					b.Fatal("no member, or no value")
+				}
+			}
+		})
+	})
 	return each, set
 }
 

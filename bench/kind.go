@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"slices"
@@ -19,6 +20,9 @@ type peer interface {
 	lists(name string) bool // as living
 	publish(value string)
 	reads(of string) string
+	watch(changed func(of, value string)) // calls changed with the new values of other members
+	broadcast(body []byte) (accepted bool)
+	listen(received func(body []byte)) // calls received once for each broadcast of another member
 	stop()
 }
 
@@ -63,18 +67,38 @@ func (o ours) reads(of string) string {
 	return value
 }
 
+func (o ours) watch(changed func(of, value string)) {
+	go func() {
+		for e := range o.Events(context.Background()) { // until the node is closed
+			if value, err := nekton.Get[string](e.Member, "key"); err == nil && e.Member.Name != o.Name() {
+				changed(e.Member.Name, value)
+			}
+		}
+	}()
+}
+
+func (o ours) broadcast(body []byte) bool { return o.Broadcast("topic", body) == nil }
+
+func (o ours) listen(received func([]byte)) {
+	o.Handle("topic", func(m nekton.Message) ([]byte, error) { received(m.Body); return nil, nil })
+}
+
 // theirs publishes its metadata, and reads that of others.
 type theirs struct {
 	*memberlist.Memberlist
 	messages atomic.Int64 // that have come
 
-	mu     sync.Mutex
-	own    string
-	values map[string]string
+	mu       sync.Mutex
+	own      string
+	values   map[string]string
+	changed  func(of, value string)
+	received func([]byte)
+	seen     map[string]bool // broadcasts, by their first bytes
+	queue    memberlist.TransmitLimitedQueue
 }
 
 func startMemberlist(name string, h *host, seed string) (peer, string, error) {
-	m := &theirs{values: map[string]string{}}
+	m := &theirs{values: map[string]string{}, seen: map[string]bool{}}
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.LogOutput, c.Delegate, c.Events = name, io.Discard, m, m
 	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
@@ -128,11 +152,66 @@ func (m *theirs) NotifyUpdate(n *memberlist.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.values[n.Name] = string(n.Meta)
+	if m.changed != nil {
+		m.changed(n.Name, string(n.Meta))
+	}
 }
 
-func (m *theirs) NotifyJoin(*memberlist.Node)     {}
-func (m *theirs) NotifyLeave(*memberlist.Node)    {}
-func (m *theirs) NotifyMsg([]byte)                { m.messages.Add(1) }
-func (m *theirs) GetBroadcasts(int, int) [][]byte { return nil }
-func (m *theirs) LocalState(bool) []byte          { return nil }
-func (m *theirs) MergeRemoteState([]byte, bool)   {}
+func (m *theirs) watch(changed func(of, value string)) {
+	self := m.LocalNode().Name
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.changed = func(of, value string) {
+		if of != self {
+			changed(of, value)
+		}
+	}
+}
+
+func (m *theirs) listen(received func([]byte)) {
+	members := m.NumMembers()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.received = received
+	m.queue.NumNodes, m.queue.RetransmitMult = func() int { return members }, memberlist.DefaultLANConfig().RetransmitMult
+}
+
+// broadcast queues a message unless it is known. Each receiver does so too, as in serf.
+func (m *theirs) broadcast(body []byte) (accepted bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	id := string(body[:idSize])
+	if m.seen[id] {
+		return false
+	}
+	m.seen[id] = true
+	m.queue.QueueBroadcast(rumor(slices.Clone(body)))
+	return true
+}
+
+// NotifyMsg is called for each message, including duplicates.
+func (m *theirs) NotifyMsg(body []byte) {
+	m.messages.Add(1)
+	m.mu.Lock()
+	received := m.received
+	m.mu.Unlock()
+	if received != nil && m.broadcast(body) {
+		received(body)
+	}
+}
+
+// A rumor is a broadcast that supersedes no other.
+type rumor []byte
+
+func (rumor) Invalidates(memberlist.Broadcast) bool { return false }
+func (r rumor) Message() []byte                     { return r }
+func (rumor) Finished()                             {}
+func (rumor) UniqueBroadcast()                      {}
+
+func (m *theirs) NotifyJoin(*memberlist.Node)  {}
+func (m *theirs) NotifyLeave(*memberlist.Node) {}
+func (m *theirs) GetBroadcasts(overhead, limit int) [][]byte {
+	return m.queue.GetBroadcasts(overhead, limit)
+}
+func (m *theirs) LocalState(bool) []byte        { return nil }
+func (m *theirs) MergeRemoteState([]byte, bool) {}

@@ -72,3 +72,24 @@ func median(all []float64) float64 {
 	all = slices.Sorted(slices.Values(all))
 	return all[len(all)/2]
 }
+
+func (b *bench) convergenceRows() {
+	var lives [2]life
+	for i, start := range kinds {
+		for range b.size.runs {
+			b.virtual(func(t *testing.T) { lives[i].live(t, start, b.size.members) })
+		}
+	}
+	var forgiven []float64
+	b.virtual(func(t *testing.T) { forgiven = measureForgiven(t, b.size.members) })
+	if b.picture != "" {
+		b.check(chart(b.picture, lives))
+	}
+	b.times("Detection latency, process crash", func(i int) []float64 { return lives[i].deaths })
+	b.times("Detection latency, host failure", func(i int) []float64 { return lives[i].losses })
+	b.alone(fmt.Sprintf("Detection latency, host failure, ForgivenPause %.0f s", forgivenPause.Seconds()), seconds(forgiven))
+	b.times("Convergence after a mass start, one seed", func(i int) []float64 { return lives[i].joins })
+	b.times("Idle: propagation of one metadata change to all members", func(i int) []float64 { return lives[i].values })
+	b.figure("Idle: packets per node per second", plain, func(i int) float64 { return median(lives[i].packets) })
+	b.figure("Idle: bytes per node per second, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
+}

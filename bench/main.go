@@ -1,5 +1,6 @@
-// Bench compares nekton with memberlist and prints the table of docs/benchmarks.md. Network-bound latencies are measured on an in-memory
-// network in virtual time, so machine load does not affect them. CPU time and memory are measured on loopback, or without sockets.
+// Bench compares nekton with memberlist, net/rpc and go-rendezvous, and prints the tables of docs/benchmarks.md. Network-bound latencies
+// are measured on an in-memory network in virtual time, so machine load does not affect them. CPU time and memory are measured on
+// loopback, or without sockets.
 package main
 
 import (
@@ -25,99 +26,137 @@ type sizes struct {
 	busy    int           // processes that want the processors while a crowd starts
 	crowds  int           // that start at once on loopback
 	pauses  int           // of each length, and trials with REJECT
+	large   int           // members of the large cluster under load
+	load    time.Duration // of sustained load, in virtual time; the heaviest loads last a sixth of it
+	calls   int           // that are timed one by one
+}
+
+// A group is a measurement that yields some rows. The flag -rows selects groups by name.
+type group struct {
+	name    string
+	header  string // of the table that has its rows
+	measure func(*bench)
+}
+
+func groups(size sizes) []group {
+	idle := fmt.Sprintf("| %d members, LAN settings | memberlist v0.7.0 | nekton |", size.members)
+	const load = "| Under load, LAN settings | peer | nekton |"
+	return []group{
+		{"faults", idle, (*bench).faultRows},
+		{"convergence", idle, (*bench).convergenceRows},
+		{"crowd", idle, (*bench).crowdRows},
+		{"idle", idle, (*bench).idleRows},
+		{"cost", idle, (*bench).costRows},
+		{"values", load, func(b *bench) { b.valueRows(size.members, size.load, true) }},
+		{"large", load, func(b *bench) { b.valueRows(size.large, size.load/6, false) }},
+		{"keys", load, (*bench).keyRows},
+		{"broadcast", load, (*bench).broadcastRows},
+		{"ask", load, (*bench).askRows},
+		{"leases", load, (*bench).leaseRows},
+		{"calls", load, (*bench).callRows},
+	}
 }
 
 func main() {
 	quick := flag.Bool("quick", false, "use the smallest sizes, as a smoke test")
 	picture := flag.String("chart", "", "write a chart of convergence times to this `file`")
-	// Virtual time is for tests only, so this is one. The output of package testing does not belong in the
-	// table.
-	table := os.Stdout
+	var names []string
+	for _, g := range groups(sizes{}) {
+		names = append(names, g.name)
+	}
+	rows := flag.String("rows", strings.Join(names, ","), "measure only these `groups` of rows")
+	// Virtual time is for tests only, so this is one. The output of package testing does not belong in the table.
+	out := os.Stdout
 	os.Stdout = os.Stderr
-	test := testing.InternalTest{Name: "Bench", F: func(t *testing.T) { measure(t, table, *quick, *picture) }}
+	test := testing.InternalTest{Name: "Bench", F: func(t *testing.T) {
+		selected := strings.Split(*rows, ",")
+		for _, name := range selected {
+			if !slices.Contains(names, name) {
+				t.Fatalf("-rows: no group %q; the groups are %s", name, strings.Join(names, ", "))
+			}
+		}
+		b := &bench{T: t, out: out, picture: *picture}
+		b.run(*quick, selected)
+	}}
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{test}, nil, nil)
 }
 
-func measure(t *testing.T, out io.Writer, quick bool, picture string) {
-	size, benchtime := sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 5, pauses: 20}, "1s"
-	if quick {
-		size, benchtime = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1}, "1x"
-	}
-	if err := flag.Set("test.benchtime", benchtime); err != nil {
-		t.Fatal(err)
-	}
-	var lives [2]life
-	var troubles [2]trouble
-	var rejected [2]int
-	for i, start := range kinds {
-		for range size.runs {
-			synctest.Test(t, func(t *testing.T) { lives[i].live(t, start, size.members) })
-		}
-		synctest.Test(t, func(t *testing.T) { troubles[i].measure(t, start, size) })
-		synctest.Test(t, func(t *testing.T) { rejected[i] = measureRejects(t, start, size.pauses) })
-	}
-	var forgiven []float64
-	synctest.Test(t, func(t *testing.T) { forgiven = measureForgiven(t, size.members) })
-	if picture != "" {
-		if err := chart(picture, lives); err != nil {
-			t.Fatal(err)
-		}
-	}
-	rests, err := measureRests(size)
-	if err != nil || t.Failed() {
-		t.Fatal(err)
-	}
-	costs := measureCosts(size)
-	crowds, err := measureCrowds(size)
-	if err != nil {
-		t.Fatal(err)
-	}
+// A bench is one run. It prints rows as they are measured.
+type bench struct {
+	*testing.T
+	size    sizes
+	out     io.Writer
+	picture string
+	behind  []string // rows in which the peer is better
+}
 
-	fmt.Fprintf(out, "| %d members, LAN settings | memberlist v0.7.0 | nekton |\n| --- | ---: | ---: |\n", size.members)
-	var behind []string
-	row := func(what string, of func(i int) float64, show func(i int) string) {
-		fmt.Fprintf(out, "| %s | %s | %s |\n", what, show(0), show(1))
-		if of(1) > 1.05*of(0) {
-			behind = append(behind, what)
+func (b *bench) run(quick bool, selected []string) {
+	benchtime := "1s"
+	b.size = sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 5, pauses: 20,
+		large: 300, load: 30 * time.Second, calls: 20000}
+	if quick {
+		benchtime = "1x"
+		b.size = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1,
+			large: 12, load: 6 * time.Second, calls: 100}
+	}
+	b.check(flag.Set("test.benchtime", benchtime))
+	header := ""
+	for _, g := range groups(b.size) {
+		if !slices.Contains(selected, g.name) {
+			continue
 		}
+		if g.header != header {
+			header = g.header
+			fmt.Fprintf(b.out, "\n%s\n| --- | ---: | ---: |\n", header)
+		}
+		g.measure(b)
 	}
-	times := func(what string, of func(i int) []float64) {
-		row(what, func(i int) float64 { return median(of(i)) }, func(i int) string { return seconds(of(i)) })
+	if len(b.behind) > 0 {
+		fmt.Fprintf(b.out, "\nNekton is behind in: %s.\n", strings.Join(b.behind, "; "))
 	}
-	figure := func(what string, show func(float64) string, of func(i int) float64) {
-		row(what, of, func(i int) string { return show(of(i)) })
+}
+
+// check ends the run after an error.
+func (b *bench) check(err error) {
+	if err != nil || b.Failed() {
+		b.Fatal(err)
 	}
-	alone := func(what, figure string) { fmt.Fprintf(out, "| %s | – | %s |\n", what, figure) }
-	figure("False positives per 1,000 members per day", plain, func(i int) float64 { return troubles[i].calledDead })
-	row(fmt.Sprintf("False positives after %.0f s of firewall REJECT, %d members", rejectTime.Seconds(), rejectMembers),
-		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], size.pauses) })
-	times("Detection latency, process crash", func(i int) []float64 { return lives[i].deaths })
-	times("Detection latency, host failure", func(i int) []float64 { return lives[i].losses })
-	alone(fmt.Sprintf("Detection latency, host failure, ForgivenPause %.0f s", forgivenPause.Seconds()), seconds(forgiven))
-	times("Convergence after a mass start, one seed", func(i int) []float64 { return lives[i].joins })
-	times(fmt.Sprintf("Convergence after a mass start, loopback, %d busy processes", size.busy),
-		func(i int) []float64 { return crowds[i].took })
-	times("Metadata propagation to all members", func(i int) []float64 { return lives[i].values })
-	figure("Idle: packets per node per second", plain, func(i int) float64 { return median(lives[i].packets) })
-	figure("Idle: bytes per node per second, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
-	figure("Idle: allocations per node per second", bytes, func(i int) float64 { return rests[i].garbage })
-	figure("Idle: CPU time per node per second", micros, func(i int) float64 { return rests[i].cpu })
-	for j, delay := range delays {
-		what := fmt.Sprintf("Delay up to %d ms: ", delay.Milliseconds())
-		figure(what+"packets per node per second", plain, func(i int) float64 { return troubles[i].packets[j] })
-		figure(what+"bytes per node per second", plain, func(i int) float64 { return troubles[i].bytes[j] })
+}
+
+// virtual runs f in virtual time.
+func (b *bench) virtual(f func(*testing.T)) {
+	synctest.Test(b.T, f)
+	b.check(nil)
+}
+
+// row prints a row for the peer (0) and nekton (1). A lower value of the function of is better.
+func (b *bench) row(what string, of func(i int) float64, show func(i int) string) {
+	fmt.Fprintf(b.out, "| %s | %s | %s |\n", what, show(0), show(1))
+	if of(1) > 1.05*of(0) {
+		b.behind = append(b.behind, what)
 	}
-	figure(fmt.Sprintf("Heap per known member, %d members", size.table), bytes, func(i int) float64 { return costs[i].heap })
-	figure("CPU time per ping, no sockets", micros, func(i int) float64 { return costs[i].ping })
-	figure("CPU time per ping with 20 known updates, no sockets", micros, func(i int) float64 { return costs[i].gossip })
-	figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", size.table), micros,
-		func(i int) float64 { return costs[i].pushPull })
-	alone(fmt.Sprintf("CPU time to set a value and look up a member, %d members", size.table), micros(costs[1].set))
-	figure(fmt.Sprintf("Requests lost, 64 concurrent of 1 MB, %d busy processes", size.busy), plain,
-		func(i int) float64 { return float64(crowds[i].lost) })
-	if len(behind) > 0 {
-		fmt.Fprintf(out, "\nNekton is behind in: %s.\n", strings.Join(behind, "; "))
-	}
+}
+
+func (b *bench) figure(what string, show func(float64) string, of func(i int) float64) {
+	b.row(what, of, func(i int) string { return show(of(i)) })
+}
+
+// times prints the median and the maximum of durations in seconds.
+func (b *bench) times(what string, of func(i int) []float64) {
+	b.row(what, func(i int) float64 { return median(of(i)) }, func(i int) string { return seconds(of(i)) })
+}
+
+// percentiles prints the p50 and the p99 of durations in seconds.
+func (b *bench) percentiles(what string, of func(i int) []float64) {
+	b.row(what+", p50 / p99", func(i int) float64 { return median(of(i)) }, func(i int) string { return p50p99(of(i)) })
+}
+
+// alone prints a row that has no peer.
+func (b *bench) alone(what, figure string) { fmt.Fprintf(b.out, "| %s | – | %s |\n", what, figure) }
+
+func p50p99(all []float64) string {
+	all = slices.Sorted(slices.Values(all))
+	return duration(all[len(all)/2]) + " / " + duration(all[len(all)*99/100])
 }
 
 // plain shows a number of three digits.
@@ -141,9 +180,12 @@ func bytes(n float64) string {
 	return fmt.Sprintf("%.0f B", n)
 }
 
-// micros shows a duration in seconds.
-func micros(d float64) string {
-	if d >= 1e-3 {
+// duration shows a number of seconds.
+func duration(d float64) string {
+	switch {
+	case d >= 0.9995:
+		return fmt.Sprintf("%.3g s", d)
+	case d >= 0.9995e-3:
 		return fmt.Sprintf("%.3g ms", d*1e3)
 	}
 	return fmt.Sprintf("%.3g µs", d*1e6)

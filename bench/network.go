@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ type host struct {
 	firewall       *firewall
 	addr           string       // where it listens
 	packets, bytes atomic.Int64 // bytes with the headers of packets, and those of streams without
+	dials          atomic.Int64 // TCP connections that it has opened
 	delay          atomic.Int64 // each packet is late by a random time up to this. Nanoseconds
 
 	mu      sync.Mutex // guards what follows
@@ -94,6 +96,7 @@ func (h *host) Dial(ctx context.Context, network, address string) (net.Conn, err
 		return nil, err
 	}
 	h.keep(c)
+	h.dials.Add(1)
 	return &stream{c, h}, nil
 }
 
@@ -151,13 +154,13 @@ func newCarrier(h *host) (*carrier, error) {
 }
 
 func (c *carrier) read() {
+	b := make([]byte, 1<<16)
 	for {
-		b := make([]byte, 1<<16)
 		n, from, err := c.socket.ReadFrom(b)
 		if err != nil {
 			return
 		}
-		c.packets <- &memberlist.Packet{Buf: b[:n], From: from, Timestamp: time.Now()}
+		c.packets <- &memberlist.Packet{Buf: slices.Clone(b[:n]), From: from, Timestamp: time.Now()}
 	}
 }
 

@@ -70,3 +70,10 @@ func used() (cpu, garbage float64) {
 	runtime.ReadMemStats(&m)
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9, float64(m.TotalAlloc)
 }
+
+func (b *bench) idleRows() {
+	rests, err := measureRests(b.size)
+	b.check(err)
+	b.figure("Idle: allocations per node per second", bytes, func(i int) float64 { return rests[i].garbage })
+	b.figure("Idle: CPU time per node per second", duration, func(i int) float64 { return rests[i].cpu })
+}

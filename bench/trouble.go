@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -72,4 +73,21 @@ func measureForgiven(t *testing.T, members int) []float64 {
 	defer c.stop()
 	time.Sleep(time.Minute)
 	return c.loseHosts(t, 0)
+}
+
+func (b *bench) faultRows() {
+	var troubles [2]trouble
+	var rejected [2]int
+	for i, start := range kinds {
+		b.virtual(func(t *testing.T) { troubles[i].measure(t, start, b.size) })
+		b.virtual(func(t *testing.T) { rejected[i] = measureRejects(t, start, b.size.pauses) })
+	}
+	b.figure("False positives per 1,000 members per day", plain, func(i int) float64 { return troubles[i].calledDead })
+	b.row(fmt.Sprintf("False positives after %.0f s of firewall REJECT, %d members", rejectTime.Seconds(), rejectMembers),
+		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], b.size.pauses) })
+	for j, delay := range delays {
+		what := fmt.Sprintf("Delay up to %d ms: ", delay.Milliseconds())
+		b.figure(what+"packets per node per second", plain, func(i int) float64 { return troubles[i].packets[j] })
+		b.figure(what+"bytes per node per second", plain, func(i int) float64 { return troubles[i].bytes[j] })
+	}
 }

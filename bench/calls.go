@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/dgryski/go-rendezvous"
+
+	"github.com/nekton-go/nekton"
+)
+
+// timeCalls returns durations of f in seconds, one for each batch of calls: a single call is too short for the clock.
+func timeCalls(batches int, f func(key string)) (took []float64) {
+	keys := make([]string, 10)
+	for batch := range batches {
+		for i := range keys {
+			keys[i] = fmt.Sprint("user/", batch, "/", i)
+		}
+		began := time.Now()
+		for _, key := range keys {
+			f(key)
+		}
+		took = append(took, time.Since(began).Seconds()/float64(len(keys)))
+	}
+	return took
+}
+
+// callRows measures the calls that an application makes for each request.
+func (b *bench) callRows() {
+	amidMany(b.size.table/10, func(n *nekton.Node, _ float64) {
+		var names []string
+		for m := range n.EachMember() {
+			names = append(names, m.Name)
+		}
+		theirs := rendezvous.New(names, xxhash.Sum64String)
+		took := [2][]float64{
+			timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }),
+			timeCalls(b.size.calls, func(key string) { n.Owners(key, 1) }),
+		}
+		b.percentiles(fmt.Sprintf("Owner of a key among %d members, against go-rendezvous", b.size.table/10),
+			func(i int) []float64 { return took[i] })
+
+		b.check(n.Set("address", "10.0.0.7:8080"))
+		self, _ := n.Member(n.Name())
+		get := func(string) {
+			if _, err := nekton.Get[string](self, "address"); err != nil {
+				b.Fatal(err)
+			}
+		}
+		b.alone("Get of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)))
+		b.alone("Get of a string: allocations", plain(testing.AllocsPerRun(1000, func() { get("") })))
+	})
+}
