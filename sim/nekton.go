@@ -59,8 +59,7 @@ func newNode(s setup) (Node, error) {
 	protocol := node.Protocol(s.GossipIntervals)
 	protocol.Rules, protocol.ForgivenPause = s.Rules, s.ForgivenPause
 	n, err := node.New(node.Config{
-		Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{},
-		NoIdleStreams: s.NoIdleStreams || s.Rules != swim.Nekton,
+		Name: s.Name, Domain: domain(s.Name), Protocol: protocol, Store: store.Config{}, NoIdleStreams: s.NoIdleStreams,
 	})
 	if err != nil {
 		return nil, err
@@ -256,7 +255,7 @@ func (r *real) Delete(_ time.Duration, key string) {
 	r.Node.Publish()
 }
 
-func (r *real) Leave(now time.Duration) { r.leaving = true; r.Core().Leave(now) }
+func (r *real) Leave(now time.Duration) { r.leaving = true; r.Node.Leave(now) }
 
 func (r *real) Members() iter.Seq[member.Member] { return r.Core().View().All() }
 
