@@ -190,6 +190,9 @@ func (c *Cluster) doCalm(*Action) error {
 			}
 		}
 	}
+	if !c.laws.applies("rest") {
+		return nil
+	}
 	return c.rest(restPeriods * period)
 }
 

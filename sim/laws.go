@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport/network"
 	"github.com/nekton-go/nekton/types"
@@ -14,6 +15,9 @@ import (
 
 // Laws returns the name and description of each invariant. The invariants hold in every run, under any fault. A node's time limits
 // restart when it resumes from a pause, when its wall clock is changed, and when it stops being isolated.
+//
+// Five invariants depend on nekton's extensions, and are not checked if [Settings].Rules selects plain SWIM or Lifeguard: "brief
+// disturbance", "majority", "one majority", "values come along" and "rest".
 func Laws() [][2]string {
 	return [][2]string{
 		{"the dead stay dead", "A node that sees a member as dead or left does not see the same instance as alive again, unless the member " +
@@ -47,6 +51,20 @@ func Laws() [][2]string {
 		{"rest", "A converged cluster is idle. Nodes send only pings and acks, and open no TCP connection unless a member has failed. On " +
 			"memberlist's wire protocol, they also run push-pulls, and a dead member may turn out to have left."},
 	}
+}
+
+// applies reports whether the selected rules promise an invariant.
+func (l *laws) applies(law string) bool {
+	switch law {
+	case "brief disturbance", "majority", "one majority", "values come along", "rest":
+		return l.c.settings.Rules == swim.Nekton
+	}
+	return true
+}
+
+// checked returns the number of invariants that apply.
+func (l *laws) checked() int {
+	return len(slices.DeleteFunc(Laws(), func(law [2]string) bool { return !l.applies(law[0]) }))
 }
 
 // Patience returns the worst-case time that a node needs to detect by itself that one of n members has failed. It is the sum of:
@@ -145,7 +163,7 @@ func (l *laws) holds(ok bool, law, format string, args ...any) {
 
 // fails notes a broken law. Checks that run for each packet or event call it themselves, since the arguments take memory.
 func (l *laws) fails(law, format string, args ...any) {
-	if l.broken == nil {
+	if l.broken == nil && l.applies(law) {
 		l.broken = &Violation{law, l.c.Now(), fmt.Sprintf(format, args...)}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton/swim"
 )
 
 // Random generates a script from a seed: a few nodes, random settings and random faults. The cluster must then converge, one node leaves,
@@ -15,6 +17,9 @@ import (
 //
 // On memberlist's wire protocol, scripts change no clocks and start no duplicate names, because that protocol orders values by their
 // owners' clocks and cannot distinguish two processes with the same name.
+//
+// Under plain SWIM and Lifeguard, a seed gives the same faults as under nekton's rules, except for forged packets and duplicate names,
+// which the papers exclude.
 func Random(seed uint64, set ...string) Script {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	g.add("seed %d", seed)
@@ -31,6 +36,9 @@ func Random(seed uint64, set ...string) Script {
 	for _, line := range set {
 		g.add("%s", line)
 		g.memberlist = g.memberlist || line == "set Memberlist on"
+		if rules, ok := strings.CutPrefix(line, "set Rules "); ok {
+			g.papers = rules != swim.Nekton.String()
+		}
 	}
 	domains := g.chance(30)
 	if domains {
@@ -60,7 +68,10 @@ func Random(seed uint64, set ...string) Script {
 			(g.memberlist || domains) && strings.HasPrefix(action, "change") {
 			action = g.action()
 		}
-		g.add("%s", action)
+		excluded := g.papers && (strings.HasPrefix(action, "attack") || strings.HasPrefix(action, "twin"))
+		if !excluded {
+			g.add("%s", action)
+		}
 		if strings.HasPrefix(action, "change") && g.chance(50) { // two at once
 			g.add("change voters to %s by %s", g.some(), g.node())
 		}
@@ -109,6 +120,7 @@ type generator struct {
 	script     Script
 	nodes      []string
 	memberlist bool
+	papers     bool // the rules are plain SWIM or Lifeguard
 }
 
 // add appends a line.

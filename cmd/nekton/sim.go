@@ -17,6 +17,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/sim"
+	"github.com/nekton-go/nekton/swim"
 )
 
 const simHelp = `Runs nekton's protocol code on a virtual clock and a virtual network. Hours of cluster time
@@ -31,6 +32,7 @@ take seconds, and the same seed gives the same run on every machine.
   nekton sim scenario.txt                          run a scenario file; - reads standard input
   nekton sim -list                                 list the built-in scenarios
   nekton sim memberlist-222                        run a built-in scenario
+  nekton sim -rules swim slow-member               run a scenario under plain SWIM, or under lifeguard
   nekton sim -random 10000                         check the invariants in random scenarios
   nekton sim -seed 42                              replay one random scenario, with a trace
 
@@ -53,6 +55,8 @@ func simulate(ctx context.Context, c *command) error {
 		r.set = append(r.set, s)
 		return nil
 	})
+	var rules swim.Rules
+	c.TextVar(&rules, "rules", swim.Nekton, "the `protocol` to run: swim (plain SWIM), lifeguard or nekton")
 	c.BoolVar(&r.trace, "trace", false, "print the events at every node")
 	c.BoolVar(&r.packets, "packets", false, "like -trace, and also print every packet")
 	c.BoolVar(&r.list, "list", false, "list the built-in scenarios and exit")
@@ -63,6 +67,9 @@ func simulate(ctx context.Context, c *command) error {
 	args, err := c.parse(simHelp + sim.Language())
 	if err != nil {
 		return err
+	}
+	if rules != swim.Nekton {
+		r.set = append(r.set, "Rules="+rules.String())
 	}
 	c.Visit(func(f *flag.Flag) { r.replay = r.replay || f.Name == "seed" })
 	r.sayIgnored(c, len(args) > 0)
