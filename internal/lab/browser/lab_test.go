@@ -45,6 +45,7 @@ func TestLab(t *testing.T) {
 		{"who breaks a cluster, from the server", url, breaksACluster},
 		{"who breaks a cluster, from files", files.URL + "/", breaksACluster},
 		{"a lesson", url, learnsHowASuspectClearsItself},
+		{"one fault under three rule sets", url, comparesRules},
 		{"a riddle", url, solvesARiddle},
 		{"another page", url, drawsAnyCluster},
 	} {
@@ -144,6 +145,8 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "the answer")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
+	r.sees("#card h2", "A slow member")
+	r.do(show(r.url, "crash"))
 	r.sees("#card h2", "Process crash")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "kill d")
@@ -152,6 +155,40 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.sees("#card", "has probably crashed") // its host refuses a connection
 	r.do(click("#actions button"))
 	r.sees("#card h2", "kill a")
+}
+
+// The selector replays a run at the same time under other rules, and restarts a lesson.
+func comparesRules(r *reader) {
+	choose := func(rules string) {
+		r.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(
+			`Object.assign(document.querySelector('#rules'), {value: %q}).dispatchEvent(new Event('change'))`, rules)),
+			chromedp.Poll[chromedp.Void](`document.body.dataset.ready === 'yes'`))
+	}
+	r.do(screen{}.use(), show(r.url, "start+n0..n7;wait+10s;kill+n3@10.5"))
+	r.sees("[data-name=n3]", "dead according to 7 of 7")
+	choose("swim")
+	r.sees("#lines", "set Rules swim")
+	r.sees("#clock", "10.500 s")
+	r.sees("[data-name=n3]", "killed: alive according to all peers")
+	choose("nekton")
+	r.sees("[data-name=n3]", "dead according to 7 of 7")
+
+	r.do(show(r.url, "slow-member"))
+	r.sees("#card h2", "A slow member")
+	choose("swim")
+	r.sees("#card h2", "A slow member")
+	for range 30 { // until a has declared a healthy member dead
+		r.do(click("#next"))
+		title, err := chromedp.Run(r.page, chromedp.Evaluate[string](`document.querySelector('#card h2').textContent`))
+		if err != nil || strings.Contains(title, "dead") {
+			break
+		}
+	}
+	r.sees("#card h2", "a declares")
+	r.sees("#card", "SWIM's timeout is fixed")
+
+	r.do(show(r.url, "set+Rules+lifeguard;start+a,b,c@1"))
+	r.sees("#rules option:checked", "Lifeguard")
 }
 
 // The drawing needs nothing but the value that package drawing documents, so other pages can have it.

@@ -1,6 +1,7 @@
 import {explain, explainLine} from './explain.js'
 import {context, evidence} from './causes.js'
 import {buttons} from './riddles.js'
+import {rulesOf} from './story.js'
 
 const repository = 'https://github.com/nekton-go/nekton/blob'
 
@@ -72,7 +73,7 @@ export class Card {
   }
 
   explain(...step) {
-    return explain(step, context(this.playback.record, step[0]))
+    return explain(step, context(this.playback.record, step[0]), rulesOf(this.playback.story))
   }
 
   // why says why a node holds another one in a state.

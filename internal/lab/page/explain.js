@@ -2,10 +2,10 @@ import {sends} from './record.js'
 import {answer, beliefs, events, lines, messages, sections} from './sentences.js'
 
 // explain returns {title, text, section: [words, anchor], code} for something that has happened, or for several things that are one step.
-// context is what was before: see causes.js.
-export function explain(steps, context = {}) {
+// context is what was before: see causes.js. rules is the protocol of the run.
+export function explain(steps, context = {}, rules = 'nekton') {
   const several = key => list(steps.map(m => m[key]).filter((name, i, all) => name && all.indexOf(name) === i))
-  const [first] = steps, m = {...first, to: several('to'), by: several('by'), of: several('of')}
+  const [first] = steps, m = {...first, rules, to: several('to'), by: several('by'), of: several('of')}
   const e = sends(m) ? message(m, context) : m.kind === 'belief' ? belief({...m, ...context}, first) : event(m)
   return {...e, section: sections[e.section]}
 }

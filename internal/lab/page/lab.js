@@ -1,7 +1,7 @@
 import {states} from './drawing/states.js'
 import {texts, play} from './simulator.js'
 import {Playback} from './playback.js'
-import {read, toLink, fromLink} from './story.js'
+import {read, toLink, fromLink, rulesOf, withRules} from './story.js'
 import {Card} from './card.js'
 import {Screen} from './screen.js'
 import {Walk} from './walk.js'
@@ -47,14 +47,15 @@ async function open({story, now}) {
   $('#told').options[0].hidden = !story.lines.some(line => /^tell /.test(line.text))
   $('#told').value = playback.told
   setPace(story.next ? 0 : 1)
-  $('#stories').value = story.known ? story.name : ''
+  $('#stories').value = story.name
+  $('#rules').value = rulesOf(story)
   $('#problem').textContent = ''
   card.story(story)
   if (now || story.moment) await playback.goTo(now || story.moment)
   else await playback.skip()
   if (story !== playback.story) return // somebody has gone on meanwhile
   document.body.dataset.ready = 'yes'
-  if (!story.known && !now) walk.toggle()
+  if (!story.name && !now) walk.toggle()
 }
 
 // goOn opens a story, or a cluster that is the reader's own.
@@ -72,6 +73,8 @@ function follow() {
 
 // change lets a line happen.
 async function change(line) {
+  const [, rules] = /^set Rules (swim|lifeguard|nekton)$/.exec(line) || []
+  if (rules) return replayUnder(rules)
   const problem = await playback.change(line)
   $('#problem').textContent = problem
   if (problem) return
@@ -80,6 +83,15 @@ async function change(line) {
   history.replaceState(null, '', toLink(playback.story))
   if (!walk.pace) walk.line(line)
   else if (!walk.playing) walk.toggle()
+}
+
+// replayUnder runs the same faults under other rules. A lesson starts again, and any other run stays at its time.
+function replayUnder(rules) {
+  const story = withRules(playback.story, rules), original = stories.get(story.name)
+  const texts = ({lines}) => lines.map(l => l.text).join()
+  $('#line').reset()
+  opened = open({story: original && texts(original) === texts(story) ? original : story, now: story.next ? 0 : playback.now})
+  history.replaceState(null, '', toLink(playback.story))
 }
 
 function goTo(moment) {
@@ -131,7 +143,8 @@ $('#new form').onsubmit = async e => {
   e.preventDefault()
   const {nodes, memberlist, settings} = e.target
   $('#new').open = false
-  await open({story: free(+nodes.value, `${memberlist.checked ? 'Memberlist on,' : ''}${settings.value}`)})
+  const rules = $('#rules').value, chosen = [rules !== 'nekton' && `Rules ${rules}`, memberlist.checked && 'Memberlist on', settings.value]
+  await open({story: free(+nodes.value, chosen.filter(Boolean).join())})
   const wrong = playback.record.moments.find(m => m.kind === 'wrong')
   if (wrong) $('#problem').textContent = wrong.what
   history.replaceState(null, '', toLink(playback.story))
@@ -148,6 +161,10 @@ $('#stories').append(new Option('Sandbox', ''), ...groups(all).map(({label, stor
   group.append(...stories.map(story => new Option(story.title, story.name)))
   return group
 }))
+$('#rules').onchange = e => {
+  e.target.blur() // so that the arrow keys step through the run
+  replayUnder(e.target.value)
+}
 $('#stories').onchange = e => goOn(e.target.value)
 window.onhashchange = follow
 document.onkeydown = e => {

@@ -18,6 +18,13 @@ const lessons = {
     b is paused briefly, as by garbage collection or an overloaded host, and misses its probes. How does it stay a member?`, `
     b learns that it is suspect, increments its incarnation number, and announces that it is alive. Only b may increment that number, so
     its message overrides the suspicion. The suspicion timeout exists to leave time for this refutation (SWIM §4.2).`],
+  'slow-member': ['A slow member: SWIM, Lifeguard and nekton', `
+    a is overloaded, and stalls twice in the middle of a probe. All other members are healthy. Does a's problem harm them?
+
+    Step through the run. Then choose SWIM or Lifeguard under Rules, and step through the same fault again.`, `
+    Under SWIM, a reads an ack too late and suspects a healthy member. It reads the refutation too late as well, and declares that member
+    dead. Under Lifeguard, the suspicion starts with a longer timeout, because no other member confirms it, and the refutation is in time.
+    nekton notices its own stall and extends its deadlines, so that a suspects no healthy member.`],
   'crash': ['Process crash', `
     d crashes, and restarts later. How do the other members detect the crash?`, `
     Members keep idle TCP connections to their neighbors. When d exited, its kernel closed these with FIN and refused new connections.

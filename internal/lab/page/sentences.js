@@ -18,6 +18,9 @@ export const prose = text => text.split(/\n\s*\n/).map(paragraph => paragraph.re
 
 const say = (section, code, title, text = '') => ({section, code, title, text: prose(text)})
 
+// under picks the sentences that are true for the rules of a run. Lifeguard has those of SWIM, unless it has its own.
+const under = (rules, texts) => texts[rules] ?? texts.swim
+
 // messages explain what a packet or a stream says. The pattern is for one part of it, as a trace has it.
 export const messages = [
   [/^(\S+) left \((\d+)\)/, ({from, to}, other) => say('leaving', 'leave',
@@ -46,12 +49,19 @@ export const messages = [
     : say('news', 'round', `${from} tells ${to} that ${other} is alive`, `
       Membership updates are piggybacked on pings and acks, or sent in gossip packets. Each receiver forwards them, so they reach all
       members within a few hops.`)],
-  [/^(\S+) dead \((\d+)\)/, ({from, to}, other) => say('suspicion', 'apply', `${from} tells ${to} that ${other} is dead`, `
-    ${other} did not refute in time. A receiver does not take this on trust: it waits for its own suspicion timeout, or for a tenth of a
-    period if its own connection to ${other} was refused.`)],
+  [/^(\S+) dead \((\d+)\)/, ({from, to, rules}, other) => say('suspicion', 'apply', `${from} tells ${to} that ${other} is dead`,
+    under(rules, {
+      swim: `${other} did not refute in time. This is SWIM's confirm message, which a receiver accepts at once.`,
+      nekton: `${other} did not refute in time. A receiver does not take this on trust: it waits for its own suspicion timeout, or for a
+        tenth of a period if its own connection to ${other} was refused.`,
+    }))],
   [/^values/, ({from, to}) => say('news', 'round', `${from} sends metadata to ${to}`, `
     Each member can publish metadata as key-value pairs. Small values spread by gossip, like membership updates.`)],
-  [/^connect$/, ({from, to, fate}) => fate === 'refused'
+  [/^connect$/, ({from, to, fate, rules}) => rules !== 'nekton'
+    ? say('tables', 'push-pull', `${from} connects to ${to}${fate === 'refused' ? ': connection refused' : ''}`, `
+      TCP is not part of SWIM. Under these rules, nodes use it to join, for anti-entropy and to reconnect to dead members, but not to
+      detect failures.`)
+    : fate === 'refused'
     ? say('crash', 'refused', `${from} connects to ${to}: connection refused`, `
       Either no process is listening, or a firewall or proxy rejects the connection. A refusal counts as a crash only if ${to} has also
       closed an idle connection with FIN and sends no ping afterward.`)
@@ -72,7 +82,7 @@ export const messages = [
 ]
 
 // answer explains pings and acks that make sense only together with what was before: see context in causes.js.
-export function answer({from, to, what}, {because, unanswered, asked}) {
+export function answer({from, to, what, rules}, {because, unanswered, asked}) {
   const reason = because?.what || '', other = because?.from
   if (what === 'ack' && reason.startsWith('ack') && other !== to) {
     return say('probe', 'answer', `${from} relays the ack from ${other} to ${to}`, `
@@ -83,6 +93,7 @@ export function answer({from, to, what}, {because, unanswered, asked}) {
     return say('probe', 'answer', `${from} pings ${to} on behalf of ${other}`, `
       ${other} requested this with a ping-req. If ${to} responds, ${from} relays the ack.`)
   }
+  if (rules !== 'nekton') return // the papers have neither of the following pings
   if (asked) {
     return say('probe', 'probe', `${from} also pings ${to}`, `
       If ${to} does not respond either, ${from} may be isolated. In that case it does not gossip its suspicions.`)
@@ -107,12 +118,12 @@ export const beliefs = {
       : say('member', 'met', `${by} add${s} ${of} to the member list`, `
         A member is added only after it has responded, so a stray or forged update cannot create one.`)
   },
-  suspect({by, of, from, refused}, s, is) {
+  suspect({by, of, from, refused, rules}, s, is) {
     if (from !== by) {
       return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} suspect`, `
         The suspicion comes from ${from}. Each member gossips it further, so that it also reaches the suspect, which can then refute.`)
     }
-    return refused
+    return refused && rules === 'nekton'
       ? say('crash', 'suspicion', `${by} suspect${s} ${of}`, `
         ${of} did not respond to a ping, and a TCP connection to it was refused. If ${of} has also closed an idle connection with FIN, it
         has probably crashed, and has only a tenth of a period to show that it is alive. A refusal alone may come from a firewall, so
@@ -121,9 +132,13 @@ export const beliefs = {
         ${of} did not respond to direct or indirect probes. It may have failed, but it may also be slow or temporarily unreachable. A
         suspect therefore remains a member, and can refute the suspicion until it times out.`)
   },
-  dead: ({by, of}, s) => say('suspicion', 'expire', `${by} declare${s} ${of} dead`, `
-    A suspect that does not refute in time is declared dead, which the API calls Failed. The timeout shrinks as more members confirm the
-    suspicion. After a process crash, which closes idle connections and refuses new ones, it is only a tenth of a period.`),
+  dead: ({by, of, rules}, s) => say('suspicion', 'expire', `${by} declare${s} ${of} dead`, `
+    A suspect that does not refute in time is declared dead, which the API calls Failed. ${under(rules, {
+      swim: `SWIM's timeout is fixed, and the first member whose timer expires declares the suspect dead for all.`,
+      lifeguard: `Lifeguard's timeout starts at six times that of SWIM, and shrinks as more members confirm the suspicion.`,
+      nekton: `The timeout shrinks as more members confirm the suspicion. After a process crash, which closes idle connections and refuses
+        new ones, it is only a tenth of a period.`,
+    })}`),
   left: ({by, of}, s) => by === of
     ? say('leaving', 'leave', `${by} starts a graceful leave`, 'It sends a leave message to several members, and waits for their acks.')
     : say('leaving', 'leave', `${by} learn${s} that ${of} left`, `${of} left gracefully, so no suspicion is needed.`),

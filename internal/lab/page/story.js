@@ -38,6 +38,15 @@ export function expand(line, before) {
   return ['heal', ...first ? [`start ${first[1]}`] : [], 'expect agreed within 40m']
 }
 
+// rulesOf returns the protocol that a story runs: swim, lifeguard or nekton.
+export const rulesOf = ({lines}) => lines.map(l => /^set Rules (\S+)$/.exec(l.text)?.[1]).findLast(Boolean) || 'nekton'
+
+// withRules returns the same story under another protocol.
+export function withRules(story, rules) {
+  const rest = story.lines.filter(l => !l.text.startsWith('set Rules '))
+  return {...story, known: false, lines: rules === 'nekton' ? rest : [{text: `set Rules ${rules}`, remark: ''}, ...rest]}
+}
+
 // until returns the lines that have happened by a moment. The line that lasts then is cut short.
 export function until(lines, record, now) {
   const latest = record.lines.findLast(m => m.at <= now)
