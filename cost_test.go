@@ -35,7 +35,7 @@ func setting(t *testing.T, f func(set func(), writer, reader *nekton.Node)) {
 				t.Fatal("the value is not set", err)
 			}
 		}
-		for range 800 { // until the first values are no news any more, with which packets are filled up
+		for range 3 {
 			set()
 			time.Sleep(time.Second)
 		}
@@ -72,6 +72,11 @@ func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
 				t.Fatal("a second later, the other node has an old value")
 			}
 		})
+		sent := writer.Stats().BytesSent
+		set()
+		if time.Sleep(time.Second); writer.Stats().BytesSent-sent > 1400 {
+			t.Errorf("a change takes %d bytes of packets; are old keys still gossiped?", writer.Stats().BytesSent-sent)
+		}
 		writer.Meet(many)
 		synctest.Wait()
 		costs(t, "Set and Member among many members", 20_000, set)

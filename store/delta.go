@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -41,8 +42,9 @@ func (d delta) newest() Version {
 const begin = 'd'
 
 // AppendNews appends a delta to gossip. It holds the entries of id that have been transmitted fewer than copies times,
-// least transmitted first and then newest first. An entry that does not fit in room bytes is skipped, and does not
-// delay the others. If there is nothing to transmit or nothing fits, b is returned unchanged.
+// least transmitted first and then newest first. Entries that do not fit in room bytes are skipped, up to 64 for each
+// transmit count, and do not delay the others. If there is nothing to transmit or nothing fits, b is returned
+// unchanged.
 //
 // An entry that has reached the retransmit limit stays retired even if a later call passes a higher copies. As an
 // exception, a copies of 256 or more selects all entries.
@@ -55,14 +57,7 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	room -= r.headLen()
 	fitting := make([]*entry, 0, 8) // usually on the stack
 	for _, told := range r.news {
-		for e := range told.Backward() {
-			if n := e.wireLen(); n <= room {
-				room -= n
-				fitting = append(fitting, e)
-			} else if room < shortestEntry {
-				break
-			}
-		}
+		fitting, room = addFitting(fitting, room, told, nil)
 	}
 	for _, e := range fitting {
 		if told := r.forgetNews(e) + 1; told < min(copies, maxTold) {
@@ -85,8 +80,9 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 // maxTold is the highest retransmit limit for an entry.
 const maxTold = 255
 
-// shortestEntry is the minimum encoded size of an entry, in bytes.
-const shortestEntry = 3
+// maxMisses is the number of entries that did not fit after which the search for smaller ones ends, so that the cost of a packet
+// does not depend on the size of the map.
+const maxMisses = 64
 
 // addOld adds the remaining entries that fit in room, newest first.
 func (r *record) addOld(entries []*entry, room int) []*entry {
@@ -94,15 +90,25 @@ func (r *record) addOld(entries []*entry, room int) []*entry {
 	for _, e := range entries {
 		news[e] = true
 	}
-	for e := range r.versions.Backward() {
-		if n := e.wireLen(); n <= room && !news[e] {
-			room -= n
-			entries = append(entries, e)
-		} else if room < shortestEntry {
-			break
+	entries, _ = addFitting(entries, room, r.versions, news)
+	return entries
+}
+
+// addFitting adds the candidates that fit in room, newest first, except those in skip. It returns the room that is left.
+func addFitting(entries []*entry, room int, candidates tree.Map[*entry], skip map[*entry]bool) ([]*entry, int) {
+	misses := 0
+	for e := range candidates.Backward() {
+		switch n := e.wireLen(); {
+		case skip[e]:
+		case n <= room:
+			entries, room = append(entries, e), room-n
+		case misses == maxMisses:
+			return entries, room
+		default:
+			misses++
 		}
 	}
-	return entries
+	return entries, room
 }
 
 // leftOut returns the highest version, up to r.whole, of an entry that list omits. If list omits none, all is true and

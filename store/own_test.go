@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -129,5 +130,19 @@ func TestWhatIsOverALimitIsRefusedAndChangesNothing(t *testing.T) {
 			s.Delete(wall, "k1")
 			set(t, s, "new", strings.Repeat("x", 50)) // deleted keys do not count for the limit
 		})
+	}
+}
+
+// The search for entries that fit ends after maxMisses, so a packet costs the same for a map of any size.
+func TestAppendNewsLooksAtFewEntries(t *testing.T) {
+	for large, wantSmall := range map[int]bool{maxMisses: true, maxMisses + 1: false} {
+		s, err := New(Config{Self: "a"})
+		err = errors.Join(err, s.Set(time.Time{}, "small", nil))
+		for i := range large {
+			err = errors.Join(err, s.Set(time.Time{}, types.StoreKey(fmt.Sprint(i)), make([]byte, 200)))
+		}
+		if got := len(s.AppendNews(nil, "a", 3, 100)) > 0; got != wantSmall || err != nil {
+			t.Errorf("behind %d large entries, the small one is sent: %v, %v", large, got, err)
+		}
 	}
 }

@@ -109,6 +109,13 @@ func (s *Store) Retell(id types.NodeId) bool {
 	return !r.versions.Empty()
 }
 
+// Retire removes all entries of id from the gossip queue, however often they have been transmitted.
+func (s *Store) Retire(id types.NodeId) {
+	if r := s.records[id]; r != nil {
+		r.news = nil
+	}
+}
+
 // Drop removes a peer's map. It has no effect on this node's own map.
 func (s *Store) Drop(id types.NodeId) {
 	if r := s.records[id]; r != s.own {

@@ -26,7 +26,9 @@ func (r *Replicator) Piggyback(view member.View, p *swim.Packet, added []string)
 		return
 	}
 	copies := r.queue.Copies(view.Live())
+	offered := make([]string, 0, 32) // on the stack, for a usual packet
 	r.queue.Take(view.Live(), func(name string) bool {
+		offered = append(offered, name)
 		if slices.Contains(added, name) {
 			return true
 		}
@@ -42,6 +44,11 @@ func (r *Replicator) Piggyback(view member.View, p *swim.Packet, added []string)
 		}
 		return true
 	})
+	for _, name := range offered {
+		if !r.queue.Has(name) { // what has not fitted by now is left to a push-pull, or it would fill the packets of every later change
+			r.store.Retire(types.NodeId(name))
+		}
+	}
 }
 
 // PiggybackOnClaims adds the metadata of members that the receiver may first hear of in this packet, and returns their names. If a

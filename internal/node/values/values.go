@@ -38,6 +38,7 @@ type Replicator struct {
 type Outcome struct {
 	Updates   []Update
 	Gossip    bool           // there is a change that no packet has carried yet
+	Churn     bool           // it is ours, or follows earlier metadata: a mass start, where all metadata is new, needs no extra rounds
 	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
 	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
 	PullUntil time.Duration  // if not zero, the current push-pull fetches large values, and no other is needed before
@@ -87,6 +88,7 @@ func (r *Replicator) Begin(now time.Duration, view member.View, m *member.Member
 // Publish spreads the changes that the application has made to this node's metadata.
 func (r *Replicator) Publish() Outcome {
 	r.noteUpdate(Update{Name: r.self}, true)
+	r.out.Churn = true
 	return r.flush()
 }
 
@@ -114,6 +116,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	case order < 0:
 		return
 	}
+	isFirst := r.store.Hash(types.NodeId(m.Name)) == 0
 	merged, err := r.store.Merge(delta, forward)
 	if err != nil {
 		r.out.Updates = append(r.out.Updates, Update{Name: string(merged.ID), Err: err})
@@ -124,6 +127,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	}
 	if merged.News {
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
+		r.out.Churn = r.out.Churn || forward && !isFirst
 	}
 }
 

@@ -149,3 +149,16 @@ func FuzzSizes(f *testing.F) {
 		}
 	})
 }
+
+// In a mass start all metadata is new, and extra rounds of gossip would only add to the load.
+func TestOnlyLaterChangesAreChurn(t *testing.T) {
+	a, b := newPeer(t, "a", 10), newPeer(t, "b", 10)
+	a.list(0, "b")
+	if out := a.Receive(0, a.view, "b", b.ownDelta()); !out.Gossip || out.Churn {
+		t.Errorf("the first metadata: %+v", out)
+	}
+	b.store.Delete(time.Time{}, "k")
+	if out := a.Receive(0, a.view, "b", b.ownDelta()); !out.Gossip || !out.Churn {
+		t.Errorf("a later change: %+v", out)
+	}
+}
