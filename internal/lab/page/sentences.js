@@ -134,7 +134,7 @@ export const beliefs = {
   },
   dead: ({by, of, rules}, s) => say('suspicion', 'expire', `${by} declare${s} ${of} dead`, `
     A suspect that does not refute in time is declared dead, which the API calls Failed. ${under(rules, {
-      swim: `SWIM's timeout is fixed, and the first member whose timer expires declares the suspect dead for all.`,
+      swim: `SWIM's timeout is fixed, even if no other member confirms the suspicion.`,
       lifeguard: `Lifeguard's timeout starts at six times that of SWIM, and shrinks as more members confirm the suspicion.`,
       nekton: `The timeout shrinks as more members confirm the suspicion. After a process crash, which closes idle connections and refuses
         new ones, it is only a tenth of a period.`,
