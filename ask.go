@@ -22,13 +22,15 @@ import (
 //   - [ErrNoMember] if no live member has that name. The request was not handled;
 //   - [ErrBusy] if the member is overloaded: its queue is full, or ctx ended while earlier requests were still outstanding. The request
 //     was not handled;
-//   - any other error if the response is missing. The request may or may not have been handled.
+//   - any other error if the request could not be sent, or the response is missing.
+//
+// Whenever the handler may have been called, the error matches [ErrMaybeHandled]. Otherwise it is safe to retry.
 //
 // A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
 //
-// Each request uses a TCP connection of its own. Up to 128 requests for one topic at one member are outstanding at a time, and further
-// ones wait in order. A dead or slow member does not delay requests to other members. Topics that begin with "nekton/" are reserved
-// for nekton's own packages, and have separate capacity.
+// Requests reuse TCP connections, unless the member runs a version without that feature. Up to 128 requests for one topic at one member
+// are outstanding at a time, and further ones wait in order. A dead or slow member does not delay requests to other members. Topics that
+// begin with "nekton/" are reserved for nekton's own packages, and have separate capacity.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
 	defer n.asks.count(topic, time.Now(), &err)
 	text, err := pack(topic, body, MaxMessage)
@@ -68,7 +70,8 @@ func (n *Node) ask(ctx context.Context, to lane, text []byte) (reply, error) {
 		return reply{}, context.Cause(ctx)
 	}
 	if to.member == n.name {
-		return n.wait(ctx, n.name, text)
+		r, err := n.wait(ctx, n.name, text)
+		return r, maybeHandled(err)
 	}
 	if _, live := n.Member(to.member); !live && !n.cluster.failedLately(to.member) {
 		return reply{}, ErrNoMember
@@ -97,18 +100,21 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 		var unsent *engine.UnsentError
 		switch {
 		case !live:
-		case errors.As(err, &refused):
-			return reply{err: errors.New(refused.Reason)}, nil
+		case err == nil:
+			return reply{body: answer}, nil
 		case errors.Is(err, engine.ErrAnother):
 			_ = n.engine.Join(ctx, "", m.Addr) // a push-pull tells each side which process the other is
-		case errors.Is(err, os.ErrDeadlineExceeded): // the connection has the same time limit as the request, and noticed first
-			return reply{}, fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
-		case !errors.As(err, &unsent):
-			return reply{body: answer}, err
-		case context.Cause(ctx) == errMemberGone:
-			return reply{}, ErrNoMember
-		case !transport.IsRefused(err) && !transport.IsHangUp(err):
-			return reply{}, err
+		case errors.As(err, &unsent):
+			if context.Cause(ctx) == errMemberGone {
+				return reply{}, ErrNoMember
+			}
+			if !transport.IsRefused(err) && !transport.IsHangUp(err) {
+				return reply{}, withDeadline(err)
+			}
+		case errors.As(err, &refused):
+			return reply{err: errors.New(refused.Reason)}, nil
+		default:
+			return reply{}, maybeHandled(withDeadline(err))
 		}
 		select {
 		case <-time.After(askAgain):
@@ -116,6 +122,26 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 			return reply{}, whyUnsent(ctx, err)
 		}
 	}
+}
+
+// withDeadline adds context.DeadlineExceeded to the timeout of a connection, which has the same time limit as its request and may
+// notice first.
+func withDeadline(err error) error {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
+	}
+	return err
+}
+
+// ErrMaybeHandled means that a request may have reached its handler: its response is missing, or is the handler's error. Retry such a
+// request only if it is idempotent. After any other error of [Node.Ask], the request was not handled and never will be.
+var ErrMaybeHandled = errors.New("the request may have been handled")
+
+func maybeHandled(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; %w", err, ErrMaybeHandled)
 }
 
 // whyUnsent is the error of a request that was still held back, for the given reason, when ctx ended.
@@ -186,6 +212,9 @@ func (e *AnswerError) Unwrap() error {
 	}
 	return nil
 }
+
+// Is reports whether target is [ErrMaybeHandled] and the member has a handler.
+func (e *AnswerError) Is(target error) bool { return target == ErrMaybeHandled && !e.noHandler }
 
 // answer serves a request of another member. The engine calls it.
 func (n *Node) answer(from string, text []byte) ([]byte, error) {

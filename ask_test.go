@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/transport"
 )
 
 // A busy host gets no processor for a while between opening a stream and writing to it.
@@ -456,5 +459,304 @@ func TestApplicationTrafficLeavesInternalTopicsAlone(t *testing.T) {
 		c.answersAtOnce(c.nodes[1], "n0", "nekton/lease")
 		close(release)
 		group.Wait()
+	})
+}
+
+// dialTime is how long a dial of a connLog takes.
+const dialTime = time.Millisecond
+
+// A connLog is a Network that records the connections that a node dials.
+type connLog struct {
+	nekton.Network
+	mu    sync.Mutex // guards conns, and their fields
+	conns []*loggedConn
+}
+
+type loggedConn struct {
+	net.Conn
+	dials  *connLog
+	writes [][]byte
+	closed bool
+}
+
+// on returns a change of Config that logs the connections of one node.
+func (d *connLog) on(name string, keys ...[]byte) func(*nekton.Config) {
+	return func(c *nekton.Config) {
+		c.Keys = keys
+		if c.Name == name {
+			d.Network, c.Network = c.Network, d
+		}
+	}
+}
+
+func (d *connLog) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	time.Sleep(dialTime)
+	conn, err := d.Network.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.conns = append(d.conns, &loggedConn{Conn: conn, dials: d})
+	return d.conns[len(d.conns)-1], nil
+}
+
+func (c *loggedConn) Write(b []byte) (int, error) {
+	c.dials.mu.Lock()
+	c.writes = append(c.writes, bytes.Clone(b[:min(len(b), 1000)]))
+	c.dials.mu.Unlock()
+	return c.Conn.Write(b)
+}
+
+func (c *loggedConn) Close() error {
+	c.dials.mu.Lock()
+	c.closed = true
+	c.dials.mu.Unlock()
+	return c.Conn.Close()
+}
+
+// requestConns returns the unencrypted connections that began with a request frame, and those among them that are still open.
+func (d *connLog) requestConns() (all, open []*loggedConn) {
+	const kindOffset = 10
+	synctest.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.conns {
+		if len(c.writes) > 0 && c.writes[0][kindOffset] == byte(swim.FrameMessage) {
+			all = append(all, c)
+			if !c.closed {
+				open = append(open, c)
+			}
+		}
+	}
+	return all, open
+}
+
+func echo(m nekton.Message) ([]byte, error) { return m.Body, nil }
+
+func (c *cluster) echoes(from *nekton.Node, to string, body []byte) {
+	c.Helper()
+	if response, err := from.Ask(c.Context(), to, "echo", body); err != nil || !bytes.Equal(response, body) {
+		c.Fatalf("%d bytes for %s come back as %.20q: %v", len(body), to, response, err)
+	}
+}
+
+func TestRequestsShareAConnectionUntilItIsIdleForThirtySeconds(t *testing.T) {
+	var dials connLog
+	virtual(t, 2, dials.on("n0"), func(c *cluster) {
+		c.nodes[1].Handle("echo", echo)
+		for i := range 5 {
+			c.echoes(c.nodes[0], "n1", fmt.Append(nil, i))
+			if _, err := c.nodes[0].Ask(c.Context(), "n1", "none", nil); !errors.Is(err, nekton.ErrNoHandler) {
+				c.Error(err)
+			}
+			time.Sleep(29 * time.Second)
+		}
+		if all, open := dials.requestConns(); len(all) != 1 || len(open) != 1 {
+			c.Errorf("%d connections were opened, and %d are open", len(all), len(open))
+		}
+		time.Sleep(2 * time.Second)
+		if _, open := dials.requestConns(); len(open) != 0 {
+			c.Error("the idle connection is still open")
+		}
+	})
+}
+
+func TestRequestsMayExceedTheByteLimitOfOneConnection(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		c.nodes[1].Handle("echo", echo)
+		body := make([]byte, nekton.MaxMessage)
+		for range transport.DefaultMaxStream/len(body) + 1 {
+			c.echoes(c.nodes[0], "n1", body)
+		}
+	})
+}
+
+func TestIdleConnectionsForRequestsAreBounded(t *testing.T) {
+	var dials connLog
+	virtual(t, 6, dials.on("n0"), func(c *cluster) {
+		for i, n := range c.nodes[1:] {
+			var group sync.WaitGroup
+			n.Handle("slow", func(nekton.Message) ([]byte, error) { time.Sleep(10 * time.Millisecond); return nil, nil })
+			flood(c, &group, c.nodes[0], n.Name(), "slow", 70, func(err error) {
+				if err != nil {
+					c.Error(err)
+				}
+			})
+			group.Wait()
+			if _, open := dials.requestConns(); len(open) != min(64*(i+1), 256) {
+				c.Errorf("after bursts to %d members, %d connections are open", i+1, len(open))
+			}
+		}
+	})
+}
+
+// The caller gives up during the dial, and later during each request. No request gets the response to an earlier one.
+func TestAnAbandonedRequestKeepsItsConnection(t *testing.T) {
+	var dials connLog
+	virtual(t, 2, dials.on("n0"), func(c *cluster) {
+		c.nodes[1].Handle("echo", func(m nekton.Message) ([]byte, error) { time.Sleep(2 * dialTime); return m.Body, nil })
+		for range 5 {
+			ctx, cancel := context.WithTimeout(c.Context(), dialTime/2)
+			if _, err := c.nodes[0].Ask(ctx, "n1", "echo", []byte("stale")); !errors.Is(err, context.DeadlineExceeded) {
+				c.Error(err)
+			}
+			cancel()
+			time.Sleep(time.Second)
+			c.echoes(c.nodes[0], "n1", []byte("fresh"))
+		}
+		if all, _ := dials.requestConns(); len(all) != 1 {
+			c.Errorf("%d connections were opened", len(all))
+		}
+	})
+}
+
+func TestWaitingForLeasesOpensNoConnections(t *testing.T) {
+	var dials connLog
+	change := func(c *nekton.Config) { dials.on("n3")(c); c.Voters = []string{"n0", "n1", "n2"} }
+	virtual(t, 4, change, func(c *cluster) {
+		var group sync.WaitGroup
+		defer group.Wait()
+		ctx, cancel := context.WithCancel(c.Context())
+		defer cancel()
+		var holders atomic.Int32
+		for _, n := range c.nodes {
+			leases := lease.New(n)
+			for _, name := range []string{"a", "b", "c"} {
+				group.Go(func() {
+					_ = leases.Hold(ctx, name, 5*time.Second, func(ctx context.Context, _ int64) error {
+						holders.Add(1)
+						<-ctx.Done()
+						return nil
+					})
+				})
+			}
+		}
+		time.Sleep(20 * time.Second)
+		before, _ := dials.requestConns()
+		time.Sleep(20 * time.Second)
+		if after, _ := dials.requestConns(); len(before) == 0 || len(after) > len(before)+3 || holders.Load() != 3 {
+			c.Errorf("%d connections after 20 s, %d after 40 s; %d holders", len(before), len(after), holders.Load())
+		}
+	})
+}
+
+// The old process has closed the connections, so no request is lost in them.
+func TestRequestsAfterARestartReachTheNewProcess(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		c.nodes[1].Handle("echo", echo)
+		c.echoes(c.nodes[0], "n1", nil)
+		c.nodes[1].Kill()
+		c.nodes = c.nodes[:1]
+		c.start(nil).Handle("echo", echo)
+		time.Sleep(10 * time.Millisecond)
+		c.echoes(c.nodes[0], "n1", nil)
+	})
+}
+
+func TestABrokenConnectionRepeatsNoRequestAndSuspectsNoMember(t *testing.T) {
+	var dials connLog
+	virtual(t, 3, dials.on("n0"), func(c *cluster) {
+		var calls atomic.Int32
+		c.nodes[1].Handle("echo", echo)
+		c.nodes[1].Handle("slow", func(nekton.Message) ([]byte, error) { calls.Add(1); time.Sleep(time.Second); return nil, nil })
+		breakAll := func() {
+			_, open := dials.requestConns()
+			for _, conn := range open {
+				_ = conn.Conn.Close()
+			}
+		}
+		c.echoes(c.nodes[0], "n1", nil)
+		events := eventsOf(c, c.nodes[2], func() {
+			breakAll() // while it is idle
+			synctest.Wait()
+			c.echoes(c.nodes[0], "n1", nil)
+			time.AfterFunc(time.Second/2, breakAll)
+			if _, err := c.nodes[0].Ask(c.Context(), "n1", "slow", nil); !errors.Is(err, nekton.ErrMaybeHandled) {
+				c.Errorf("a request on a connection that breaks: %v", err)
+			}
+		})
+		if calls.Load() != 1 || len(events) != len(c.nodes) || c.nodes[0].Stats().FalseAlarms+c.nodes[1].Stats().FalseAlarms > 0 {
+			c.Errorf("%d calls of the handler; events: %q", calls.Load(), events)
+		}
+	})
+}
+
+func TestErrMaybeHandledSaysWhetherTheHandlerRan(t *testing.T) {
+	virtual(t, 4, nil, func(c *cluster) {
+		for _, n := range c.nodes {
+			n.Handle("echo", echo)
+			n.Handle("fail", func(nekton.Message) ([]byte, error) { return nil, errors.New("no disk") })
+			n.Handle("slow", func(nekton.Message) ([]byte, error) { time.Sleep(time.Second); return nil, nil })
+		}
+		expect := func(want bool, what, name, topic string) {
+			c.Helper()
+			ctx, cancel := context.WithTimeout(c.Context(), 100*time.Millisecond)
+			defer cancel()
+			if _, err := c.nodes[0].Ask(ctx, name, topic, nil); err == nil || errors.Is(err, nekton.ErrMaybeHandled) != want {
+				c.Errorf("%s: %v", what, err)
+			}
+		}
+		for _, name := range []string{"n0", "n1"} {
+			expect(true, "the handler fails", name, "fail")
+			expect(true, "the handler is slow", name, "slow")
+			expect(false, "there is no handler", name, "none")
+		}
+		expect(false, "there is no member", "nobody", "echo")
+		c.echoes(c.nodes[0], "n2", nil)
+		c.Split([]string{"n2", "n3"})
+		expect(false, "no connection opens", "n3", "echo")
+		c.until(10*time.Second, "n2 is suspect", func() bool { m, _ := c.nodes[0].Member("n2"); return m.State == nekton.Suspect })
+		expect(false, "the idle connection leads to a suspect", "n2", "echo")
+	})
+}
+
+// Encryption is enabled, the key is rotated, and encryption is disabled, one node at a time.
+func TestRequestsSurviveEveryChangeOfKeys(t *testing.T) {
+	first, second := []byte("\x01 the first key."), []byte("\x02 the second one")
+	virtual(t, 2, nil, func(c *cluster) {
+		for _, n := range c.nodes {
+			n.Handle("echo", echo)
+		}
+		for _, keys := range [][][]byte{
+			{nil, first}, {first, nil}, {first}, {first, second}, {second, first}, {second}, {second, nil}, {nil, second}, {},
+		} {
+			for _, n := range c.nodes {
+				if err := n.SetKeys(keys...); err != nil {
+					c.Fatal(err)
+				}
+				c.echoes(c.nodes[0], "n1", nil)
+				c.echoes(c.nodes[1], "n0", nil)
+			}
+		}
+	})
+}
+
+func TestRecordedRequestsAreNotHandledAgain(t *testing.T) {
+	var dials connLog
+	virtual(t, 2, dials.on("n0", []byte("\x01 the first key.")), func(c *cluster) {
+		var calls atomic.Int32
+		c.nodes[1].Handle("echo", func(m nekton.Message) ([]byte, error) { calls.Add(1); return m.Body, nil })
+		for range 5 {
+			c.echoes(c.nodes[0], "n1", nil)
+		}
+		dials.mu.Lock()
+		kept := slices.MaxFunc(dials.conns, func(a, b *loggedConn) int { return len(a.writes) - len(b.writes) })
+		recorded := kept.writes
+		dials.mu.Unlock()
+		_, _ = kept.Conn.Write(recorded[len(recorded)-1])
+		for i := range recorded {
+			conn, err := c.Host("outsider").Dial(c.Context(), "tcp", kept.RemoteAddr().String())
+			if err != nil {
+				c.Fatal(err)
+			}
+			defer conn.Close()
+			_, _ = conn.Write(bytes.Join(recorded[i:], nil))
+		}
+		time.Sleep(time.Second)
+		c.echoes(c.nodes[0], "n1", nil)
+		if len(recorded) != 6 || calls.Load() != 6 {
+			c.Errorf("%d frames were recorded, and the handler ran %d times", len(recorded), calls.Load())
+		}
 	})
 }

@@ -27,7 +27,8 @@ func classOf(topic string) trafficClass {
 	return applicationTraffic
 }
 
-// Limits on requests in flight. Each request takes a TCP connection. The transport opens 1,024 at a time, and the protocol needs some.
+// Limits on requests in flight. Each occupies a TCP connection. For released peers, those come from the transport's 1,024 outbound slots,
+// of which the protocol needs some.
 const (
 	applicationShared, applicationLimit = 384, 640
 	internalShared, internalLimit       = 96, 224

@@ -110,7 +110,7 @@ func (w *world) burstSize(r *request) (count int) {
 func (w *world) checkRequests() {
 	for i, r := range w.requests {
 		most := 1
-		if errors.Is(r.err, nekton.ErrBusy) || errors.Is(r.err, nekton.ErrNoMember) {
+		if r.err != nil && !errors.Is(r.err, nekton.ErrMaybeHandled) {
 			most = 0
 		}
 		astray := slices.ContainsFunc(r.handlers, func(p *process) bool { return p.machine != r.to })

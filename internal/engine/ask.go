@@ -11,6 +11,7 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -24,41 +25,65 @@ type UnsentError struct{ Err error }
 func (e *UnsentError) Error() string { return e.Err.Error() }
 func (e *UnsentError) Unwrap() error { return e.Err }
 
-// Ask sends a request to a member, and waits for the response. The error is a *RefusedError if the handler returned an error, and
-// ErrAnother or an *UnsentError if the request was not handled. On memberlist's wire protocol there is no response: the peer closes the
-// connection once it has the message.
-func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text []byte) (answer []byte, err error) {
-	f := swim.Frame{Kind: swim.FrameMessage, Name: name, State: text}
-	e.Do(func(_ time.Duration, n *node.Node) {
+// Ask sends a request to a member, and waits for the response until ctx ends. The error is a *RefusedError if the handler returned an
+// error, and ErrAnother or an *UnsentError if the request was not handled. On memberlist's wire protocol there is no response: the peer
+// closes the connection once it has the message.
+func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text []byte) ([]byte, error) {
+	f, keeps, alive := swim.Frame{Kind: swim.FrameMessage, Name: name, State: text}, false, false
+	e.Read(func(_ time.Duration, n *node.Node) {
 		view := n.Core().View()
-		f.From.Claim, f.Life = view.Self().Claim, view.Get(name).Stamp.Life
+		m := view.Get(name)
+		f.From.Claim, f.Life = view.Self().Claim, m.Stamp.Life
+		keeps, alive = n.Knows(name, node.KeptRequests), m.State == member.Alive
 	})
-	sent := false
-	err = e.openStream(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f, func(_ *transport.Stream, framing seal.Framing) error {
-		sent = true
-		b, err := framing.Next()
-		if e.cfg.Wire.Memberlist() && err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := e.cfg.Wire.ParseFrame(b, &f); err != nil {
-			return err
-		}
-		switch {
-		case f.Kind == swim.FrameRefusal && (f.Foreign || f.Refusal == ErrAnother.Error()):
-			return ErrAnother
-		case f.Kind == swim.FrameRefusal:
-			return &RefusedError{f.Refusal}
-		}
-		answer = append([]byte(nil), f.State...)
-		return nil
-	})
-	if !sent {
-		return nil, &UnsentError{err}
+	if keeps && alive { // a suspect gets a new connection, whose failure proves that the request was not handled
+		return e.askOnKept(ctx, endpoint{name, f.Life, addr}, &f)
 	}
-	return answer, err
+	b, sent, err := e.RoundTrip(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f)
+	switch {
+	case !sent:
+		return nil, &UnsentError{err}
+	case err == io.EOF && e.cfg.Wire.Memberlist():
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	err = e.parseResponse(b, &f)
+	return f.State, err
+}
+
+// parseResponse decodes a response into f, and returns a refusal as an error.
+func (e *Engine) parseResponse(b []byte, f *swim.Frame) error {
+	err := e.cfg.Wire.ParseFrame(b, f)
+	switch {
+	case err != nil || f.Kind != swim.FrameRefusal:
+		return err
+	case f.Foreign || f.Refusal == ErrAnother.Error():
+		return ErrAnother
+	}
+	return &RefusedError{f.Refusal}
+}
+
+// isForUs reports whether a request is addressed to this process. memberlist's messages name no recipient.
+func (e *Engine) isForUs(f *swim.Frame) bool {
+	us := e.Self()
+	return e.cfg.Wire.Memberlist() || f.Name == us.Name && f.Life == us.Stamp.Life
+}
+
+// respond returns the application's response to a request. Its kind is 0 if there is none to send.
+func (e *Engine) respond(s *transport.Stream, f *swim.Frame) swim.Frame {
+	if !e.isForUs(f) {
+		e.reject(reasonProcess, s.Peer()) // or the request is a replay
+		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}
+	}
+	text, err := e.cfg.Answer(f.From.Name, f.State)
+	switch {
+	case e.cfg.Wire.Memberlist() || err == net.ErrClosed:
+		return swim.Frame{} // memberlist has no responses, or the node is closing
+	case err != nil:
+		return swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
+	}
+	return swim.Frame{Kind: swim.FrameReply, From: e.Self(), State: text}
 }
 
 // answerFrame returns the application's response to a request, and the node's answer to any other frame.
@@ -66,19 +91,36 @@ func (e *Engine) answerFrame(s *transport.Stream, f *swim.Frame) (answer swim.Fr
 	if f.Kind != swim.FrameMessage {
 		return e.deliverFrame(s, nil, f)
 	}
-	if us := e.Self(); !e.cfg.Wire.Memberlist() && (f.Name != us.Name || f.Life != us.Stamp.Life) {
-		e.reject(reasonProcess, s.Peer()) // or the request is a replay
-		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}, false
-	}
-	if !e.cfg.Wire.Memberlist() { // Answer limits the requests that wait, and rejects the rest with a reason
+	if !e.cfg.Wire.Memberlist() { // Config.Answer limits the requests that wait, and rejects the rest with a reason
 		defer s.Exempt()()
 	}
-	text, err := e.cfg.Answer(f.From.Name, f.State)
-	if e.cfg.Wire.Memberlist() || err == net.ErrClosed {
-		return swim.Frame{}, false // memberlist has no responses, or the node is closing
+	return e.respond(s, f), false
+}
+
+// acceptHello answers the hello of a kept connection (see kept.go), and reports whether it has kept the connection and served it to its
+// end. Otherwise the caller serves one request. Only members get kept connections, so other hosts cannot use them up.
+func (e *Engine) acceptHello(s *transport.Stream, framing seal.Framing, buffers *seal.Buffers, hello *swim.Frame) (kept bool, err error) {
+	e.Read(func(_ time.Duration, n *node.Node) { kept = n.Core().View().Get(hello.From.Name).State.Live() })
+	if !kept || !e.keptInbound.TryAcquire(1) {
+		return false, e.WriteFrame(framing, &swim.Frame{Kind: swim.FrameAck, From: e.Self()})
 	}
-	if err != nil {
-		return swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}, false
+	defer e.keptInbound.Release(1)
+	defer s.Exempt()() // an eviction could cut off a request that is in transit
+	var request swim.Frame
+	for answer := (swim.Frame{Kind: swim.FrameAck, From: e.Self(), Seq: helloSeq}); answer.Kind != 0; answer = e.respond(s, &request) {
+		_ = s.Conn().SetDeadline(time.Now().Add(maxInboundIdleTime))
+		if err := e.WriteFrame(framing, &answer); err != nil {
+			return true, err
+		}
+		answer, request = swim.Frame{}, swim.Frame{} // an idle connection must not hold large messages
+		buffers.Trim()
+		b, err := framing.Next()
+		if err == nil {
+			err = e.parseFrame(s, b, &request, false)
+		}
+		if err != nil || request.Kind != swim.FrameMessage {
+			return true, err
+		}
 	}
-	return swim.Frame{Kind: swim.FrameReply, From: e.Self(), State: text}, false
+	return true, nil
 }

@@ -5,8 +5,8 @@
 //
 //	parse ─▶ lock ─▶ node ─▶ Ready ─▶ unlock ─▶ encode and send
 //
-// input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go the application's requests.
-// program.go has all that only memberlist's wire protocol needs.
+// input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go the application's requests,
+// with kept.go and pool.go for their connections. program.go has all that only memberlist's wire protocol needs.
 package engine
 
 import (
@@ -19,6 +19,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
@@ -71,6 +73,8 @@ type Engine struct {
 	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
 	tcpPings    atomic.Int32  // open connections that carry a ping
 	program     programState
+	pool        pool // of outbound connections for requests
+	keptInbound *semaphore.Weighted
 
 	mu       *sync.Mutex // guards what follows
 	node     *node.Node
@@ -111,6 +115,7 @@ func (e *Engine) openNode() {
 	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
 	e.refusals = map[string]report.Refusal{}
+	e.keptInbound = semaphore.NewWeighted(maxKeptInbound)
 	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)
 	e.mu.Lock()
 	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets it

@@ -80,6 +80,12 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 			return e.WriteFrame(framing, &refusal)
 		}
 		s.Prove() // not for queries: when connections run out, theirs are closed before those of members
+		if f.Kind == swim.FrameMessage && f.Seq == helloSeq && e.isForUs(&f) {
+			if kept, err := e.acceptHello(s, framing, &out.buffers, &f); kept || err != nil {
+				return err
+			}
+			continue
+		}
 		if f.Kind == swim.FrameOpen {
 			peer = f.From.Addr
 		}

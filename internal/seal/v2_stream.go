@@ -28,7 +28,7 @@ import (
 // (0 the dialler, 1 the acceptor), its number among the frames of both, and the tag of
 // the frame before. So a frame is valid in one place of one conversation only. When a frame
 // was changed, removed, repeated or sent back, the conversation ends. The nonce of the first
-// frame is taken only once.
+// encrypted frame is taken only once.
 //
 // Both sides load their keys anew for each frame of the dialler, and use the same keys for the response to it. So a removed
 // key stops working on open connections, and a request that was accepted is still answered.
@@ -133,7 +133,7 @@ func (s *v2Stream) Next() ([]byte, error) {
 	if !ok {
 		return nil, s.reject(DropKey)
 	}
-	if s.number == 0 && !s.dialled && !s.replayWindow().isNew(frame[:nonceLen]) {
+	if s.before == [tagLen]byte{} && !s.dialled && !s.replayWindow().isNew(frame[:nonceLen]) {
 		return nil, s.reject(DropReplayed)
 	}
 	s.b.plain = plain

@@ -1,0 +1,236 @@
+package engine
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/repair"
+	"github.com/nekton-go/nekton/transport"
+)
+
+// A member that announces node.KeptRequests gets requests over connections that stay open. Each carries one request at a time, so a slow
+// handler blocks no other request, and a response needs no ID.
+//
+//	── hello ───▶   a request frame with helloSeq and no message; it names the process
+//	◀─ ack ──────   helloSeq: the peer keeps the connection; 0: it serves one request
+//	── request ─▶   ◀─ response ──   …
+//
+// A request is sent again only if it was not written completely, so it is handled at most once. To keep the other case rare, a goroutine
+// watches each connection for its end, and only the client ends a healthy one: the peer waits longer, and never evicts it.
+//
+// The node learns nothing about these connections, so their end cannot make a member suspect.
+const helloSeq = 1
+
+const (
+	maxIdleTime        = 30 * time.Second // until the client closes an idle connection
+	maxInboundIdleTime = 2 * maxIdleTime  // until the peer does; the difference covers the transit of a response and a request
+	maxKeptInbound     = 1024             // idle or busy; further connections carry one request each
+)
+
+// An endpoint is one process at one address.
+type endpoint struct {
+	name string
+	life member.Life
+	addr netip.AddrPort
+}
+
+// A keptConn is an outbound connection for requests. At any time it belongs to one caller of Ask or to the pool.
+type keptConn struct {
+	to        endpoint
+	ctx       context.Context // ends with the connection, and its cause says why
+	end       context.CancelCauseFunc
+	responses chan response // capacity 1; the first is that to the hello
+	abandoned atomic.Bool   // the caller gave up, so the next response has no taker
+
+	mu       sync.Mutex // guards what follows; held while a frame is written or read
+	framing  seal.Framing
+	buffers  seal.Buffers
+	awaiting bool // a frame was written, and its response is due
+
+	// Guarded by the pool's lock:
+	idleSince time.Time
+	expiry    *time.Timer
+}
+
+type response struct {
+	body     []byte
+	err      error
+	reusable bool // the connection can carry another request
+}
+
+// askOnKept sends a request over a connection from the pool, or over a new one.
+func (e *Engine) askOnKept(ctx context.Context, to endpoint, f *swim.Frame) ([]byte, error) {
+	c := e.pool.take(to)
+	for c != nil && e.sendRequest(ctx, c, f) != nil {
+		if ctx.Err() != nil {
+			return nil, &UnsentError{context.Cause(ctx)}
+		}
+		c = e.pool.take(to)
+	}
+	if c == nil {
+		c = e.dialKept(to, f.From)
+		if hello := e.awaitResponse(ctx, c); hello.err != nil {
+			return nil, &UnsentError{hello.err}
+		}
+		if err := e.sendRequest(ctx, c, f); err != nil {
+			return nil, &UnsentError{err}
+		}
+	}
+	r := e.awaitResponse(ctx, c)
+	if r.reusable {
+		e.pool.put(c)
+	}
+	return r.body, r.err
+}
+
+// writeGrace is how long a write may continue after its caller has given up. Interrupting it costs the connection.
+const writeGrace = 20 * time.Millisecond
+
+// sendRequest writes a request. After an error the connection has ended, and the peer has not received the whole request.
+func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame) error {
+	written := make(chan struct{})
+	defer close(written)
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-written:
+		case <-time.After(writeGrace):
+			c.end(context.Cause(ctx))
+		}
+	})()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() == nil {
+		err := e.WriteFrame(c.framing, f)
+		if err == nil {
+			c.awaiting = true
+			return nil
+		}
+		c.end(err)
+	}
+	return context.Cause(c.ctx)
+}
+
+// awaitResponse waits for the next response. If ctx ends first, the connection goes to the pool, where it becomes usable once that
+// response has arrived. Callers that stop at the first answers of a quorum would otherwise dial for every request.
+func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
+	select {
+	case r := <-c.responses:
+		return r
+	case <-ctx.Done():
+		c.abandoned.Store(true)
+		e.pool.put(c)
+		return response{err: context.Cause(ctx)}
+	case <-c.ctx.Done():
+	}
+	select {
+	case r := <-c.responses: // it arrived before the end
+		return r
+	default:
+		e.pool.closeAll(c.to) // its other connections have probably broken too, and each would fail a request
+		return response{err: context.Cause(c.ctx)}
+	}
+}
+
+// dialKept opens a connection in the background. The dial outlives the request, for the same reason as in awaitResponse.
+func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
+	c := &keptConn{to: to, responses: make(chan response, 1)}
+	c.ctx, c.end = context.WithCancelCause(context.Background())
+	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
+	started := e.streams.Run(func() {
+		c.end(e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
+			c.end(e.readResponses(c, s, &hello)) // before the socket is closed, so that a writer finds the cause
+			return nil
+		}))
+		e.pool.remove(c)
+	})
+	if !started {
+		c.end(net.ErrClosed)
+	}
+	return c
+}
+
+// readResponses sends the hello, and passes on responses until the connection ends or is used up.
+func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Frame) error {
+	conn := &watchedConn{Conn: s.Conn(), in: bufio.NewReader(s.Conn())}
+	c.framing, c.awaiting = e.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true), true
+	if err := e.WriteFrame(c.framing, hello); err != nil {
+		return err
+	}
+	ack, err := e.readResponse(c, conn)
+	if err != nil {
+		return err
+	}
+	if ack.Kind != swim.FrameAck {
+		return errUnexpectedFrame
+	}
+	kept := ack.Seq == helloSeq
+	if kept {
+		_ = conn.SetDeadline(time.Time{}) // each request has a context, and the pool limits the idle time
+	}
+	c.responses <- response{reusable: kept}
+	for {
+		f, err := e.readResponse(c, conn)
+		if err != nil && f.Kind != swim.FrameRefusal {
+			return err
+		}
+		// Each end accepts a limited number of bytes on one connection, so it is retired well before that.
+		r := response{err: err, reusable: kept && conn.bytes.Load() < s.Limits().Stream/2}
+		if !c.abandoned.Load() {
+			r.body = append([]byte(nil), f.State...)
+		}
+		c.responses <- r // never blocks: a request is written only after the previous response was taken
+		if !r.reusable {
+			return io.EOF
+		}
+	}
+}
+
+var errUnexpectedFrame = errors.New("the peer sent an unexpected frame")
+
+// readResponse waits for a frame, without the lock until its first byte arrives. The frame's State is valid until the next call.
+func (e *Engine) readResponse(c *keptConn, conn *watchedConn) (f swim.Frame, err error) {
+	if _, err := conn.in.Peek(1); err != nil {
+		return f, fmt.Errorf("the connection ended without a response: %w", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.awaiting {
+		return f, errUnexpectedFrame
+	}
+	c.awaiting = false
+	b, err := c.framing.Next()
+	if err == nil {
+		err = e.parseResponse(b, &f)
+	}
+	c.buffers.Trim()
+	return f, err
+}
+
+// A watchedConn lets a goroutine wait for input without consuming it, and counts the bytes of both directions.
+type watchedConn struct {
+	net.Conn
+	in    *bufio.Reader
+	bytes atomic.Int64
+}
+
+func (c *watchedConn) Read(b []byte) (int, error) {
+	n, err := c.in.Read(b)
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
+func (c *watchedConn) Write(b []byte) (int, error) {
+	c.bytes.Add(int64(len(b)))
+	return c.Conn.Write(b)
+}
