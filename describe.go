@@ -2,7 +2,6 @@ package nekton
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"iter"
 	"time"
@@ -16,7 +15,7 @@ import (
 // report builds the answer to a query: the state of the protocol, and the facts that only this package has.
 func (n *Node) report(q report.Question) report.Answer {
 	a := n.inspector.Report(q)
-	a.Settings["Cluster"], a.Keys = n.config.Cluster, n.fingerprints()
+	a.Settings["Cluster"], a.Keys = n.config.Cluster, inspect.Fingerprints(n.keys.Keys())
 	n.engine.Read(func(_ time.Duration, us *node.Node) { a.Joined = n.joined(us) })
 	for i := range a.Members {
 		m, _ := n.Member(a.Members[i].Name)
@@ -67,13 +66,4 @@ func stringPrefix(b []byte) (text string, ok bool) {
 		return string(content), ok
 	}
 	return fmt.Sprintf("%s… (%d bytes)", bytes.ToValidUTF8(content[:most], nil), len(content)), true
-}
-
-// fingerprints identifies the keys without revealing them. Keys are random, so a short hash does not help to guess one.
-func (n *Node) fingerprints() (words []string) {
-	for _, key := range n.keys.Keys() {
-		sum := sha256.Sum256(append([]byte("nekton key "), key...))
-		words = append(words, fmt.Sprintf("%x", sum[:4]))
-	}
-	return words
 }

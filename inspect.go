@@ -15,7 +15,6 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/report"
-	"github.com/nekton-go/nekton/swim/member"
 )
 
 // Report returns this node's view of the cluster: the members, the reasons for failures, and recent events. Every node serves the
@@ -78,7 +77,7 @@ func (c Config) Inspect(ctx context.Context, address string, q report.Question) 
 			return client.Query(ctx, withPort(address, defaultPort), q)
 		})
 	}
-	if address != "" && q.Referred && !c.followsReferral(address) {
+	if address != "" && q.Referred && !inspect.FollowsReferral(address, c.Networks, c.Join) {
 		return a, fmt.Errorf("nekton: inspect %s: %w", logs.Word(address), report.ErrNotDialed)
 	}
 	if address != "" {
@@ -89,20 +88,6 @@ func (c Config) Inspect(ctx context.Context, address string, q report.Question) 
 		return a, errors.New("nekton: inspect: Config.Join is empty")
 	}
 	return inspect.FirstAnswer(ctx, addresses, ask)
-}
-
-// followsReferral reports whether a client without a member list may dial an address that a node has named.
-func (c *Config) followsReferral(address string) bool {
-	isLocal := func(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() }
-	at, err := netip.ParseAddrPort(address)
-	if err != nil || !member.Within(c.Networks, at.Addr()) {
-		return false
-	}
-	return at.Addr().Unmap().IsGlobalUnicast() || isLocal(at.Addr()) && slices.ContainsFunc(c.Join, func(seed string) bool {
-		host, _, _ := net.SplitHostPort(withPort(seed, defaultPort))
-		ip, _ := netip.ParseAddr(host)
-		return isLocal(ip) || host == "localhost"
-	})
 }
 
 // ReaderKeys derives a read-only key from each cluster key. With a read-only key, [Config.Inspect] and the commands nekton members,

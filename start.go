@@ -1,14 +1,12 @@
 package nekton
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -93,7 +91,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.likely = likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
-		Name: n.name, Release: release(), Parts: node.KeptRequests, Protocol: protocol,
+		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests, Protocol: protocol,
 		Store:         store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
 	})
@@ -132,28 +130,6 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	}
 	return nil
 }
-
-// release returns the version of this module in the running binary.
-func release() string {
-	const module = "github.com/nekton-go/nekton"
-	info, _ := debug.ReadBuildInfo()
-	if info == nil {
-		return unknownRelease
-	}
-	for _, m := range append(info.Deps, &info.Main) {
-		if m.Path != module {
-			continue
-		}
-		if m.Replace != nil {
-			m = m.Replace
-		}
-		return cmp.Or(m.Version, unknownRelease)
-	}
-	return unknownRelease
-}
-
-// unknownRelease is the version that Go reports for a module built from a local directory.
-const unknownRelease = "(devel)"
 
 // lengthOfValue is the size in bytes of the msgpack header before a string or []byte of MaxValue.
 const lengthOfValue = 5

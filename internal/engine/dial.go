@@ -43,7 +43,7 @@ func (e *Engine) dial(d swim.Dial) {
 	}
 	run := func() {
 		err := e.runDial(context.Background(), &d)
-		if d.First.Kind == swim.FramePing && transport.IsHangUp(err) && !e.cfg.Wire.Memberlist() {
+		if d.First.Kind == swim.FramePing && transport.IsHangUp(err) && (!e.cfg.Wire.Memberlist() || e.node.Protocol().DetectCrashes) {
 			err = e.runDial(context.Background(), &d) // an exiting process closes its listener last
 		}
 		end(err)
@@ -98,7 +98,9 @@ func (e *Engine) runDial(ctx context.Context, d *swim.Dial) error {
 	if e.cfg.Exchanged != nil && f.Kind == swim.FrameOpen {
 		defer e.cfg.Exchanged(time.Now())
 	}
-	e.addState(&f)
+	if !e.isPeek(d) {
+		e.addState(&f)
+	}
 	return e.openStream(ctx, e.cfg.Layer, probe.Peer{Name: d.Name, Addr: d.To}, &f, func(s *transport.Stream, framing seal.Framing) error {
 		err := e.readReplies(s, framing, d, &f)
 		var rejected *seal.RejectedError
@@ -141,7 +143,9 @@ func (e *Engine) readReplies(s *transport.Stream, framing seal.Framing, d *swim.
 		}
 		received := *f
 		*f, more = e.deliverFrame(s, d, &received)
-		e.mergeState(&received, false)
+		if !e.isPeek(d) {
+			e.mergeState(&received, false)
+		}
 		if slot := cmp.Or(f.Idle, received.Idle); slot != 0 {
 			e.watchIdle(s, slot, d.First.Seq)
 			return nil

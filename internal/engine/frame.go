@@ -22,7 +22,7 @@ type conversation func(*transport.Stream, seal.Framing) error
 func (e *Engine) openStream(ctx context.Context, layer seal.Layer, to probe.Peer, first *swim.Frame, proceed conversation) error {
 	out, conn, limits := e.output(), new(lateConn), e.streams.Limits()
 	defer e.releaseOutput(out)
-	if e.cfg.Wire.Memberlist() && first.Kind == swim.FramePing {
+	if e.cfg.Wire.Memberlist() && first.Kind == swim.FramePing && !e.isQuery(first) {
 		limits.Stream = maxTCPAck
 	}
 	framing := layer.Stream(&out.buffers, conn, limits, true)

@@ -42,8 +42,11 @@ func (e *Engine) checkSystem() {
 	peer, found := e.node.TakeForeign()
 	e.mu.Unlock()
 	if found && e.pace.Due("foreign") {
-		e.cfg.Logger.Warn("nekton: ignoring a process of another cluster at the address of a former member; set Config.Cluster",
-			"addr", peer.Addr, "name", peer.Name)
+		message := "nekton: ignoring a process of another cluster at the address of a former member; set Config.Cluster"
+		if e.cfg.Wire.Memberlist() {
+			message = "nekton: ignoring a process of another cluster at the address of a former member; set Config.Label"
+		}
+		e.cfg.Logger.Warn(message, "addr", peer.Addr, "name", peer.Name)
 	}
 	t := e.Traffic()
 	before := e.failedOpens.Swap(t.StreamsFailed)

@@ -200,6 +200,12 @@ func (e *Engine) renewDeadline(s *transport.Stream) {
 	}
 }
 
+// isPeek reports whether a connection only reads the membership list of a process that may belong to another cluster. The application's
+// state must not travel on it in either direction.
+func (e *Engine) isPeek(d *swim.Dial) bool {
+	return e.cfg.Wire.Memberlist() && d.Verify && d.First.Kind == swim.FrameOpen
+}
+
 // addState adds the application's state to a push-pull. The state may be large, so if the application also gossips, it is left out of the
 // extra push-pulls that only reconcile membership lists.
 func (e *Engine) addState(f *swim.Frame) {

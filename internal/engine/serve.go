@@ -32,14 +32,19 @@ func (e *Engine) routeStream(s *transport.Stream) error {
 		e.rejectNetwork(s)
 		return nil
 	}
-	if e.cfg.Other == nil {
+	if e.cfg.Other == nil && !e.cfg.Wire.Memberlist() {
 		return e.serveFrames(s, s.Conn())
 	}
 	version, conn, err := seal.Sniff(s.Conn())
 	if err != nil {
 		return err
 	}
-	if version == seal.Memberlist {
+	if version == seal.Nekton && e.cfg.Wire.Memberlist() {
+		// The commands try nekton's wire protocol first, so this is no sign of a fault. A node that tried to join gets an error.
+		e.cfg.Logger.Debug("nekton: closing a connection that uses nekton's wire protocol, not memberlist's", "from", s.Peer())
+		return nil
+	}
+	if version == seal.Memberlist && e.cfg.Other != nil {
 		if other := e.cfg.Other(true); other != nil {
 			return other.serveFrames(s, conn)
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,13 +50,16 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 	if err = c.Wire.ParseFrame(b, &answer); err != nil && !errors.Is(err, wirev2.ErrCluster) {
 		return a, err
 	}
+	if isFromMemberlist(c.Wire, &answer) {
+		return a, report.ErrWire
+	}
 	if answer.Kind != swim.FrameRefusal {
 		return answerIn(answer.State)
 	}
 	if answer.Foreign && answer.Refusal == wirev2.ErrCluster.Error() { // later versions answer for any cluster name
 		return a, report.ErrSilent
 	}
-	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost, report.ErrTooLarge} {
+	for _, known := range []error{report.ErrSilent, report.ErrEnded, report.ErrHangs, report.ErrNoHost, report.ErrTooLarge, report.ErrWire} {
 		if answer.Refusal == known.Error() { // the node forwarded the query, and this was the result
 			return a, known
 		}
@@ -76,7 +81,9 @@ func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]
 	}
 	var rejected *seal.RejectedError
 	switch {
-	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in nekton's wire protocol
+	case errors.As(err, &rejected) && c.Wire.Memberlist() && isKeyMismatch(rejected.Reason): // its refusal is unreadable too
+		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
+	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in the client's wire protocol
 		return nil, report.ErrOther
 	case errors.As(err, &rejected):
 		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
@@ -88,6 +95,28 @@ func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]
 		return nil, fmt.Errorf("%w (%w)", report.ErrOther, err)
 	}
 	return frame, nil
+}
+
+func isKeyMismatch(reason seal.Drop) bool {
+	return reason == seal.DropKey || reason == seal.DropNoKeys || reason == seal.DropUnauthenticated
+}
+
+// FollowsReferral reports whether a client without a member list may dial an address that a node has named. It must be within networks,
+// and may be a loopback or link-local address only if one of the seeds, each "host:port" or "host", is one too.
+func FollowsReferral(address string, networks []netip.Prefix, seeds []string) bool {
+	isLocal := func(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() }
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || !member.Within(networks, at.Addr()) {
+		return false
+	}
+	return at.Addr().Unmap().IsGlobalUnicast() || isLocal(at.Addr()) && slices.ContainsFunc(seeds, func(seed string) bool {
+		host, _, err := net.SplitHostPort(seed)
+		if err != nil {
+			host = strings.Trim(seed, "[]")
+		}
+		ip, _ := netip.ParseAddr(host)
+		return isLocal(ip) || host == "localhost"
+	})
 }
 
 // staggerDelay is how long FirstAnswer waits for one address before it also tries the next, in case a host is down.

@@ -57,6 +57,8 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 		return nil, whyNoAnswer(ctx, connected, err)
 	case f.Kind == swim.FrameRefusal:
 		return nil, errors.New(logs.Sentence(f.Refusal))
+	case isFromMemberlist(in.wire, &f):
+		return nil, report.ErrWire
 	}
 	return f.State, nil
 }

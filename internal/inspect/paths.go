@@ -34,6 +34,8 @@ const (
 	paddingRecord   = 2
 	framePadding    = 4 << 10 // bytes: several full TCP segments
 	paddingOverhead = 4       // bytes: the record's length and kind
+
+	extensionOverhead = 10 // bytes: the name and length of the field that holds the padding on memberlist's wire protocol
 )
 
 // A process is a member between two restarts. Its successor may be reachable on other paths.
@@ -125,7 +127,7 @@ func (in *Inspector) testPath(ctx context.Context, m *member.Member) report.Path
 func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool) bool {
 	acked := make(chan struct{}, pingAttempts)
 	for range pingAttempts {
-		seq, room := rand.Uint32(), 0
+		seq, room, budget := rand.Uint32(), 0, 0
 		p := swim.Packet{
 			To:    probe.Peer{Name: m.Name, Addr: m.Addr},
 			Probe: probe.Message{Kind: probe.Ping, Seq: seq, Name: m.Name, Life: m.Stamp.Life},
@@ -133,10 +135,14 @@ func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool)
 		in.engine.Read(func(_ time.Duration, n *node.Node) {
 			view := n.Core().View()
 			p.From, p.Print, room = view.Self().Name, view.Fingerprint(), n.Room()-len(m.Name)-paddingOverhead
+			budget = n.Protocol().Budget
 			in.paths.acks[seq] = acked
 		})
 		defer in.engine.Read(func(time.Duration, *node.Node) { delete(in.paths.acks, seq) })
-		if padded {
+		switch {
+		case padded && in.wire.Memberlist(): // a record would be delivered to the application
+			p.Extension = noise(budget - in.wire.PacketSize(&p) - extensionOverhead)
+		case padded:
 			p.For, p.Pieces = swim.Mark(m.Name, m.Stamp.Life), [][]byte{append([]byte{paddingRecord}, make([]byte, max(0, room))...)}
 		}
 		in.engine.SendPacket(&p)
@@ -150,6 +156,15 @@ func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool)
 	return false
 }
 
+// noise returns padding that compression does not shrink.
+func noise(size int) []byte {
+	b := make([]byte, max(0, size))
+	for i := range b {
+		b[i] = byte(rand.Uint32())
+	}
+	return b
+}
+
 // NoteAck is part of [engine.Inspector].
 func (in *Inspector) NoteAck(seq uint32) {
 	if acked := in.paths.acks[seq]; acked != nil {
@@ -161,7 +176,7 @@ func (in *Inspector) NoteAck(seq uint32) {
 // pingTCP sends a ping that fills several TCP segments.
 func (in *Inspector) pingTCP(ctx context.Context, m *member.Member) (connected bool, err error) {
 	f := swim.Frame{Kind: swim.FramePing, From: in.engine.Self(), Name: m.Name, Life: m.Stamp.Life}
-	f.State = entries.Append(nil, entries.Padding, make([]byte, framePadding))
+	f.State = entries.Append(nil, entries.Padding, noise(framePadding))
 	_, connected, err = in.engine.RoundTrip(ctx, in.engine.Layer(), probe.Peer{Name: m.Name, Addr: m.Addr}, &f)
 	return connected, err
 }

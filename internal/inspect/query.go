@@ -33,6 +33,12 @@ func answerIn(state []byte) (a report.Answer, err error) {
 	return a, err
 }
 
+// isFromMemberlist reports whether the response to a query comes from hashicorp/memberlist. Its acks over TCP have no payload, whereas
+// every release of nekton sends an answer or a fingerprint.
+func isFromMemberlist(wire swim.Wire, f *swim.Frame) bool {
+	return wire.Memberlist() && f.Kind == swim.FrameAck && len(f.State) == 0 && f.Print == 0
+}
+
 // queryIn returns the query that a frame carries.
 func queryIn(f *swim.Frame) (q report.Question, found bool) {
 	if f.Kind != swim.FramePing {
