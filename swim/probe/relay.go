@@ -56,17 +56,14 @@ func (q *probe) seeksWay(view member.View) bool {
 }
 
 // pickRelays chooses the last one that has helped: if there is only one way around a broken network, all our questions
-// have to take it. The others are random. Members that have come since we last heard the one in question come last, since
-// they may not know it.
+// have to take it. The others are random.
 func (p *Prober) pickRelays(q *probe, view member.View) (relays []member.Member) {
 	if p.isPlain(q) {
 		return view.Pick(p.rng, q.helpers, func(m member.Member) bool { return m.State == member.Alive && m.Name != q.member.Name })
 	}
-	heard := view.Get(q.member.Name).Heard
 	for _, suits := range []func(m member.Member) bool{
 		func(m member.Member) bool { return m.Name == p.helper },
-		func(m member.Member) bool { return m.Name != p.helper && m.Came < heard },
-		func(m member.Member) bool { return m.Name != p.helper && m.Came >= heard },
+		func(m member.Member) bool { return m.Name != p.helper },
 	} {
 		relays = append(relays, view.Pick(p.rng, q.helpers-len(relays), func(m member.Member) bool {
 			return m.State == member.Alive && m.Name != q.member.Name && suits(m)
