@@ -16,7 +16,7 @@ import (
 
 // A process that was stopped gives its suspects the time in which it could not listen on top, even
 // if it reads a packet before its timer goes off.
-func TestAStallIsForgivenWhateverComesFirst(t *testing.T) {
+func TestAnyInputDetectsAStall(t *testing.T) {
 	for _, packetFirst := range []bool{false, true} {
 		claim := func(name string, state member.State, last byte) member.Claim {
 			return member.Claim{Name: name, State: state, From: "c", Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
@@ -48,7 +48,7 @@ func TestAStallIsForgivenWhateverComesFirst(t *testing.T) {
 }
 
 // A member that has missed a death still tells others that the dead one is suspect. It hears the news from the first that knows it.
-func TestWhoHasMissedADeathHearsOfIt(t *testing.T) {
+func TestAMissedDeathIsReportedToTheSender(t *testing.T) {
 	claim := func(name string, state member.State, last byte) member.Claim {
 		return member.Claim{Name: name, State: state, From: "c", Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)}
@@ -92,7 +92,7 @@ func TestWhoHasMissedADeathHearsOfIt(t *testing.T) {
 }
 
 // A member leaves, and its neighbours ask others about it. Their questions do not use up the news before it has gone round.
-func TestAcksLeaveNewsToTheRoundThatIsDue(t *testing.T) {
+func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
 	claim := func(i int) member.Claim {
 		return member.Claim{Name: string(rune('a' + i)), State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 7946)}
@@ -136,7 +136,7 @@ func TestAcksLeaveNewsToTheRoundThatIsDue(t *testing.T) {
 }
 
 // Nobody waits once more for an answer that comes first after such a stop.
-func TestWhatIsAnsweredAfterAStallIsNotWaitedFor(t *testing.T) {
+func TestAResponseAfterAStallIsNotPostponed(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
 		MaxMembers: 10, HealInterval: time.Second,
@@ -155,7 +155,7 @@ func TestWhatIsAnsweredAfterAStallIsNotWaitedFor(t *testing.T) {
 }
 
 // On memberlist's wire, somebody may have recorded the answer to another ping. It is no sign of life.
-func TestARecordedAckIsNoAnswer(t *testing.T) {
+func TestAReplayedAckIsRejected(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
 		MaxMembers: 10, HealInterval: time.Second,
@@ -169,7 +169,7 @@ func TestARecordedAckIsNoAnswer(t *testing.T) {
 }
 
 // Where packets are blocked, others ping us on streams, and list us all the same.
-func TestAPingOnAStreamIsAPing(t *testing.T) {
+func TestAPingOverTCPShowsReachability(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
 		MaxMembers: 10, HealInterval: time.Second,
@@ -182,7 +182,7 @@ func TestAPingOnAStreamIsAPing(t *testing.T) {
 }
 
 // A host that refuses our stream says nothing about a member that lives elsewhere.
-func TestOnlyTheHostOfAMemberRefusesForIt(t *testing.T) {
+func TestOnlyARefusalAtTheMembersAddressCounts(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		return member.Claim{Name: name, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)}
@@ -205,7 +205,7 @@ func TestOnlyTheHostOfAMemberRefusesForIt(t *testing.T) {
 
 // On memberlist's wire, a table does not say whose it is. If no member lives where it came from, nobody could ever take back that it
 // lacks us.
-func TestATableOfNobodySaysNothingOfUs(t *testing.T) {
+func TestAnAnonymousListDoesNotShowUnreachability(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		return member.Claim{Name: name, State: member.Alive, Stamp: member.Stamp{Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)}

@@ -26,7 +26,7 @@ func take(q *Queue[string], n, room int) (taken []string) {
 }
 
 // SWIM §4.1: the news that was sent least goes first, and each piece is sent λ log n times.
-func TestNewsIsToldLeastSentFirstAndNotForEver(t *testing.T) {
+func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
 	q := NewQueue[string](4, 3)
 	q.Add("old", true)
 	q.Add("new", true)
@@ -45,7 +45,7 @@ func TestNewsIsToldLeastSentFirstAndNotForEver(t *testing.T) {
 }
 
 // With Together, all packets of a round have the same news, oldest first. In a small group a round has fewer packets.
-func TestARoundTakesTheSameNewsToAll(t *testing.T) {
+func TestAllPacketsOfARoundCarryTheSameItems(t *testing.T) {
 	for members, want := range map[int]string{2: "ab cd ea", 3: "ab ab cd cd ea", 9: "ab ab ab cd cd cd ea"} {
 		q := NewQueue[string](4, 3)
 		q.Together = true
@@ -62,7 +62,7 @@ func TestARoundTakesTheSameNewsToAll(t *testing.T) {
 	}
 }
 
-func TestCopiesThatAreHeardNeedNotBeSent(t *testing.T) {
+func TestDuplicatesCountTowardTheLimit(t *testing.T) {
 	q := NewQueue[string](4, 1)
 	q.Add("claim", false)
 	q.Add("suspicion", true)
@@ -77,7 +77,7 @@ func TestCopiesThatAreHeardNeedNotBeSent(t *testing.T) {
 }
 
 // Along the graph, news is with all n members after ⌈log_k n⌉ hops.
-func TestTheGraphReachesEverybody(t *testing.T) {
+func TestTheGraphReachesAllMembers(t *testing.T) {
 	for _, n := range []int{2, 5, 27, 64, 100} {
 		var claims []member.Claim
 		for i := range n {

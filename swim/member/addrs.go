@@ -6,12 +6,29 @@ import (
 	"time"
 )
 
-// A member may have several addresses: its host is on several networks, behind a router, or has just moved. The one
-// that it names need not be one at which we reach it. So we keep from where each member has spoken to us, and which other
-// addresses it has told us. A member that does not answer where we look for it is asked there, too, and lives from then
-// on where it has answered. Claims have only the one that the member names.
+// Extension: multiple addresses. A member may be unreachable at its advertised address: its host is multihomed, is behind NAT, or has
+// moved. The prober then tries the member's other addresses, and keeps the one that responds. A node also learns its own address from
+// incoming connections, so that it needs no configuration.
+type addrs struct {
+	other   map[string]otherAddrs // by name
+	host    []netip.AddrPort      // the addresses of this node's host
+	learned bool                  // this node's advertised address comes from a connection
+}
 
-// Says is the address that the member names, which is what others are told.
+// otherAddrs are a member's addresses besides the one in use.
+type otherAddrs struct {
+	sources  []netip.AddrPort // of traffic under its name, newest first
+	reported []netip.AddrPort // by the member itself
+}
+
+// The limits on otherAddrs. Names can be forged, so their number is limited too.
+const (
+	maxSources  = 3
+	maxReported = 8
+	maxNames    = 1 << 14
+)
+
+// Says returns the advertised address, which is the one that is passed on to other members.
 func (c *Claim) Says() netip.AddrPort {
 	if c.Named != nil {
 		return *c.Named
@@ -19,133 +36,95 @@ func (c *Claim) Says() netip.AddrPort {
 	return c.Addr
 }
 
-// At is the same claim about a member that answers us at an address, whatever it names.
+// At returns the same update for a member that is reached at addr. The advertised address stays.
 func (c Claim) At(addr netip.AddrPort) Claim {
-	says := c.Says()
-	if c.Addr, c.Named = addr, nil; says != addr {
-		c.Named = new(netip.AddrPort) // seldom
-		*c.Named = says
+	advertised := c.Says()
+	c.Addr, c.Named = addr, nil
+	if advertised != addr {
+		c.Named = new(netip.AddrPort) // allocates only in this rare case
+		*c.Named = advertised
 	}
 	return c
 }
 
-// sameAddr compares addresses without their zones, which are names that each host gives.
+// sameAddr compares addresses without their zones, which are local to each host.
 func sameAddr(a, b netip.AddrPort) bool {
 	return a.Port() == b.Port() && a.Addr().WithZone("") == b.Addr().WithZone("")
 }
 
-// otherAddrs are those of a member besides the one at which we reach it.
-type otherAddrs struct {
-	spoken []netip.AddrPort // from where somebody has spoken under its name, the newest first
-	told   []netip.AddrPort // that it has told us
-}
-
-const (
-	maxSpoken   = 3       // addresses that are kept for each name
-	maxTold     = 8       // the same
-	maxSpeakers = 1 << 14 // names for which they are kept. Anybody may invent some
-)
-
-// Spoke notes from where somebody has spoken under a name. Port 0 stands for the one that the member names.
+// Spoke records the source address of traffic under a name. Port 0 stands for the advertised port.
 func (t *Table) Spoke(name string, from netip.AddrPort) {
-	m := t.members[name]
-	if name == "" || m != nil && (m == t.self || m.Addr.Addr() == from.Addr()) {
+	if m := t.members[name]; name == "" || m != nil && (m == t.self || m.Addr.Addr() == from.Addr()) {
 		return
 	}
-	known := t.otherAddrs[name]
-	if slices.Contains(known.spoken, from) {
-		return
+	if known := t.addrs.other[name]; !slices.Contains(known.sources, from) {
+		known.sources = append([]netip.AddrPort{from}, known.sources[:min(len(known.sources), maxSources-1)]...)
+		t.addrs.store(name, known)
 	}
-	known.spoken = append([]netip.AddrPort{from}, known.spoken[:min(len(known.spoken), maxSpoken-1)]...)
-	t.keepAddrs(name, known)
 }
 
-// forgetSpoken forgets that a member has spoken from where it lives.
-func (t *Table) forgetSpoken(m *Member) {
-	if known, ok := t.otherAddrs[m.Name]; ok {
-		known.spoken = slices.DeleteFunc(known.spoken, func(at netip.AddrPort) bool { return at.Addr() == m.Addr.Addr() })
-		if t.otherAddrs[m.Name] = known; len(known.spoken)+len(known.told) == 0 {
-			delete(t.otherAddrs, m.Name)
+// forgetSource removes the address in use from a member's other addresses.
+func (t *Table) forgetSource(m *Member) {
+	if known, ok := t.addrs.other[m.Name]; ok {
+		known.sources = slices.DeleteFunc(known.sources, func(at netip.AddrPort) bool { return at.Addr() == m.Addr.Addr() })
+		t.addrs.other[m.Name] = known
+		if len(known.sources)+len(known.reported) == 0 {
+			t.addrs.forget(m.Name)
 		}
 	}
 }
 
-// Told notes which other addresses a member has. It said so in an answer to us, or to somebody whom we have asked.
+// Told records the other addresses that a member has reported in an ack.
 func (t *Table) Told(name string, others []netip.AddrPort) {
-	if known := t.otherAddrs[name]; len(others) > 0 {
-		known.told = slices.Clone(others[:min(len(others), maxTold)])
-		t.keepAddrs(name, known)
+	if known := t.addrs.other[name]; len(others) > 0 {
+		known.reported = slices.Clone(others[:min(len(others), maxReported)])
+		t.addrs.store(name, known)
 	}
 }
 
-func (t *Table) keepAddrs(name string, known otherAddrs) {
-	if _, ok := t.otherAddrs[name]; !ok && len(t.otherAddrs) >= maxSpeakers {
-		clear(t.otherAddrs)
+func (a *addrs) store(name string, known otherAddrs) {
+	if _, ok := a.other[name]; !ok && len(a.other) >= maxNames {
+		clear(a.other)
 	}
-	t.otherAddrs[name] = known
+	a.other[name] = known
 }
 
-// Elsewhere lists where the member of a claim may be besides its address. Others may have named more.
+func (a *addrs) forget(name string) { delete(a.other, name) }
+
+// Elsewhere returns the usable addresses of a member other than c.Addr, including those in more.
 func (v View) Elsewhere(c Claim, more ...netip.AddrPort) (list []netip.AddrPort) {
 	if c.Stamp.Life == (Life{}) {
-		return nil // on memberlist's wire, another process could answer there
+		return nil // without an instance ID, another process could respond there
 	}
-	held, known := v.Get(c.Name), v.t.otherAddrs[c.Name]
-	for _, at := range slices.Concat([]netip.AddrPort{c.Says(), held.Addr, held.Says()}, known.spoken, known.told, more) {
+	held, known := v.Get(c.Name), v.t.addrs.other[c.Name]
+	for _, at := range slices.Concat([]netip.AddrPort{c.Says(), held.Addr, held.Says()}, known.sources, known.reported, more) {
 		if at.Port() == 0 {
 			at = netip.AddrPortFrom(at.Addr(), c.Says().Port())
 		}
 		there := c.At(at)
-		if at.IsValid() && at != c.Addr && !slices.Contains(list, at) && v.t.usable(&there, Gossip) {
+		if at.IsValid() && at != c.Addr && !slices.Contains(list, at) && v.t.isUsable(&there, Gossip) {
 			list = append(list, at)
 		}
 	}
 	return list
 }
 
-// Host says which addresses our host has, if we listen on more than one.
-func (t *Table) Host(has []netip.AddrPort) { t.host = has }
-
-// Here reports whether an address may be ours.
-func (v View) Here(at netip.AddrPort) bool {
-	same := func(own netip.AddrPort) bool { return sameAddr(at, own) }
-	return same(v.t.self.Addr) || v.t.self.Addr.Addr().IsUnspecified() || slices.ContainsFunc(v.t.host, same)
-}
-
-// Astray reports whether our host no longer has the address that we name. One that the program has given is always right.
-func (t *Table) Astray() bool {
-	return t.learned && len(t.host) > 0 && !slices.ContainsFunc(t.host, func(at netip.AddrPort) bool { return sameAddr(at, t.self.Addr) })
-}
-
-// OtherAddrs are the addresses of our host besides the one that we name, as far as others may reach them. Those that mean
-// something only to hosts on the same link come last.
-func (v View) OtherAddrs() (list []netip.AddrPort) {
-	for _, link := range []bool{false, true} {
-		for _, at := range v.t.host {
-			ip := at.Addr()
-			if usable := !link && ip.IsGlobalUnicast() || link && ip.Is6() && ip.IsLinkLocalUnicast(); usable && !sameAddr(at, v.t.self.Addr) {
-				list = append(list, at)
-			}
-		}
-	}
-	return list[:min(len(list), maxTold)]
-}
-
-// Addrs lists the addresses that are those of a member and of nobody else.
+// Addrs returns the addresses that are known to belong to a member. Source addresses may be shared, and are left out.
 func (v View) Addrs(m Member) []netip.AddrPort {
-	list := v.t.otherAddrs[m.Name].told
+	list := v.t.addrs.other[m.Name].reported
 	if m.Name == v.t.self.Name {
-		list = v.t.host
+		list = v.t.addrs.host
 	}
 	return append([]netip.AddrPort{m.Addr, m.Says()}, list...)
 }
 
-// locate says where to look for the member of a claim, whatever it names: a live process is where it has answered us.
+// locate returns an alive update with the address to use. A listed instance stays where it has responded, whatever it advertises.
 func (t *Table) locate(m *Member, c Claim, trust Trust) Claim {
-	if m.State.Live() && m.Stamp.Life == c.Stamp.Life {
+	switch {
+	case trust == Own || c.Stamp.Life == (Life{}):
+	case m.State.Live() && m.Stamp.Life == c.Stamp.Life:
 		return c.At(m.Addr)
-	}
-	if !t.usable(&c, trust) {
+	case !t.isUsable(&c, trust):
 		if others := t.View().Elsewhere(c); len(others) > 0 {
 			return c.At(others[0])
 		}
@@ -153,26 +132,67 @@ func (t *Table) locate(m *Member, c Claim, trust Trust) Claim {
 	return c
 }
 
-// Found notes that a live member has answered at another address than before.
+// Found records that a live member has responded at another address, which is used from now on.
 func (t *Table) Found(c Claim) (change Change) {
 	m := t.members[c.Name]
 	if m == nil || m == t.self || !m.State.Live() || m.Stamp.Life != c.Stamp.Life || m.Addr == c.Addr {
 		return Change{}
 	}
-	change.Was, change.Former = m.State, m.Claim
-	m.Claim, t.heirs = m.Claim.At(c.Addr), nil
-	t.forgetSpoken(m)
-	change.Member = *m
-	return change
+	former := m.Claim
+	m.Claim, t.crashes.takeovers = m.At(c.Addr), nil
+	t.forgetSource(m)
+	return Change{Member: *m, Was: m.State, Former: former}
 }
 
-// Relocate says that we live at another address from now on.
+// Host sets the addresses of this node's host, if the node listens on all of them.
+func (t *Table) Host(has []netip.AddrPort) { t.addrs.host = has }
+
+func (a *addrs) hostHas(at netip.AddrPort) bool {
+	return slices.ContainsFunc(a.host, func(own netip.AddrPort) bool { return sameAddr(at, own) })
+}
+
+// Here reports whether an address may be this node's.
+func (v View) Here(at netip.AddrPort) bool {
+	return sameAddr(at, v.t.self.Addr) || v.t.self.Addr.Addr().IsUnspecified() || v.t.addrs.hostHas(at)
+}
+
+// Astray reports whether the host has lost the address that this node has learned. A configured address is never questioned.
+func (t *Table) Astray() bool {
+	return t.addrs.learned && len(t.addrs.host) > 0 && !t.addrs.hostHas(t.self.Addr)
+}
+
+// OtherAddrs returns the host's routable addresses besides the advertised one. Link-local addresses come last.
+func (v View) OtherAddrs() (list []netip.AddrPort) {
+	for _, link := range []bool{false, true} {
+		for _, at := range v.t.addrs.host {
+			ip := at.Addr()
+			if usable := !link && ip.IsGlobalUnicast() || link && ip.Is6() && ip.IsLinkLocalUnicast(); usable && !sameAddr(at, v.t.self.Addr) {
+				list = append(list, at)
+			}
+		}
+	}
+	return list[:min(len(list), maxReported)]
+}
+
+// Move records the local address of a connection. It becomes the advertised address if that is unspecified or loopback, or if that was
+// learned in the same way and has become unreachable for other members.
+func (t *Table) Move(now time.Duration, to netip.Addr, unreachable bool) Change {
+	own := t.self.Addr.Addr()
+	keep := !own.IsUnspecified() && (!own.IsLoopback() || to.IsLoopback()) && (!t.addrs.learned || !unreachable || to.IsLoopback())
+	if keep || to == own || !to.IsValid() || !t.self.State.Live() {
+		return Change{}
+	}
+	t.addrs.learned = true
+	return t.Relocate(now, netip.AddrPortFrom(to, t.self.Addr.Port()))
+}
+
+// Relocate changes this node's advertised address.
 func (t *Table) Relocate(now time.Duration, to netip.AddrPort) Change {
 	c := t.self.Claim
 	if to == c.Addr || !c.State.Live() {
 		return Change{}
 	}
-	if !c.Addr.Addr().IsUnspecified() { // else nobody has heard of another one
+	if !c.Addr.Addr().IsUnspecified() { // otherwise there is no earlier address to supersede
 		c.Stamp.Incarnation++
 	}
 	c.Addr = to

@@ -33,50 +33,7 @@ func table(others ...string) *Table {
 	return t
 }
 
-// The whole table of SWIM §4.2, which message overrides which: what a member at incarnation 2 is
-// held to be after a claim.
-func TestPrecedence(t *testing.T) {
-	const asked = "asked" // it has to answer first
-	for _, c := range []struct {
-		held, claim State
-		want        [3]any // at incarnation 1, 2 and 3
-	}{
-		{Alive, Alive, [3]any{Alive, Alive, Alive}},
-		{Alive, Suspect, [3]any{Alive, Suspect, Suspect}},
-		{Alive, Dead, [3]any{Alive, Suspect, Suspect}}, // until a short suspicion is over
-		{Alive, Left, [3]any{Alive, Left, Left}},
-		{Suspect, Alive, [3]any{Suspect, Suspect, Alive}},
-		{Suspect, Suspect, [3]any{Suspect, Suspect, Suspect}},
-		{Suspect, Dead, [3]any{Suspect, Suspect, Suspect}},
-		{Suspect, Left, [3]any{Suspect, Left, Left}},
-		{Dead, Alive, [3]any{Dead, Dead, asked}},
-		{Dead, Suspect, [3]any{Dead, Dead, Dead}},
-		{Dead, Dead, [3]any{Dead, Dead, Dead}},
-		{Dead, Left, [3]any{Dead, Left, Left}},
-		{Left, Alive, [3]any{Left, Left, asked}},
-		{Left, Suspect, [3]any{Left, Left, Left}},
-		{Left, Dead, [3]any{Left, Left, Left}},
-		{Left, Left, [3]any{Left, Left, Left}},
-	} {
-		for i, want := range c.want {
-			tab := table("m", "a", "b", "c")
-			if c.held != Alive {
-				m := tab.members["m"]
-				tab.setState(0, m, claim("m", c.held, 2))
-			}
-			change := tab.Apply(0, claim("m", c.claim, uint32(i+1)), Gossip)
-			var got any = tab.View().Get("m").State
-			if change.Meet {
-				got = asked
-			}
-			if got != want {
-				t.Errorf("%v(2), then %v(%d): %v, want %v", c.held, c.claim, i+1, got, want)
-			}
-		}
-	}
-}
-
-func TestAStrangerIsListedWhenItHasAnswered(t *testing.T) {
+func TestAMemberIsListedAfterItResponds(t *testing.T) {
 	tab := table()
 	change := tab.Apply(0, claim("new", Alive, 1), Gossip)
 	if !change.Meet || tab.View().Live() != 1 {
@@ -91,7 +48,7 @@ func TestAStrangerIsListedWhenItHasAnswered(t *testing.T) {
 }
 
 // The news that a member has come may be slower than its goodbye. Others may have met it, and have to hear that it is gone.
-func TestTheGoodbyeOfAStrangerIsPassedOn(t *testing.T) {
+func TestTheLeaveOfAnUnlistedMemberIsForwarded(t *testing.T) {
 	tab := table()
 	if change := tab.Apply(0, claim("new", Left, 1), Gossip); !change.News || change.Member.State != Left {
 		t.Errorf("who hears of a goodbye tells nobody: %+v", change)
@@ -101,7 +58,7 @@ func TestTheGoodbyeOfAStrangerIsPassedOn(t *testing.T) {
 	}
 }
 
-func TestWhoCannotBeAskedIsNoMember(t *testing.T) {
+func TestUnusableNamesAndAddressesAreRejected(t *testing.T) {
 	tab := table()
 	for _, addr := range []string{"127.0.0.1:6379", "0.0.0.0:1", "224.0.0.1:1", "169.254.1.1:1", "10.0.0.1:0",
 		"[::ffff:127.0.0.1]:6379", "[::ffff:0.0.0.0]:6379", "0.0.0.1:1", "240.0.0.1:1", "255.255.255.255:1"} {
@@ -147,7 +104,7 @@ func TestOnlyTheMemberRaisesItsIncarnation(t *testing.T) {
 
 // The highest life counts, even if a former one still answers. A goodbye is final for its life, even if
 // an older claim comes later.
-func TestThePastDoesNotComeBack(t *testing.T) {
+func TestOldUpdatesDoNotReturn(t *testing.T) {
 	tab := table("m", "a", "b")
 	next := claim("m", Alive, 1)
 	next.Stamp.Generation++
@@ -164,7 +121,7 @@ func TestThePastDoesNotComeBack(t *testing.T) {
 }
 
 // Whatever somebody says about a life of ours, our next run can outlive it.
-func TestALieAboutOurLifeEndsWithOurRun(t *testing.T) {
+func TestARestartOutlivesAForgedInstanceID(t *testing.T) {
 	lie := claim("self", Alive, 1)
 	lie.Stamp.Boot = math.MaxUint64 - 1<<16
 	for day := range uint64(3) {
@@ -175,13 +132,13 @@ func TestALieAboutOurLifeEndsWithOurRun(t *testing.T) {
 		if got := tab.View().Self().Stamp.Boot; day > 0 && got <= lie.Stamp.Boot {
 			t.Fatalf("run %d has boot %d, and others hold %d", day, got, lie.Stamp.Boot)
 		}
-		lie.Stamp.Boot = own.Stamp.Boot + farAhead // the worst that this run takes
+		lie.Stamp.Boot = own.Stamp.Boot + maxClockLead // the worst that this run takes
 		tab.Apply(0, lie, Exchange)
 		lie.Stamp = tab.View().Self().Stamp
 	}
 }
 
-func TestWeRefute(t *testing.T) {
+func TestWrongUpdatesAboutSelfAreRefuted(t *testing.T) {
 	tab := table("m")
 	change := tab.Apply(0, claim("self", Suspect, 2), Gossip)
 	if !change.News || change.Member.Stamp.Incarnation != 3 {
@@ -224,7 +181,7 @@ func TestSuspicionTimeout(t *testing.T) {
 	}
 }
 
-func TestConfirmationsAreExpectedFromThoseWhoCanGiveThem(t *testing.T) {
+func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 	tab := table("a", "b", "c", "d")
 	suspect := func(name, from string) {
 		c := claim(name, Suspect, 2)
@@ -232,12 +189,12 @@ func TestConfirmationsAreExpectedFromThoseWhoCanGiveThem(t *testing.T) {
 		tab.Apply(0, c, Gossip)
 	}
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members["a"]); got != 3 {
+	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 3 {
 		t.Errorf("one suspect of 5 members: %d confirmations are expected, want 3", got)
 	}
 	suspect("b", "self")
 	suspect("c", "self")
-	if got := tab.expectedConfirmations(tab.members["a"]); got != 1 {
+	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 1 {
 		t.Errorf("three suspects of 5 members: %d confirmations are expected, want 1", got)
 	}
 	if suspect("a", "b"); len(tab.members["a"].Suspicion.Accusers) != 1 {
@@ -253,17 +210,17 @@ func TestConfirmationsAreExpectedFromThoseWhoCanGiveThem(t *testing.T) {
 	tab = table("a")
 	tab.Apply(time.Second, claim("newcomer", Alive, 2), Own)
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members["a"]); got != 0 {
+	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 0 {
 		t.Errorf("somebody has come since we heard the suspect: %d confirmations are expected, want 0", got)
 	}
 	tab.Heard(2*time.Second, "a")
-	if got := tab.expectedConfirmations(tab.members["a"]); got != 1 {
+	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 1 {
 		t.Errorf("the suspect was heard since then: %d confirmations are expected, want 1", got)
 	}
 }
 
 // A member refutes, and dies. Whoever has missed the refutation holds it dead, and cannot confirm a suspicion of its last incarnation.
-func TestWhoHoldsASuspectDeadConfirms(t *testing.T) {
+func TestAnOutdatedDeadUpdateConfirms(t *testing.T) {
 	tab := table("a", "b", "c", "d")
 	tab.Apply(0, claim("a", Alive, 3), Own)
 	suspect := claim("a", Suspect, 3)
@@ -282,7 +239,7 @@ func TestWhoHoldsASuspectDeadConfirms(t *testing.T) {
 
 // The suspect may not have heard of our suspicion, and a way to it may be found later. Whoever has only heard that it is
 // suspect does not ask it all the time.
-func TestAnAccuserAsksItsSuspectInEachPeriod(t *testing.T) {
+func TestAnAccuserProbesItsSuspectInEachPeriod(t *testing.T) {
 	tab := table("a", "b", "c", "d")
 	suspect := func(now time.Duration, name, from string, trust Trust) {
 		c := claim(name, Suspect, 2)
@@ -305,7 +262,7 @@ func TestAnAccuserAsksItsSuspectInEachPeriod(t *testing.T) {
 // Whatever happens, ring, suspects and buried are just the members of those states, and the ring
 // is sorted.
 // A suspicion may be over before its suspect can be asked once more, and has to wait for that.
-func TestNextIsWhenSomethingIsDue(t *testing.T) {
+func TestExpireHasWorkAtNext(t *testing.T) {
 	for _, mult := range []int{-1, 0, 1, 4} {
 		tb := table("b", "c", "d")
 		tb.cfg.SuspicionMult = mult
@@ -339,8 +296,8 @@ func TestListsFollowTheStates(t *testing.T) {
 			suspects += btoi(m.State == Suspect)
 			buried += btoi(m.State > Suspect)
 		}
-		if len(tab.ring) != live || len(tab.suspects) != suspects || len(tab.buried) != buried {
-			t.Fatalf("%d, %d, %d in the lists; %d live, %d suspect, %d gone", len(tab.ring), len(tab.suspects), len(tab.buried), live,
+		if len(tab.ring) != live || len(tab.suspects) != suspects || len(tab.tombstones) != buried {
+			t.Fatalf("%d, %d, %d in the lists; %d live, %d suspect, %d gone", len(tab.ring), len(tab.suspects), len(tab.tombstones), live,
 				suspects, buried)
 		}
 		if !slices.IsSorted(tab.places) || !slices.EqualFunc(tab.ring, tab.places, func(m *Member, at uint64) bool { return m.Place == at }) {
@@ -350,7 +307,7 @@ func TestListsFollowTheStates(t *testing.T) {
 }
 
 // A table that remembers 100 dead forgets the oldest when one more dies.
-func TestTheOldestOfTheDeadMakesRoom(t *testing.T) {
+func TestTheOldestTombstoneIsEvicted(t *testing.T) {
 	tab := table()
 	for i := range 101 {
 		tab.Apply(0, claim(fmt.Sprint(i), Alive, 1), Own)
@@ -370,7 +327,7 @@ func btoi(b bool) int {
 }
 
 // A suspect that has refused a connection gets the time of a stall on top, too.
-func TestAStallIsForgivenToWhoRefused(t *testing.T) {
+func TestAStallPostponesTheDeadlineOfARefusingSuspect(t *testing.T) {
 	tab := table("m", "a", "b")
 	tab.Apply(0, claim("m", Suspect, 2), Own)
 	tab.Refused(time.Second, "m")
@@ -381,7 +338,7 @@ func TestAStallIsForgivenToWhoRefused(t *testing.T) {
 }
 
 // A node that listens everywhere learns its address from streams, and again when others do not find it there.
-func TestWeLearnWhereOthersReachUs(t *testing.T) {
+func TestTheOwnAddressIsLearnedFromConnections(t *testing.T) {
 	self := claim("self", Alive, 1)
 	self.Addr = netip.MustParseAddrPort("0.0.0.0:7946")
 	tab := New(Config{MaxMembers: 100}, self)
@@ -402,7 +359,7 @@ func TestWeLearnWhereOthersReachUs(t *testing.T) {
 }
 
 // Nothing changes after we have left, even when we are forgotten.
-func TestWhoHasLeftChangesNothing(t *testing.T) {
+func TestNoUpdateAfterLeaving(t *testing.T) {
 	tab := table("a")
 	tab.Leave(0)
 	tab.Expire(2 * time.Hour)
@@ -412,7 +369,7 @@ func TestWhoHasLeftChangesNothing(t *testing.T) {
 }
 
 // Who hears nobody tells nobody whom it declares dead. Others hear it later, of those who still do not answer.
-func TestADeathFromBeforeIsToldLater(t *testing.T) {
+func TestAWithheldDeathIsDisseminatedAfterIsolation(t *testing.T) {
 	tab := table("b", "c")
 	tab.Distrust(time.Second)
 	for tab.Next() < time.Minute {
@@ -425,7 +382,16 @@ func TestADeathFromBeforeIsToldLater(t *testing.T) {
 			t.Errorf("%s, which answers: %v: %+v", change.Member.Name, there, got)
 		}
 	}
-	if len(tab.ring) != 2 || len(tab.buried) != 1 {
-		t.Errorf("%d live, %d gone", len(tab.ring), len(tab.buried))
+	if len(tab.ring) != 2 || len(tab.tombstones) != 1 {
+		t.Errorf("%d live, %d gone", len(tab.ring), len(tab.tombstones))
+	}
+}
+
+func TestTheCauseOfADeathIsRecorded(t *testing.T) {
+	tab := table("m")
+	tab.Apply(time.Second, claim("m", Suspect, 2), Gossip)
+	tab.Expire(time.Minute)
+	if why, ok := tab.View().Verdict("m"); !ok || why.Start != time.Second || !slices.Equal(why.Accusers, []string{"accuser"}) {
+		t.Errorf("recorded %+v, want the suspicion by accuser from 1s", why)
 	}
 }

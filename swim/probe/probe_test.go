@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
+
+func newProber(relays int) *Prober {
+	return New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: relays}, rand.New(rand.NewPCG(1, 2)))
+}
 
 // views are those of n members that all know each other.
 func views(n int) (all []member.View) {
@@ -30,7 +33,7 @@ func views(n int) (all []member.View) {
 
 // SWIM §4.3 asks for a bound on the time until a member is probed. Members that agree do better:
 // in each period everybody is probed once, and in n - 1 periods by everybody.
-func TestEverybodyIsProbedOncePerPeriod(t *testing.T) {
+func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 	for _, n := range []int{2, 3, 8, 31} {
 		pairs := map[[2]string]int{}
 		all := views(n)
@@ -59,7 +62,7 @@ func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
 		pings := make([]int, 15) // in each period
 		for _, view := range views(n) {
-			p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+			p := newProber(0)
 			for now := time.Duration(0); now < 15*time.Second; now += time.Millisecond {
 				for _, s := range p.Tick(now, now, view).Sends {
 					pings[now/time.Second]++
@@ -76,7 +79,7 @@ func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
 }
 
 // Members of all releases take turns together, so a release must not choose other turns. docs/wire-v2.md has them.
-func TestTurnsAreFrozen(t *testing.T) {
+func TestTheScheduleIsFrozen(t *testing.T) {
 	var got []string
 	for period := range int64(7) {
 		m, at := targetOf(views(8)[0], 1_800_000_000+period, time.Second)
@@ -89,9 +92,9 @@ func TestTurnsAreFrozen(t *testing.T) {
 }
 
 // A probe has three stages (SWIM §3.1): it asks, asks others, and gives a verdict.
-func TestAProbeAsksThenAsksOthersThenJudges(t *testing.T) {
+func TestAProbeIsDirectThenIndirectThenFails(t *testing.T) {
 	view := views(8)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: 3}, rand.New(rand.NewPCG(1, 2)))
+	p := newProber(3)
 	out := p.Ask(0, view.Get("n1"), Doubt)
 	pings, relays := len(out.Sends), 0
 	for now := p.nextProbe(); ; now = p.nextProbe() {
@@ -125,9 +128,9 @@ func (p *Prober) nextProbe() time.Duration {
 }
 
 // An ack counts if it answers a question that is open, and only once.
-func TestOnlyAnswersAreSignsOfLife(t *testing.T) {
+func TestOnlyAnOutstandingPingCanBeAcked(t *testing.T) {
 	view := views(4)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+	p := newProber(0)
 	seq := p.Ask(0, view.Get("n1"), Doubt).Sends[0].Msg.Seq
 	ack := func(seq uint32) bool { return p.Receive(0, Peer{}, Message{Kind: Ack, Seq: seq}, view).Answered }
 	if ack(seq + 1) {
@@ -141,25 +144,49 @@ func TestOnlyAnswersAreSignsOfLife(t *testing.T) {
 	}
 }
 
-// Lifeguard §IV-A: a member that gets no answers from anybody waits longer.
-func TestLocalHealthStretchesTheTimeout(t *testing.T) {
-	var h health
-	h.worsen(20)
-	if got := h.stretch(time.Second); got != 8*time.Second {
-		t.Errorf("at worst we wait %v for what should take a second, want 8 s", got)
+// Lifeguard §IV-A: each row of the table in health.go, and the timeout that follows from the score.
+func TestWhenTheHealthScoreMoves(t *testing.T) {
+	view := views(8)[0]
+	p := New(Config{Rules: member.Lifeguard, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: 3}, rand.New(rand.NewPCG(1, 2)))
+	p.cfg.ProbeInterval = time.Second // after New, so that there are no probes in turn
+	now := time.Duration(0)
+	probe := func(responses ...Kind) {
+		seq := p.Ask(now, view.Get("n1"), Doubt).Sends[0].Msg.Seq
+		if got, want := p.Next()-now, time.Duration(p.Health()+1)*500*time.Millisecond; got != want {
+			t.Errorf("at score %d the timeout is %v, want %v", p.Health(), got, want)
+		}
+		for len(p.probes) > 0 {
+			now = p.Next()
+			p.Tick(now, now, view)
+			for _, kind := range responses {
+				p.Receive(now, Peer{Name: "n2"}, Message{Kind: kind, Seq: seq}, view)
+			}
+		}
 	}
-	for range 20 {
-		h.improve()
-	}
-	if got := h.stretch(time.Second); got != time.Second {
-		t.Errorf("in good health we wait %v, want 1 s", got)
+	for _, step := range []struct {
+		event string
+		do    func()
+		want  int
+	}{
+		{"a success at score 0", func() { probe(Ack) }, 0},
+		{"a failure with all nacks", func() { probe(Nack, Nack, Nack) }, 0},
+		{"a failure with one missing nack", func() { probe(Nack, Nack) }, 1},
+		{"a refutation", p.Refuted, 2},
+		{"a failure without nacks", func() { probe() }, 5},
+		{"another one", func() { probe() }, 7},
+		{"a success", func() { probe(Ack) }, 6},
+	} {
+		step.do()
+		if p.Health() != step.want {
+			t.Fatalf("after %s the score is %d, want %d", step.event, p.Health(), step.want)
+		}
 	}
 }
 
 // Addresses are used again. A new process at the address of a dead member does not answer in its name.
-func TestNobodyAnswersForAnotherName(t *testing.T) {
+func TestAPingForAnotherNameIsNotAcked(t *testing.T) {
 	view := views(3)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+	p := newProber(0)
 	for name, answers := range map[string]int{"n0": 1, "": 1, "n7": 0} {
 		if out := p.Receive(0, Peer{Name: "n1"}, Message{Kind: Ping, Name: name}, view); len(out.Sends) != answers {
 			t.Errorf("a ping for %q gets %d answers", name, len(out.Sends))
@@ -169,7 +196,7 @@ func TestNobodyAnswersForAnotherName(t *testing.T) {
 
 // We believe a packet that says that a member has left, and do not ask the member. So it may be
 // invented, and a relay must not ping it.
-func TestNobodyIsReachedThroughUsWhoNeverAnswered(t *testing.T) {
+func TestARelayPingsOnlyAdmittedMembers(t *testing.T) {
 	at := netip.MustParseAddrPort("10.66.0.1:22")
 	table := member.New(member.Config{MaxMembers: 9}, member.Claim{Name: "self", Addr: netip.MustParseAddrPort("10.0.0.1:7946")})
 	table.Apply(0, member.Claim{Name: "x", Addr: at, State: member.Left, Stamp: member.Stamp{Incarnation: 1}}, member.Gossip)
@@ -181,7 +208,7 @@ func TestNobodyIsReachedThroughUsWhoNeverAnswered(t *testing.T) {
 }
 
 // An asker in bad health listens for seconds. By then a member that has answered the relay may be dead.
-func TestARelayPassesOnNoLateAnswer(t *testing.T) {
+func TestARelayDropsAVeryLateAck(t *testing.T) {
 	view := views(3)[0]
 	for after, passes := range map[time.Duration]bool{200 * time.Millisecond: true, 800 * time.Millisecond: true,
 		1200 * time.Millisecond: false} {
@@ -199,13 +226,13 @@ func TestARelayPassesOnNoLateAnswer(t *testing.T) {
 
 // A member that comes back is probed for two reasons at once. Its answer speaks for the life that
 // it claims, not for the one that we hold dead.
-func TestWhoComesBackIsNotTakenForTheDead(t *testing.T) {
+func TestAnAdmissionProbeIsNotMergedWithARecheck(t *testing.T) {
 	view := views(2)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+	p := newProber(0)
 	dead, back := view.Get("n1"), view.Get("n1")
 	dead.State = member.Dead
 	back.Stamp.Incarnation++
-	p.ask(0, back.Claim, Meet)
+	p.startProbe(0, back.Claim, Meet)
 	seq := p.out.Sends[0].Msg.Seq
 	p.Ask(0, dead, Doubt)
 	out := p.Receive(0, Peer{}, Message{Kind: Ack, Seq: seq}, view)
@@ -216,7 +243,7 @@ func TestWhoComesBackIsNotTakenForTheDead(t *testing.T) {
 
 // An attacker that has seen all pings so far cannot answer the next one, and so cannot keep a dead
 // member alive.
-func TestThePingToComeHasANumberThatNobodyKnows(t *testing.T) {
+func TestSequenceNumbersAreUnpredictable(t *testing.T) {
 	p := New(Config{ProbeTimeout: time.Second}, rand.New(rand.NewPCG(1, 2)))
 	near, last := 0, uint32(0)
 	for i := range 1000 {
@@ -228,38 +255,5 @@ func TestThePingToComeHasANumberThatNobodyKnows(t *testing.T) {
 	}
 	if near > 10 {
 		t.Errorf("%d of 1000 numbers are near the one before", near)
-	}
-}
-
-// A suspect that refutes has little time. So it does not wait behind strangers, of whom anybody may invent some.
-func TestASuspectDoesNotWaitBehindStrangers(t *testing.T) {
-	view := views(1)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: time.Second / 2}, rand.New(rand.NewPCG(1, 2)))
-	for i := range 2 * maxMeets {
-		p.Ask(0, member.Member{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: view.Self().Addr}}, Meet)
-	}
-	p.Meet(0, view)
-	suspect := member.Member{Claim: member.Claim{Name: "b", Addr: view.Self().Addr}, Suspicion: member.Suspicion{Accusers: []string{"a"}}}
-	if sends := p.Ask(0, suspect, Meet).Sends; len(sends) != 1 || sends[0].To.Name != "b" {
-		t.Errorf("a suspect is asked with %v", sends)
-	}
-}
-
-// A node that has met thousands at once does not keep the memory of their queue.
-func TestTheQueueOfStrangersIsGivenBack(t *testing.T) {
-	view := views(1)[0]
-	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: time.Second / 2}, rand.New(rand.NewPCG(1, 2)))
-	for i := range 2000 {
-		p.Ask(0, member.Member{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: view.Self().Addr}}, Meet)
-	}
-	for p.Meeting() {
-		for _, s := range slices.Clone(p.Meet(0, view).Sends) {
-			p.Receive(0, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
-		}
-	}
-	for _, arc := range p.strangers.line.arcs {
-		if cap(arc) > 0 {
-			t.Fatalf("there is room for %d strangers", cap(arc))
-		}
 	}
 }

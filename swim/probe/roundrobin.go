@@ -1,36 +1,48 @@
 package probe
 
 import (
+	"math"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// roundRobin selects probe targets as in SWIM §4.3: each member walks its own shuffled copy of the membership list, one target per
-// protocol period, and shuffles again at the end. Two probes of the same target are thus at most 2n - 1 periods apart.
+// roundRobin selects probe targets as in SWIM §4.3: each member walks the list in its own random order, one target per protocol period,
+// and shuffles again at the end. Two probes of the same target are thus at most 2n - 1 periods apart. The order is that of a seeded
+// hash, so a member that joins during a pass gets a uniformly random position, as the paper requires.
+//
+// Under nekton's rules, schedule.go selects the targets instead.
 type roundRobin struct {
-	pending []string      // the targets that remain in this pass
-	due     time.Duration // the start of the next protocol period
+	seed     uint64        // of this pass
+	position uint64        // the hash of the previous target
+	due      time.Duration // the start of the next protocol period
 }
 
-// probeRoundRobin starts the probe of this protocol period.
+// probeRoundRobin starts the probe of a protocol period.
 func (p *Prober) probeRoundRobin(now time.Duration, view member.View) {
 	r := &p.roundRobin
 	if now < r.due {
 		return
 	}
 	r.due = now + p.health.stretch(p.cfg.ProbeInterval) // Lifeguard §IV-A
-	for view.Others() > 0 {
-		if len(r.pending) == 0 {
-			for _, i := range p.rng.Perm(view.Live()) {
-				r.pending = append(r.pending, view.At(i).Name)
-			}
-		}
-		target := view.Get(r.pending[0])
-		r.pending = r.pending[1:]
-		if target.State.Live() && target.Name != view.Self().Name {
-			p.ask(now, target.Claim, Turn)
-			return
+	target, position := r.following(view)
+	if target.Name == "" {
+		r.seed, r.position = p.rng.Uint64(), 0
+		target, position = r.following(view)
+	}
+	r.position = position
+	if target.Name != "" {
+		p.startProbe(now, target, Turn)
+	}
+}
+
+// following returns the next target of this pass, and its position. At the end of the pass, the target has no name.
+func (r *roundRobin) following(view member.View) (target member.Claim, position uint64) {
+	self, position := view.Self().Name, uint64(math.MaxUint64)
+	for m := range view.All() {
+		if at := member.Hash(m.Name, r.seed); m.State.Live() && m.Name != self && r.position < at && at < position {
+			target, position = m.Claim, at
 		}
 	}
+	return target, position
 }

@@ -24,7 +24,7 @@ func table(names ...string) *member.Table {
 }
 
 // Two tables that differ exchange what one of them lacks, and not much more.
-func TestTablesMeet(t *testing.T) {
+func TestAPushPullReconcilesTwoLists(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 50 {
 		names := []string{"a", "b"}
@@ -52,7 +52,7 @@ func TestTablesMeet(t *testing.T) {
 
 // We do not look for lost members at addresses where a member lives, even if it is a seed or a
 // former member has died there.
-func TestTheLostAreWhereNobodyLives(t *testing.T) {
+func TestReconnectsSkipAddressesOfLiveMembers(t *testing.T) {
 	tab := table("a", "live", "dead", "gone away")
 	for _, name := range []string{"dead", "gone away"} {
 		c := tab.View().Get(name).Claim
@@ -69,7 +69,7 @@ func TestTheLostAreWhereNobodyLives(t *testing.T) {
 
 // On memberlist's wire, fingerprints may be missing, which end the comparisons of tables that differ. The first interval
 // has none, as with memberlist, because a node that joins has just compared tables.
-func TestTablesAreComparedOncePerInterval(t *testing.T) {
+func TestRegularPushPullsComeOncePerInterval(t *testing.T) {
 	const interval = 30 * time.Second
 	tab, count := table("a", "b"), 0
 	r := New(Config{Memberlist: true, PushPullInterval: interval, HealInterval: time.Hour}, rand.New(rand.NewPCG(1, 2)))
@@ -87,7 +87,7 @@ func TestTablesAreComparedOncePerInterval(t *testing.T) {
 }
 
 // While clocks and tables agree, one member looks for the lost in each interval. Each has its turn.
-func TestMembersTakeTurnsToLook(t *testing.T) {
+func TestMembersTakeTurnsToReconnect(t *testing.T) {
 	const interval, ahead = 6 * time.Second, 1_700_000_000*time.Second + 12_345
 	names := []string{"a", "bb", "ccc", "dddd", "eeeee"}
 	looked := map[time.Duration]int{}
@@ -113,7 +113,7 @@ func TestMembersTakeTurnsToLook(t *testing.T) {
 }
 
 // The other side of a cut is found soon, whether it died last or others have died since. Nobody is left out for ever.
-func TestTheOtherSideOfACutIsTriedFirst(t *testing.T) {
+func TestTheOtherSideOfAPartitionIsTriedFirst(t *testing.T) {
 	const dead = 300
 	for name, otherSide := range map[string]int{"it died last": dead - 4, "others have died since": dead / 2} {
 		tab := table("a", "live")

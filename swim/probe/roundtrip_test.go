@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -10,7 +9,7 @@ import (
 // ack of a ping takes; zero: it is lost.
 func repeats(answer func(to string, first bool) time.Duration) (p *Prober, count int) {
 	view, acks := views(8)[0], map[time.Duration][]Send{}
-	p = New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+	p = newProber(0)
 	last := map[string]time.Duration{}
 	for now := 10 * time.Second; now < 70*time.Second; now += time.Millisecond {
 		for _, s := range acks[now] {

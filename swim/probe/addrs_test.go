@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"testing"
@@ -12,7 +11,7 @@ import (
 
 // A member is asked at another address only while it does not answer where it usually does, and moves there only if
 // neither it nor anybody else says that it is still where it was. So nobody can draw away what is sent to it.
-func TestAMemberMovesOnlyIfItIsNoLongerWhereItWas(t *testing.T) {
+func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)
 		return member.Claim{Name: name, Addr: addr, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1}}
@@ -28,7 +27,7 @@ func TestAMemberMovesOnlyIfItIsNoLongerWhereItWas(t *testing.T) {
 		}
 		view := table.View()
 		table.Spoke("b", netip.AddrPortFrom(elsewhere.Addr(), 0))
-		p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: 1}, rand.New(rand.NewPCG(1, 2)))
+		p := newProber(1)
 		first := p.Ask(0, view.Get("b"), Doubt).Sends[0]
 		p.Receive(time.Millisecond, Peer{"b", first.To.Addr}, Message{Kind: Ack, Seq: first.Msg.Seq}, view)
 
@@ -57,7 +56,7 @@ func TestAMemberMovesOnlyIfItIsNoLongerWhereItWas(t *testing.T) {
 				}
 				open = false
 				for _, q := range p.probes {
-					open = open || q.member.Name == "b"
+					open = open || q.target.Name == "b"
 				}
 			}
 		}
@@ -69,7 +68,7 @@ func TestAMemberMovesOnlyIfItIsNoLongerWhereItWas(t *testing.T) {
 
 // Others have an answer of a member that may also be elsewhere. We go on listening for a while, and believe them then. If we have
 // declared it dead meanwhile, their answer is older than that.
-func TestWhatOthersSayCountsUntilADeath(t *testing.T) {
+func TestARelayedAckDoesNotOutlastADeath(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)
 		return member.Claim{Name: name, Addr: addr, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1}}
@@ -80,9 +79,9 @@ func TestWhatOthersSayCountsUntilADeath(t *testing.T) {
 		table.Apply(0, claim("c", 3), member.Own)
 		table.Spoke("b", netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, 66}), 0))
 		view, now := table.View(), time.Second
-		p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: 1}, rand.New(rand.NewPCG(1, 2)))
+		p := newProber(1)
 		seq := p.Ask(now, view.Get("b"), Doubt).Sends[0].Msg.Seq
-		for len(p.probes) > 0 && !p.probes[0].indirect {
+		for len(p.probes) > 0 && p.probes[0].stage == direct {
 			now = p.nextProbe()
 			p.Tick(now, now, view)
 		}

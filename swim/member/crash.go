@@ -1,0 +1,151 @@
+package member
+
+import (
+	"math/bits"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// Extension: crash detection, which swim/crash.go explains. This part shortens the suspicion of a crashed process from seconds to 0.1 s.
+type crashes struct {
+	takeovers map[netip.AddrPort]time.Duration // a cache: when an alive member was last added at each address
+}
+
+const (
+	// crashTimeoutDivisor gives the part of a period that a seemingly crashed suspect has to refute. A running process has seen its
+	// connection close too, and has already sent a ping.
+	crashTimeoutDivisor = 10
+
+	// refusalQuorum is how many accusers must report a refused connection for it to count as this node's own. That needs encryption. It
+	// detects containers, whose address disappears before all members have tried it.
+	refusalQuorum = 3
+)
+
+// shortenForCrash returns the deadline of a suspect whose timeout ends at end.
+func (t *Table) shortenForCrash(m *Member, end time.Duration) time.Duration {
+	switch s := &m.Suspicion; {
+	case t.hasCrashed(m):
+		return min(end, max(s.Start, s.Refused)+t.cfg.ProbeInterval/crashTimeoutDivisor)
+	case t.isTakenOver(m):
+		return min(end, s.Start+t.cfg.ProbeInterval)
+	}
+	return end
+}
+
+// hasCrashed reports whether a suspect's process has exited. A firewall refuses connections too, so a refusal is not enough: the suspect
+// must also have closed its idle connection, or another member must have waited for a refutation and declared it dead.
+func (t *Table) hasCrashed(m *Member) bool {
+	s := &m.Suspicion
+	return t.cfg.BelieveRefusals && s.Refused > 0 && (s.Crashed || s.Declared)
+}
+
+// isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
+func (t *Table) isTakenOver(m *Member) bool {
+	if !t.cfg.BelieveRefusals || t.newcomers.latest <= m.Heard {
+		return false
+	}
+	joined, cached := t.crashes.takeovers[m.Addr]
+	if !cached {
+		for _, o := range t.ring {
+			if o.Addr == m.Addr && o.State == Alive {
+				joined = max(joined, o.Came)
+			}
+		}
+		if t.crashes.takeovers == nil {
+			t.crashes.takeovers = map[netip.AddrPort]time.Duration{}
+		}
+		t.crashes.takeovers[m.Addr] = joined
+	}
+	return joined > m.Heard
+}
+
+func (t *Table) forgetTakeovers(m, was *Member) {
+	if m.State == Alive || was.State == Alive {
+		t.crashes.takeovers = nil
+	}
+}
+
+// nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption only this node's
+// own refusal counts, and a lost segment can delay it.
+func (t *Table) nextRedial(m *Member, end time.Duration) time.Duration {
+	s := &m.Suspicion
+	last := max(s.Start, s.Silent, s.Asked)
+	next := last + max(t.cfg.ProbeInterval/crashTimeoutDivisor, last-s.Start)
+	if m.Refused && s.Refused == 0 && t.cfg.BelieveRefusals && !t.Encrypted && next < end {
+		return next
+	}
+	return Never
+}
+
+// noteRefusal handles the first update of a suspicion. If another accuser was refused, this node tries to connect too.
+func (t *Table) noteRefusal(now time.Duration, m *Member, c Claim, change *Change) {
+	t.countRefusal(now, m, c)
+	change.Check = c.Refused && c.From != t.self.Name
+}
+
+// confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.
+func (t *Table) confirmRefusal(now time.Duration, m *Member, c Claim, change *Change) {
+	if s := &m.Suspicion; c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {
+		s.addAccuser(c.From)
+	}
+	counted := t.countRefusal(now, m, c)
+	change.News = change.News || counted
+	change.Check = c.Refused && !m.Refused && c.From != t.self.Name
+	if change.News || change.Check {
+		m.From, m.Refused = c.From, c.Refused || m.Refused && !t.Encrypted // a trusted update reports only its own accuser's refusal
+	}
+}
+
+func (t *Table) needsRefusals(s *Suspicion) bool {
+	return t.Encrypted && bits.OnesCount8(s.Refusals) < refusalQuorum
+}
+
+// countRefusal counts an accuser's refusal toward refusalQuorum, and reports whether it is new.
+func (t *Table) countRefusal(now time.Duration, m *Member, c Claim) bool {
+	s := &m.Suspicion
+	i := slices.Index(s.Accusers, c.From)
+	if !c.Refused || !t.needsRefusals(s) || i < 0 || s.Refusals>>i&1 == 1 {
+		return false
+	}
+	s.Refusals |= 1 << i
+	if !t.needsRefusals(s) {
+		t.Refused(now, m.Name)
+	}
+	return true
+}
+
+// withOwnRefusal returns a suspect's entry as an update that says whether it has refused this node.
+func (m *Member) withOwnRefusal() Claim {
+	c := m.Claim
+	c.Refused = m.Suspicion.Refused > 0
+	return c
+}
+
+// Refused records that a suspect has refused a connection from this node.
+func (t *Table) Refused(now time.Duration, name string) {
+	if m := t.members[name]; m != nil && m.State == Suspect && m.Suspicion.Refused == 0 {
+		m.Suspicion.Refused = now
+	}
+}
+
+// CrashedAt records that a suspect has closed its idle connection and has now refused a new one. Its time to refute counts from now.
+func (t *Table) CrashedAt(now time.Duration, name string) {
+	if m := t.members[name]; m != nil && m.State == Suspect && !m.Suspicion.Crashed {
+		m.Suspicion.Crashed, m.Suspicion.Refused = true, now
+	}
+}
+
+// NoGossip records that no confirmation of a suspicion can arrive, so that the shortest timeout applies.
+func (t *Table) NoGossip(name string) {
+	if m := t.members[name]; m != nil && m.State == Suspect {
+		m.Suspicion.NoGossip = true
+	}
+}
+
+// Pinged records a ping from a member. It has not crashed, so if it is suspect, the usual timeout applies.
+func (t *Table) Pinged(name string) {
+	if len(t.suspects) > 0 && t.members[name] != nil {
+		t.members[name].Suspicion.Crashed = false
+	}
+}

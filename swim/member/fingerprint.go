@@ -1,0 +1,48 @@
+package member
+
+import "slices"
+
+// Extension: fingerprints. A sum of hashes over the live members shows whether two lists differ, so that anti-entropy (package repair)
+// sends nothing while they agree. It ignores who is suspect.
+type fingerprint struct {
+	total   uint64
+	buckets [Buckets]uint64
+}
+
+// Buckets is the number of groups into which the hash of the name divides the members. A push-pull sends only the buckets that differ.
+const Buckets = 64
+
+// Bucket returns the number of the member's bucket.
+func (m *Member) Bucket() int { return int(m.Place % Buckets) }
+
+// Fingerprint returns the fingerprint of the list, which is never 0.
+func (v View) Fingerprint() uint64 { return max(v.t.fingerprint.total, 1) }
+
+// Sums returns the fingerprint of each bucket.
+func (v View) Sums() []uint64 { return slices.Clone(v.t.fingerprint.buckets[:]) }
+
+// Publish sets the hash of a member's metadata, which is part of the fingerprint.
+func (t *Table) Publish(name string, values uint64) {
+	if m := t.members[name]; m != nil && m.Values != values {
+		m.Values = values
+		t.updateFingerprint(m)
+	}
+}
+
+// rehashEntry updates the fingerprint after setState. A new instance starts without metadata.
+func (t *Table) rehashEntry(m, was *Member) {
+	if m.Stamp.Life != was.Stamp.Life {
+		m.Values = 0
+	}
+	t.updateFingerprint(m)
+}
+
+func (t *Table) updateFingerprint(m *Member) {
+	var sum uint64
+	if m.State.Live() {
+		sum = Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, uint64(m.Stamp.Incarnation), m.Values)
+	}
+	t.fingerprint.total += sum - m.Sum
+	t.fingerprint.buckets[m.Bucket()] += sum - m.Sum
+	m.Sum = sum
+}

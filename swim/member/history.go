@@ -1,0 +1,26 @@
+package member
+
+// Extension: history. It records why members were declared dead, for diagnosis. The protocol does not read it.
+type history struct {
+	deaths map[string]Suspicion
+}
+
+func (t *Table) recordHistory(m, was *Member) {
+	t.history.forget(m.Name)
+	if m.State == Dead {
+		why := was.Suspicion
+		why.CutOff = t.CutOff
+		t.history.deaths[m.Name] = why
+	}
+	if m.State == Suspect && len(t.suspects) > 1 { // the first suspect may have been alone until now
+		t.suspects[0].Suspicion.Crowd, m.Suspicion.Crowd = true, true
+	}
+}
+
+func (h *history) forget(name string) { delete(h.deaths, name) }
+
+// Verdict returns the final state of a dead member's suspicion.
+func (v View) Verdict(name string) (s Suspicion, ok bool) {
+	s, ok = v.t.history.deaths[name]
+	return s, ok
+}

@@ -1,0 +1,57 @@
+package member
+
+import (
+	"slices"
+	"time"
+)
+
+// Extension: isolation, which swim/isolation.go explains. This part suspects all members locally, and withdraws that later.
+
+// Distrust marks this node as isolated. It suspects all members with the shortest timeout, so that the application soon learns that
+// they are unreachable.
+func (t *Table) Distrust(now time.Duration) (changes []Change) {
+	t.CutOff = true
+	for _, m := range slices.Clone(t.ring) {
+		if m != t.self && m.State == Alive {
+			c := m.Claim
+			c.State, c.From = Suspect, t.self.Name
+			changes = append(changes, t.setState(now, m, c))
+			m.Suspicion.Silent = now
+		}
+	}
+	return changes
+}
+
+// TakeBack ends the isolation that began at since. This node's conclusions from that time were never sent, so they need no refutation:
+// suspects are alive again, and the dead are probed. Evidence of a crash does not depend on connectivity, and stands.
+func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
+	t.CutOff = false
+	for _, m := range slices.Concat(t.suspects, t.tombstones) {
+		stands := m.State == Left || m.From != t.self.Name || m.Since < since || t.hasCrashed(m) || t.isTakenOver(m)
+		alive := m.Claim
+		alive.State, alive.From, alive.Refused = Alive, "", false
+		switch {
+		case stands && m.State == Suspect: // it may not know of the suspicion, and its accusers may be gone
+			changes = append(changes, Change{Member: *m, Was: Suspect, Check: true})
+		case stands:
+		case m.State == Suspect:
+			change := t.setState(now, m, alive)
+			change.News = false
+			changes = append(changes, change)
+		default:
+			m.From = "" // marks the death as withheld
+			changes = append(changes, Change{Member: Member{Claim: alive}, Meet: true})
+		}
+	}
+	return changes
+}
+
+// releaseWithheldDeath disseminates a death from the time of an isolation, if the member still does not respond afterwards.
+func (t *Table) releaseWithheldDeath(c Claim) Change {
+	m := t.members[c.Name]
+	if t.CutOff || m == nil || m.State != Dead || m.From != "" || m.Stamp != c.Stamp {
+		return Change{}
+	}
+	m.From = t.self.Name
+	return Change{Member: *m, Was: Dead, News: true}
+}

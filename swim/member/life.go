@@ -1,0 +1,106 @@
+package member
+
+import (
+	"bytes"
+	"cmp"
+	"math/rand/v2"
+	"time"
+)
+
+// Extension: instance IDs. SWIM has only incarnations, so old updates can keep a restarted process dead. Here every process has an
+// instance ID, and a later instance supersedes all updates about an earlier one.
+type lives struct {
+	firstBoot uint64 // this node's Life.Boot at its start
+}
+
+// A Life is an instance ID: one run of a process under a name. The application supplies Generation, and Boot is the wall clock at the
+// start. Of two running processes with one name, the higher Life keeps the name. On memberlist's wire protocol, it is always zero.
+type Life struct{ Generation, Boot uint64 }
+
+// Compare returns -1, 0 or 1, as cmp.Compare does.
+func (a Life) Compare(b Life) int {
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Boot, b.Boot))
+}
+
+// NewLife returns the ID of a process that starts now. The low bits are random, to separate two that start in the same millisecond.
+func NewLife(generation uint64, wall time.Time, rng *rand.Rand) Life {
+	return Life{generation, uint64(wall.UnixMilli())<<8 | rng.Uint64N(1<<8)}
+}
+
+// Hours returns the start time in hours since 1970.
+func (a Life) Hours() uint64 { return a.Boot >> 8 / 3_600_000 }
+
+// Near reports whether two processes have started within ten seconds of each other, by their own clocks.
+func (a Life) Near(b Life) bool {
+	const tenSeconds = 10_000 << 8
+	return a != Life{} && a.Boot-b.Boot+tenSeconds <= 2*tenSeconds
+}
+
+// applyToUnknownLife records the leave of an instance that is not listed: the leave may have overtaken the join, and members that do
+// list the instance need it. Accusations of such an instance are ignored, since it may be invented. m is nil for an unknown name.
+func (t *Table) applyToUnknownLife(now time.Duration, m *Member, c Claim, trust Trust) Change {
+	isLatest := m == nil || !m.State.Live() && c.Stamp.Life.Compare(m.Stamp.Life) > 0
+	if c.State != Left || trust != Gossip || !isLatest || !t.isUsable(&c, Gossip) || len(t.tombstones) >= t.cfg.MaxMembers {
+		return Change{}
+	}
+	if m == nil {
+		m = t.entry(c.Name)
+		m.Addr = c.Addr
+	}
+	return t.setState(now, m, c)
+}
+
+// applyToOtherLife applies an update about another instance with this node's name.
+func (t *Table) applyToOtherLife(c Claim, trust Trust) Change {
+	switch earlier := c.Stamp.Life.Compare(t.self.Stamp.Life) < 0; {
+	case earlier && c.State != Alive:
+		return t.announce(Alive) // the sender has missed the restart
+	case earlier || trust == Gossip:
+		return Change{} // packets are easy to forge, and a member that lists a later instance also reports it over TCP
+	case !t.isElsewhere(&c):
+		return t.outlive(c.Stamp.Life) // this node has its address, so it has exited
+	case c.State == Alive:
+		return Change{Member: Member{Claim: c}, Meet: true} // see resolveDuplicate
+	}
+	return Change{}
+}
+
+func (t *Table) isElsewhere(c *Claim) bool { return c.Addr.IsValid() && !sameAddr(c.Addr, t.self.Addr) }
+
+// describesSelf reports whether an alive update with this node's instance ID can be its own. Without instance IDs, an earlier run may
+// have had the same incarnation, and differs only in its address or Meta.
+func (t *Table) describesSelf(c *Claim) bool {
+	earlierRun := c.Stamp == t.self.Stamp && c.Stamp.Life == (Life{}) && !bytes.Equal(c.Meta, t.self.Meta)
+	return !t.isElsewhere(c) && !earlierRun
+}
+
+// resolveDuplicate acts on the probe of a later instance with this node's name. If that instance is running, it keeps the name.
+func (t *Table) resolveDuplicate(now time.Duration, c Claim, running bool) Change {
+	if t.self.State == Left || c.Stamp.Life.Compare(t.self.Stamp.Life) <= 0 {
+		return Change{}
+	}
+	if !running {
+		return t.outlive(c.Stamp.Life)
+	}
+	change := t.Leave(now)
+	change.News, change.Replaced, change.Heir = false, true, c // not disseminated, because the name stays in use
+	return change
+}
+
+// maxClockLead is a hundred years in the unit of Life.Boot. IDs further ahead of this node's start are forged, and are not outlived.
+// The next run starts later, so it can outlive any ID that this one takes.
+const maxClockLead = 100 * 365 * 24 * 3_600_000 << 8
+
+// Renew gives this node a new instance ID.
+func (t *Table) Renew() Change { return t.outlive(t.self.Stamp.Life) }
+
+// outlive raises this node's instance ID above that of a process that has exited, such as an earlier run whose clock was ahead.
+func (t *Table) outlive(life Life) Change {
+	const spread = 1 << 16 // so that two runs that outlive the same ID get different ones
+	if life.Boot > t.lives.firstBoot+maxClockLead {
+		return Change{}
+	}
+	t.self.Stamp.Life = Life{life.Generation, life.Boot + 1 + t.self.Stamp.Boot%spread}
+	t.updateFingerprint(t.self)
+	return Change{Member: *t.self, Was: Alive, Restarted: true, News: true}
+}

@@ -1,0 +1,105 @@
+package member
+
+import (
+	"net/netip"
+	"time"
+)
+
+// A State is the state of a member. At the same incarnation, a later state in this list supersedes an earlier one.
+type State uint8
+
+const (
+	Unknown State = iota // not in the list
+	Alive
+	Suspect // it has failed a probe, and may refute
+	Dead    // it has not refuted in time
+	Left    // it has announced a graceful leave
+)
+
+// Live reports whether a member is alive or suspect. Only live members are probed.
+func (s State) Live() bool { return s == Alive || s == Suspect }
+
+func (s State) String() string { return [...]string{"unknown", "alive", "suspect", "dead", "left"}[s] }
+
+// A Stamp is the version of a member: its instance ID and its incarnation number (SWIM §4.2).
+type Stamp struct {
+	Life
+	Incarnation uint32
+}
+
+// A Claim is a membership update: Alive, Suspect or Confirm in the terms of SWIM §4.2.
+type Claim struct {
+	Name    string
+	Addr    netip.AddrPort  // its address; in the list, the one at which it has responded
+	Named   *netip.AddrPort // its advertised address if that is not Addr, else nil (addrs.go)
+	Stamp   Stamp
+	State   State
+	Refused bool   // suspect: it has refused a connection from the accuser (crash.go)
+	From    string // suspect or dead: the accuser, which is the member whose probe failed
+
+	// Only memberlist's wire protocol has these.
+	Meta     []byte
+	Versions [6]byte
+	Long     bool // an IPv4 address is encoded in 16 bytes
+}
+
+// describedBy returns c with the address and the metadata of another update.
+func (c Claim) describedBy(o *Claim) Claim {
+	c.Addr, c.Named, c.Meta, c.Versions, c.Long = o.Addr, o.Named, o.Meta, o.Versions, o.Long
+	return c
+}
+
+// A Member is an entry of the membership list.
+type Member struct {
+	Claim
+	Since     time.Duration // when it entered its state
+	Came      time.Duration // when this instance was added (newcomers.go)
+	Heard     time.Duration // when its latest message arrived (newcomers.go)
+	Suspicion Suspicion     // valid while it is suspect
+	Values    uint64        // a hash of its metadata (fingerprint.go)
+	Place     uint64        // its position on the ring: the hash of its name
+	Sum       uint64        // its term of the fingerprint; zero unless it is live (fingerprint.go)
+
+	// Deprecated: it is always false. A refused connection alone no longer shortens a suspicion.
+	Filtered bool
+}
+
+// A Suspicion is the state of a suspect's timer.
+type Suspicion struct {
+	Start    time.Duration
+	Refused  time.Duration // when it refused a connection from this node; zero: it has not (crash.go)
+	Silent   time.Duration // when this node last probed it as an accuser; zero: this node is none (recheck.go)
+	Asked    time.Duration // when this node began its final probe, as a non-accuser (recheck.go)
+	Accusers []string      // the first has started the suspicion, and the others have confirmed it
+	Health   int8          // the local health score when this node accused it (history.go)
+	Refusals uint8         // bit i: it has refused Accusers[i] (crash.go)
+	Declared bool          // another member has declared it dead (recheck.go)
+	Crowd    bool          // there were other suspects at the same time (history.go)
+	Crashed  bool          // it has closed its idle connection, refuses new ones, and has not pinged since (crash.go)
+	NoGossip bool          // it refuses connections, and this node receives no UDP, hence no confirmation (crash.go)
+	CutOff   bool          // this node was isolated when it declared the member dead (history.go)
+}
+
+// Trust is the source of an update.
+type Trust uint8
+
+const (
+	Gossip   Trust = iota // a UDP packet
+	Exchange              // a peer's membership list, which may be the view from the other side of a partition
+	Own                   // a probe of this node: its failure, or the member's own response
+)
+
+// A Change is the effect of an update on the list. The zero value means no change.
+type Change struct {
+	Member    Member // its current entry; with Meet, the entry that the update proposes
+	Was       State  // its previous state
+	Former    Claim  // its previous entry if it was live at another address, else zero
+	Restarted bool   // it is a new instance
+	Updated   bool   // its Meta has changed
+	News      bool   // the entry is to be disseminated
+	Check     bool   // the member is to be probed (recheck.go)
+	Meet      bool   // it has never responded at this address: probe it, and call Table.Met (admission.go)
+	Full      bool   // it was not added, because of MaxMembers (admission.go)
+	Replaced  bool   // another process has taken this node's name, so this node is Left (life.go)
+	Heir      Claim  // that process (life.go)
+}

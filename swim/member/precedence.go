@@ -1,0 +1,114 @@
+package member
+
+import (
+	"math"
+	"time"
+)
+
+// supersedes reports whether the update "state s at incarnation i" replaces the entry (held, j). This is the order of SWIM §4.2:
+//
+//	update \ entry   alive(j)    suspect(j)   dead(j)     left(j)
+//	alive(i)         i > j       i > j        i > j [1]   i > j [1]
+//	suspect(i)       i ≥ j       i > j        never       never
+//	dead(i)          i ≥ j [2]   i ≥ j [2]    never       never
+//	left(i)          i ≥ j       i ≥ j        i ≥ j       never
+//
+// Only the member itself increments its incarnation, so only it can clear a suspicion.
+//
+// [1] In the paper, death is final. Here a member that was wrongly declared dead can refute and return.
+// [2] The paper's Confirm wins at any incarnation, so a delayed packet could remove a member that has already refuted.
+func supersedes(s State, i uint32, held State, j uint32) bool {
+	switch s {
+	case Alive:
+		// The incarnation wraps around. Otherwise a forged update with the highest one could never be superseded.
+		return held == Unknown || i > j || i < j && j == math.MaxUint32
+	case Suspect:
+		return held == Alive && i >= j || held == Suspect && i > j
+	case Dead:
+		return held.Live() && i >= j
+	case Left:
+		return held != Unknown && held != Left && i >= j
+	}
+	return false
+}
+
+// Apply applies a membership update (SWIM §4.2), and returns its effect.
+func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
+	switch m := t.members[c.Name]; {
+	case m == t.self:
+		return t.applyToSelf(c, trust)
+	case c.State == Alive:
+		return t.applyAlive(now, m, c, trust)
+	case m != nil && c.Stamp.Life == m.Stamp.Life:
+		return t.applyFailure(now, m, c, trust)
+	default:
+		return t.applyToUnknownLife(now, m, c, trust) // a leave is recorded, and anything else is ignored
+	}
+}
+
+// applyAlive applies an alive update: a join, a restart or a refutation. m is nil for an unknown member.
+func (t *Table) applyAlive(now time.Duration, m *Member, c Claim, trust Trust) Change {
+	if m == nil {
+		m = &Member{Claim: Claim{Name: c.Name}}
+	}
+	order := c.Stamp.Life.Compare(m.Stamp.Life)
+	switch {
+	case trust == Own && m.State == Dead && c.Stamp == m.Stamp:
+		// It responds without having refuted, so no other member has told it that it is dead.
+	case order == 0 && !supersedes(Alive, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation):
+		return Change{}
+	case order < 0 && m.State.Live():
+		return Change{} // an earlier instance, whatever its incarnation
+	}
+	return t.admit(now, m, c, trust) // calls setState: for a new member or address, only after an ack
+}
+
+// applyFailure applies a suspect, dead or left update about the listed instance of a member.
+func (t *Table) applyFailure(now time.Duration, m *Member, c Claim, trust Trust) (change Change) {
+	// Deviation: an accuser cannot raise the incarnation. A leave can, if an instance ID shows that it is the member's own.
+	if c.State != Left || c.Stamp.Life == (Life{}) {
+		c.Stamp.Incarnation = min(c.Stamp.Incarnation, m.Stamp.Incarnation)
+	}
+	i, j := c.Stamp.Incarnation, m.Stamp.Incarnation
+	switch {
+	case c.State == Dead && (trust == Exchange || trust == Gossip && t.cfg.Rules == Nekton):
+		return t.verifyDeath(now, m, c, trust) // the member is only suspect, and has a last chance to refute
+	case c.State == Suspect && m.State == Suspect && i == j:
+		return t.confirm(now, m, c, trust) // Lifeguard §IV-B
+	case c.State == Suspect && supersedes(c.State, i, m.State, j):
+		return t.suspect(now, m, c, trust)
+	case supersedes(c.State, i, m.State, j):
+		return t.setState(now, m, c)
+	}
+	return Change{}
+}
+
+// applyToSelf applies an update about this node, and refutes it if it is wrong.
+func (t *Table) applyToSelf(c Claim, trust Trust) Change {
+	own := t.self.Stamp
+	switch {
+	case t.self.State == Left:
+		return Change{}
+	case c.Stamp.Life != own.Life:
+		return t.applyToOtherLife(c, trust) // it concerns another process with this name
+	case c.State == Alive && c.Stamp.Incarnation <= own.Incarnation && t.describesSelf(&c):
+		return Change{} // this node's own update, gossiped back
+	case c.Stamp.Incarnation < own.Incarnation:
+		return t.announce(Alive) // the sender has missed the refutation
+	}
+	return t.refute(c)
+}
+
+// refute raises this node's incarnation above that of a wrong update, and announces alive with the new one (SWIM §4.2).
+func (t *Table) refute(c Claim) Change {
+	own := &t.self.Stamp
+	if c.Stamp.Incarnation < math.MaxUint32 {
+		own.Incarnation = c.Stamp.Incarnation // higher than ours if it is forged, or from before a restart without instance IDs
+	}
+	own.Incarnation = max(1, own.Incarnation+1)
+	t.updateFingerprint(t.self)
+	return t.announce(c.State)
+}
+
+// announce returns the change that disseminates this node's entry. was is the state in which the sender holds this node.
+func (t *Table) announce(was State) Change { return Change{Member: *t.self, Was: was, News: true} }

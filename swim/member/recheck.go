@@ -1,0 +1,93 @@
+package member
+
+import "time"
+
+// Extension: rechecks. SWIM accepts other members' conclusions at once, although the accuser may be the one whose network has failed.
+// Here a node verifies them with probes of its own, which prevents most false positives under packet loss and partial partitions.
+
+// verifyDeath applies a dead update from another member. The member gets the shortest suspicion timeout to refute, counted from when
+// this node first held it suspect. A dead entry of a push-pull may be stale, so it only starts an ordinary suspicion.
+func (t *Table) verifyDeath(now time.Duration, m *Member, c Claim, trust Trust) (change Change) {
+	switch current := supersedes(Dead, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation); {
+	case !current && m.State == Suspect && t.cfg.Rules == Nekton:
+		return t.confirm(now, m, c, trust) // the sender has missed a refutation, so it can confirm in no other way
+	case !current:
+		return Change{}
+	case trust == Exchange && !(c.Refused && m.Suspicion.Refused > 0): // unless this node has missed the gossip about a crash
+		c.State = Suspect
+		return t.applyFailure(now, m, c, trust)
+	case m.State == Alive:
+		c.State = Suspect
+		change = t.suspect(now, m, c, trust)
+		change.Check = true
+	default:
+		change = t.confirm(now, m, c, trust)
+		change.Check, change.News = change.Check || t.cfg.BelieveDeaths && !m.Suspicion.Declared, false
+	}
+	m.Suspicion.Declared = true
+	return change
+}
+
+// noteOwnAccusation records that this node's own probe of a suspect has failed.
+func (t *Table) noteOwnAccusation(now time.Duration, m *Member, trust Trust) {
+	if trust == Own && m.Suspicion.Silent == 0 && t.cfg.Rules == Nekton {
+		m.Suspicion.Silent, m.Suspicion.Health = now, int8(t.Health)
+	}
+}
+
+// acceptsRefutation reports whether a gossiped alive update is accepted without a probe. An accuser needs an ack of its own.
+func acceptsRefutation(m *Member, c *Claim) bool {
+	return c.Stamp.Incarnation > m.Stamp.Incarnation && m.Suspicion.Silent == 0
+}
+
+// nextRecheck returns when to probe a suspect again whose timeout ends at end. The result is Never, or not later than end.
+func (t *Table) nextRecheck(m *Member, end time.Duration) time.Duration {
+	s, period := &m.Suspicion, t.cfg.ProbeInterval
+	if period <= 0 || t.cfg.Rules != Nekton {
+		return Never
+	}
+	if s.Declared {
+		return t.nextRedial(m, end)
+	}
+	accuser := s.Silent > 0
+	switch {
+	case t.hasCrashed(m) || t.isTakenOver(m):
+		return Never
+	case accuser && s.Silent+2*period <= end && !t.CutOff:
+		return s.Silent + period // the suspicion may not have reached it, or another relay may
+	case accuser && s.Refused > 0 && t.cfg.BelieveRefusals && s.Silent+period/2 <= end:
+		return max(s.Silent+period/4, end-period) // its host is up, and a firewall may open at any moment
+	case accuser || s.Asked > 0 || t.CutOff:
+		return Never
+	case t.cfg.ForgivenPause > 0:
+		return max(s.Start, end-period) // a final probe, early enough to keep the fixed timeout
+	case len(s.Accusers) <= t.expectedConfirmations(m, t.cfg.Confirmations):
+		return end // a final probe, because fewer members have confirmed than could have
+	}
+	return Never
+}
+
+// maybeRecheck asks for another probe of a suspect if one is due. The suspect is then not declared dead yet.
+func (t *Table) maybeRecheck(now time.Duration, m *Member, end time.Duration) (Change, bool) {
+	s := &m.Suspicion
+	switch {
+	case now < t.nextRecheck(m, end) || now >= end && s.Asked > 0:
+		return Change{}, false
+	case s.Silent > 0:
+		s.Silent = now
+	default:
+		s.Asked = now
+	}
+	return Change{Member: *m, Was: Suspect, Check: true}, true
+}
+
+// adjustForRecheck returns the deadline of a suspect whose timeout ends at end.
+func (t *Table) adjustForRecheck(m *Member, end time.Duration) time.Duration {
+	switch s := &m.Suspicion; {
+	case s.Declared && s.Silent > 0 && t.cfg.BelieveDeaths:
+		return s.Start // this node's probe agrees with the dead update
+	case s.Asked > 0 && !t.hasCrashed(m):
+		return max(end, s.Asked+t.cfg.ProbeInterval) // wait for the final probe
+	}
+	return end
+}

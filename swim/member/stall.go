@@ -1,0 +1,16 @@
+package member
+
+import "time"
+
+// Forgive postpones all suspicion timers by the length of a local stall, but moves no start beyond now. See swim/stall.go.
+func (t *Table) Forgive(now, stall time.Duration) {
+	for _, m := range t.suspects {
+		s := &m.Suspicion
+		s.Start = min(s.Start+stall, now)
+		for _, at := range []*time.Duration{&s.Refused, &s.Silent, &s.Asked} {
+			if *at > 0 {
+				*at = min(*at+stall, now)
+			}
+		}
+	}
+}

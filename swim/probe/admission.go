@@ -1,0 +1,185 @@
+package probe
+
+import (
+	"math/bits"
+	"net/netip"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: admission, which member/admission.go explains. This part probes the candidates: members that have been announced, but have
+// not responded yet. The ping and the ack each carry their sender's alive update, so three packets admit both sides:
+//
+//	a ── ping, "a alive" ──▶ b
+//	a ◀─ ack and ping ────── b     a lists b
+//	a ── ack ──────────────▶ b     b lists a
+//
+// A queue paces the probes of a mass start, so that 1,000 nodes converge in five seconds with at most 500 packets per second each.
+type admission struct {
+	queue    []*candidate  // in ring order
+	probing  int           // admission probes in progress
+	booked   time.Duration // the time up to which the packet budget is spent
+	resumeAt time.Duration // when the queue continues
+}
+
+type candidate struct {
+	place  uint64 // on the ring
+	target member.Claim
+	why    Reason
+}
+
+const (
+	maxProbing = 256     // admission probes in progress
+	maxQueued  = 1 << 14 // candidates; beyond that, half of them are dropped
+	maxJoining = 1024    // candidates that are passed on to a joining node
+
+	// Candidates that have started together with this node get a burst of 150 packets, and then one per packetCost.
+	packetCost   = 3400 * time.Microsecond
+	packetBurst  = 150 * packetCost
+	pacingPeriod = 30 * packetCost
+)
+
+// search returns the index of the first candidate at or after a place.
+func (a *admission) search(place uint64) int {
+	return sort.Search(len(a.queue), func(i int) bool { return a.queue[i].place >= place })
+}
+
+// find returns the index of a candidate, or the index at which to insert it.
+func (a *admission) find(name string, addr netip.AddrPort) (i int, found bool) {
+	place := member.Hash(name)
+	for i = a.search(place); i < len(a.queue) && a.queue[i].place == place; i++ {
+		if c := a.queue[i]; c.target.Name == name && c.target.Addr == addr {
+			return i, true
+		}
+	}
+	return i, false
+}
+
+func (a *admission) enqueue(target member.Claim, why Reason) {
+	i, found := a.find(target.Name, target.Addr)
+	if !found {
+		a.queue = slices.Insert(a.queue, i, &candidate{member.Hash(target.Name), target, why})
+	} else if target.Stamp.Life.Compare(a.queue[i].target.Stamp.Life) >= 0 {
+		a.queue[i].target = target
+	}
+	if len(a.queue) > maxQueued {
+		drop := false
+		a.queue = slices.DeleteFunc(a.queue, func(*candidate) bool { drop = !drop; return drop })
+	}
+}
+
+func (a *admission) dequeue(i int) {
+	a.queue = slices.Delete(a.queue, i, i+1)
+	if len(a.queue) == 0 {
+		a.queue = nil // releases the memory of a mass start
+	}
+}
+
+func (a *admission) book(now time.Duration, packets int) {
+	a.booked = max(a.booked, now) + time.Duration(packets)*packetCost
+}
+
+// next returns when Meet has work to do.
+func (a *admission) next() time.Duration {
+	if len(a.queue) == 0 || a.probing >= maxProbing {
+		return member.Never
+	}
+	return a.resumeAt
+}
+
+// Meet probes the queued candidates, as far as the pacing allows. It starts with this node's successors on the ring, so that the load
+// is even, and two nodes seldom probe each other at once.
+func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
+	out, a := p.out.reset(), &p.admission
+	for now >= a.next() {
+		self := view.Self()
+		i := a.search(self.Place) % len(a.queue)
+		c := a.queue[i]
+		switch m, paced := view.Get(c.target.Name), c.target.Stamp.Life.Near(self.Stamp.Life); {
+		case m.State == member.Alive && m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life:
+			a.dequeue(i) // admitted in the meantime
+			continue
+		case paced && a.booked >= now+packetBurst:
+			offset, _ := bits.Mul64(self.Place, uint64(pacingPeriod)) // so that the nodes do not all resume at once
+			a.resumeAt = now + pacingPeriod - (now+time.Duration(offset))%pacingPeriod
+			return out
+		case paced && c.why == Join:
+			a.book(now, 1) // it already lists this node
+		case paced:
+			a.book(now, 2) // the ping, and the ack to its ping
+		}
+		a.dequeue(i)
+		p.startProbe(now, c.target, c.why)
+	}
+	return out
+}
+
+// noteOpened counts an admission probe, and restricts it to the announced instance.
+func (a *admission) noteOpened(q *probe) {
+	if q.why.IsStranger() {
+		a.probing, q.life = a.probing+1, q.target.Stamp.Life
+	}
+}
+
+func (a *admission) noteFinished(q *probe) {
+	if q.why.IsStranger() {
+		a.probing--
+	}
+}
+
+// withGreeting marks the ping of an admission probe whose target may not list this node.
+func (q *probe) withGreeting(ping Message) Message {
+	ping.Greets = q.life != (member.Life{}) && q.why != Join
+	return ping
+}
+
+// greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. Releases
+// that send no greeting would not read that, and wait for their turn.
+func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, view member.View) {
+	if ping.Life == (member.Life{}) {
+		return
+	}
+	ack.Greets, ack.OtherAddrs = true, view.OtherAddrs()
+	i, queued := p.admission.find(from.Name, from.Addr)
+	if !queued {
+		return
+	}
+	c := p.admission.queue[i]
+	ack.Life = c.target.Stamp.Life
+	if ping.Greets {
+		p.admission.dequeue(i)
+		p.admission.book(now, 1)
+		q := p.open(now, c.target, c.why)
+		if q != nil {
+			ack.Ask = q.seq
+		}
+	}
+}
+
+// mustWaitToDial reports whether another candidate is being tried over TCP. On a busy host all acks are late, and many simultaneous
+// connections would delay them further.
+func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
+	return q.why.IsStranger() && !q.retry.dialed && !q.refusal.refused && now < q.start+3*p.cfg.ProbeTimeout &&
+		slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed && o.why.IsStranger() })
+}
+
+// Meeting reports whether any candidate is queued or being probed.
+func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
+
+// Joining returns the candidates that have joined through this node.
+func (p *Prober) Joining() (claims []member.Claim) {
+	for _, q := range p.probes {
+		if q.why == Join {
+			claims = append(claims, q.target)
+		}
+	}
+	for _, c := range p.admission.queue {
+		if c.why == Join {
+			claims = append(claims, c.target)
+		}
+	}
+	return claims[:min(len(claims), maxJoining)]
+}

@@ -1,0 +1,120 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: crash detection, which swim/crash.go explains. This part ends a probe within milliseconds if the target refuses the
+// connections of the prober and of its relays.
+type crashes struct {
+	lastHeard time.Duration // the start of the latest probe that got an ack or a nack over UDP
+}
+
+// refusal is the evidence of one probe.
+type refusal struct {
+	afterFIN bool // the probe was started by a closed idle connection
+	refused  bool // the target has refused this node's connection
+	relays   int  // relays that it has refused too
+}
+
+// relayRefusal is the evidence of one relay.
+type relayRefusal struct {
+	stamp   member.Stamp // the target's version when the ping-req arrived
+	refused bool
+}
+
+// finTimeoutDivisor gives the part of its timeout after which a probe that follows a FIN asks relays.
+const finTimeoutDivisor = 50
+
+// hurryAfterFIN connects at once to a member that has closed its idle connection, which shows whether the process still exists.
+func (p *Prober) hurryAfterFIN(now time.Duration, q *probe) {
+	if q.why == StreamEnded {
+		q.refusal.afterFIN, q.next = true, now+(q.deadline-q.start)/finTimeoutDivisor
+		p.dial(q)
+	}
+}
+
+// dialAsRelay pings a relay's target over TCP too.
+func (p *Prober) dialAsRelay(r *relay, target *member.Member) {
+	r.refusal.stamp = target.Stamp
+	if p.cfg.DialSoon {
+		p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+	}
+}
+
+// Refused reports that the connection of a [Dial] was refused: the host is up, and nothing listens on the port.
+func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
+	out := p.out.reset()
+	if q := p.find(seq); q != nil {
+		q.addrs.drop(seq)
+		if q.seq == seq {
+			q.refusal.refused = true
+		}
+		if q.seq == seq && q.stage == direct {
+			q.next = now // ask relays at once
+		}
+		p.maybeFailEarly(q)
+	}
+	for _, r := range p.relays {
+		if r.seq == seq {
+			r.refusal.refused, r.next = true, now // nack at once
+		}
+	}
+	return out
+}
+
+func (r *relayRefusal) addTo(nack Message) Message {
+	nack.Refused = r.refused
+	return nack
+}
+
+func (c *crashes) noteResponse(q *probe, kind Kind) {
+	if kind != 0 {
+		c.lastHeard = max(c.lastHeard, q.start)
+	}
+}
+
+func (p *Prober) countRelayRefusal(q *probe, nack *Message) {
+	p.crashes.noteResponse(q, Nack)
+	if nack.Refused {
+		q.refusal.relays++
+	}
+	p.maybeFailEarly(q)
+}
+
+// maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and all relays. After a FIN, one is enough.
+func (p *Prober) maybeFailEarly(q *probe) {
+	confirmed := q.refusal.relays == q.relays || q.why == StreamEnded && q.refusal.relays > 0
+	if q.stage == indirect && q.refusal.refused && confirmed && len(q.addrs.pending) == 0 {
+		p.fail(q)
+	}
+}
+
+// refusalEvidence returns the result of a failed probe. A crash is certain only if a ping from the target would have arrived. If no UDP
+// response has, this node's own proxy may be restarting too. Without relays there is no way to check.
+func (p *Prober) refusalEvidence(q *probe) Verdict {
+	canReceive := p.crashes.lastHeard >= q.start || q.relays == 0
+	return Verdict{Refused: q.refusal.refused, Crashed: q.why == StreamEnded && q.refusal.refused && canReceive}
+}
+
+// Pinged records a ping from a member. It has not crashed, so its probe continues as an ordinary one.
+func (p *Prober) Pinged(name string) {
+	for _, q := range p.probes {
+		if q.why == StreamEnded && q.target.Name == name {
+			q.why = Doubt
+		}
+	}
+}
+
+// WasRefused reports whether a member has refused the connection of a probe in progress, this node's own or a relayed one.
+func (p *Prober) WasRefused(m member.Member) bool {
+	return slices.ContainsFunc(p.probes, func(q *probe) bool {
+		return q.refusal.refused && q.target.Name == m.Name && q.target.Addr == m.Addr && q.target.Stamp == m.Stamp
+	}) || slices.ContainsFunc(p.relays, func(r *relay) bool { return r.request.Name == m.Name && r.refusal == relayRefusal{m.Stamp, true} })
+}
+
+// LastHeard returns the start of the latest probe that got an ack or a nack over UDP.
+func (p *Prober) LastHeard() time.Duration { return p.crashes.lastHeard }

@@ -1,0 +1,69 @@
+package probe
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: detours. In a partial partition few members can reach the target, and k random relays usually miss them. So the last relay
+// that has succeeded is always asked again. And if a suspect has refuted through gossip, some member can reach it, so the number of
+// relays doubles until one succeeds.
+type detours struct {
+	lastRelay string
+}
+
+// detour is the state of one probe's search.
+type detour struct {
+	k      int  // relays in the latest round
+	wanted int  // relays in all rounds; if probe.relays is lower, there are no more
+	barred bool // the target is not listed at this address, and may be invented to make this node send packets
+}
+
+const (
+	// oneRelayAbove is the cluster size above which one relay is asked about a closed idle connection, because ten neighbors ask at once.
+	// In a small cluster, a single relay has too often crashed as well.
+	oneRelayAbove = 32
+
+	// noRelayAbove is the number of admission probes above which they use no relays. In a mass start, all nodes know the same few.
+	noRelayAbove = 16
+)
+
+// preferredRelays returns how many relays to ask, and at most one that must be among them.
+func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []member.Member) {
+	if p.isPlain(q) {
+		return p.cfg.IndirectProbes, nil
+	}
+	k, barred := max(2*q.detour.k, p.cfg.IndirectProbes), view.Get(q.target.Name).Addr != q.target.Addr
+	switch {
+	case q.why.IsStranger() && p.admission.probing > noRelayAbove:
+		k = 0
+	case barred || q.why == StreamEnded && view.Live() > oneRelayAbove:
+		k = min(k, 1)
+	}
+	q.detour = detour{k: k, wanted: q.relays + k, barred: barred}
+	return k, view.Pick(p.rng, k, func(m member.Member) bool {
+		return m.Name == p.detours.lastRelay && m.State == member.Alive && m.Name != q.target.Name
+	})
+}
+
+// wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
+func (q *probe) wantsMoreRelays(view member.View) bool {
+	return q.why.IsStranger() && !q.addrs.vouched && !q.detour.barred && q.relays >= q.detour.wanted &&
+		view.Get(q.target.Name).State == member.Suspect
+}
+
+// hurryDetour starts the next round once half of the relays have nacked. The rest may be unreachable too.
+func (q *probe) hurryDetour(now time.Duration, view member.View) {
+	if 2*q.nacks >= q.relays && q.wantsMoreRelays(view) {
+		q.next = now
+	}
+}
+
+func (d *detours) noteAck(q *probe, from Peer) {
+	if q.isRelayed(from) {
+		d.lastRelay = from.Name
+	}
+}
+
+func (q *probe) isRelayed(from Peer) bool { return from.Name != "" && from.Name != q.target.Name }

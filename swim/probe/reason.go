@@ -1,0 +1,97 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: probes out of turn. SWIM probes one member per period. The other extensions start further probes, which use the same state
+// machine and differ as follows:
+//
+//	Reason                      pings   relays                    relays are probed   raises the health score   success is reported
+//	Turn, Doubt                 3       k                         yes                 yes                       no
+//	Beside                      3       k                         no                  yes                       no
+//	StreamEnded                 1       k, one in large clusters  yes                 yes                       no
+//	Meet, Learn, Join           1       one, k for a suspect      no                  no                        yes
+//	Farewell, Command           3       if time remains           no                  no                        yes
+//	Lost                        1       none                      no                  no                        yes
+
+// A Reason says why a member is probed.
+type Reason uint8
+
+const (
+	Turn        Reason = iota // it is the target of this protocol period
+	Doubt                     // an update about it is to be verified
+	Beside                    // it is a relay of another probe
+	Meet                      // admission: it has never responded at this address
+	Learn                     // admission of a member that all others already list
+	Farewell                  // the ping carries this node's leave
+	Command                   // the application has asked for it
+	Lost                      // it is dead, and may have returned
+	StreamEnded               // it has closed its idle connection
+	Join                      // admission of a node that has joined through this one
+)
+
+// detectsFailure reports whether the target becomes suspect if the probe fails.
+func (r Reason) detectsFailure() bool {
+	return r == Turn || r == Doubt || r == Beside || r == StreamEnded
+}
+
+// IsStranger reports whether the probe is for admission: the target is added to the list if it responds.
+func (r Reason) IsStranger() bool { return r == Meet || r == Learn || r == Join }
+
+// affectsMembership reports whether the result can change the list, so that the probe always has an indirect stage.
+func (r Reason) affectsMembership() bool { return r.detectsFailure() || r.IsStranger() }
+
+// isPlain reports whether a probe follows the papers, without any extension.
+func (p *Prober) isPlain(q *probe) bool {
+	return p.cfg.Rules != member.Nekton && q.why.detectsFailure()
+}
+
+func (q *probe) reflectsOnHealth() bool { return q.why.detectsFailure() && !q.refusal.refused }
+
+func (p *Prober) reportsSuccess(v *Verdict) bool {
+	return v.Moved || !v.Why.detectsFailure() || p.cfg.TellAll && v.Took > 0
+}
+
+// Ask probes a member out of turn.
+func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
+	out := p.out.reset()
+	switch _, measured := p.timing.byName[m.Name]; {
+	case why == Doubt && m.Refused: // the only question is whether it refuses this node too
+		out.Dials = append(out.Dials, Dial{To: Peer{m.Name, m.Addr}, Seq: p.rng.Uint32()})
+	case why.IsStranger() && len(m.Suspicion.Accusers) == 0: // a suspect that refutes has no time to queue
+		p.admission.enqueue(m.Claim, why)
+	case why == StreamEnded && !measured: // it has never responded over UDP, so it could not report that it is still running
+		p.startProbe(now, m.Claim, Doubt)
+	default:
+		p.startProbe(now, m.Claim, why)
+	}
+	return out
+}
+
+// maybeMerge updates the target of an equivalent probe in progress, and reports whether there is one.
+func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
+	i := slices.IndexFunc(p.probes, func(q *probe) bool {
+		samePurpose := q.why == why || q.why.detectsFailure() && why.detectsFailure() || q.why.IsStranger() && why.IsStranger()
+		return samePurpose && q.target.Name == target.Name && q.target.Addr == target.Addr && q.target.Stamp.Life == target.Stamp.Life
+	})
+	if i < 0 {
+		return false
+	}
+	if why == StreamEnded && p.probes[i].why != StreamEnded { // only what follows the FIN is evidence, so the probe starts again
+		p.probes = slices.Delete(p.probes, i, i+1)
+		return false
+	}
+	p.probes[i].target = target
+	return true
+}
+
+// probeRelay probes a relay too. That detects simultaneous failures sooner, and shows whether this node is isolated.
+func (p *Prober) probeRelay(now time.Duration, q *probe, relay member.Claim) {
+	if q.why.detectsFailure() && q.why != Beside && !p.isPlain(q) {
+		p.startProbe(now, relay, Beside)
+	}
+}

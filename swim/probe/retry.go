@@ -1,0 +1,84 @@
+package probe
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: retries. An overdue ping is repeated twice before relays are asked, and is also sent over TCP. A lost packet then costs one
+// more ping instead of 4k packets or a suspicion, and members stay alive where UDP is blocked. The whole probe fits in ProbeTimeout.
+type retry struct {
+	count  int  // pings after the first
+	dialed bool // the TCP ping was sent
+}
+
+const maxRetries = 2
+
+// isRetry reports whether seq is that of the repeated pings. It differs from the first, so that a lost ping is not taken for a slow one.
+func (q *probe) isRetry(seq uint32) bool { return q.retry.count > 0 && seq == q.seq+1 }
+
+// scheduleRetries replaces the papers' timers of a new probe.
+func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
+	if p.isPlain(q) {
+		return
+	}
+	q.deadline = now + p.cfg.ProbeTimeout
+	if q.why.affectsMembership() {
+		q.deadline = now + p.health.stretch(p.cfg.ProbeTimeout)
+	}
+	q.next = p.ackOverdueAt(now, q)
+	if q.why == Lost {
+		q.next = q.deadline // most dead members stay dead
+	}
+}
+
+// maybeExtendDirectStage handles an overdue ack. It returns false if it is time to ask relays.
+func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
+	if p.isPlain(q) {
+		return false
+	}
+	if p.mustWaitToDial(now, q) {
+		q.next = now + p.cfg.ProbeTimeout/5
+		return true
+	}
+	if q.why == StreamEnded && !q.refusal.refused {
+		q.retry.dialed = false // dial again, because the kernel repeats a lost SYN only after a second
+	}
+	if p.cfg.DialSoon || q.why.IsStranger() {
+		p.dial(q)
+	}
+	switch {
+	case !q.why.affectsMembership() && (q.refusal.refused || q.next >= q.deadline):
+		p.fail(q)
+	case q.retry.count < maxRetries && now < q.deadline && !q.why.IsStranger() && !q.refusal.afterFIN && !q.refusal.refused:
+		q.retry.count++
+		q.next = p.ackOverdueAt(now, q)
+		p.ping(q, q.seq+1)
+	default:
+		return false
+	}
+	return true
+}
+
+// prepareIndirectStage sends the TCP ping if that is still to do, and leaves the relays enough time, however long the retries took.
+func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
+	if !p.isPlain(q) {
+		p.dial(q)
+		q.next = max(q.deadline, now+(q.deadline-q.start)*2/5, now+p.timing.shortestStage())
+	}
+}
+
+func (p *Prober) dial(q *probe) {
+	if !q.retry.dialed {
+		q.retry.dialed = true
+		p.out.Dials = append(p.out.Dials, Dial{q.peer(), q.life, q.seq})
+	}
+}
+
+// Acked reports that the ping of a [Dial] was acked.
+func (p *Prober) Acked(now time.Duration, seq uint32) *Outcome {
+	out := p.out.reset()
+	p.handleAck(now, Peer{}, Message{Seq: seq}, member.View{}) // the Kind stays zero, since this ack says nothing about UDP
+	return out
+}

@@ -1,0 +1,104 @@
+package probe
+
+import (
+	"bytes"
+	"math/bits"
+	"time"
+)
+
+// Extension: adaptive timeouts. Measured round trips decide when an ack is overdue, so retries come early on a fast network. Where all
+// responses are slow, a probe takes longer instead of adding packets to a network that is already congested.
+type timing struct {
+	byName  map[string]roundTrip
+	typical time.Duration // the smoothed round-trip time of scheduled probes, over all members
+	timed   timedPing
+
+	acks      int           // of first pings
+	total     time.Duration // the sum of their round-trip times
+	histogram [18]uint64
+}
+
+// A timedPing is the first ping of a scheduled probe. It outlasts the probe, because a late ack says most about the network.
+type timedPing struct {
+	name string // empty: no ping is being timed
+	seq  uint32
+	sent time.Duration
+}
+
+// roundTrip is TCP's estimator (RFC 6298).
+type roundTrip struct{ smoothed, variation time.Duration }
+
+func (t *timing) sample(name string, rtt time.Duration) {
+	r := t.byName[name]
+	if r.smoothed == 0 {
+		r = roundTrip{rtt, rtt / 2}
+	} else {
+		r.variation += ((r.smoothed - rtt).Abs() - r.variation) / 4
+		r.smoothed += (rtt - r.smoothed) / 8
+	}
+	t.byName[name] = r
+}
+
+// shortestStage returns the minimum duration of each stage of a probe.
+func (t *timing) shortestStage() time.Duration { return 3 * t.typical }
+
+// ackOverdueAt returns when the ack of a ping that is sent now is overdue. That is after a third of the timeout for an unmeasured
+// member, and otherwise after at least a fifth, so that a short pause does not double the traffic.
+func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
+	timeout := q.deadline - q.start
+	wait := (timeout + 2) / 3
+	if r := p.timing.byName[q.target.Name]; r.smoothed != 0 {
+		wait = max(r.smoothed+4*r.variation, timeout/5)
+	}
+	if q.why.affectsMembership() {
+		return max(min(q.deadline, now+wait), now+p.timing.shortestStage())
+	}
+	return min(q.deadline, now+wait)
+}
+
+// startTiming times a scheduled probe, unless the ack of another one may still arrive.
+func (p *Prober) startTiming(now time.Duration, q *probe) {
+	if t := &p.timing; q.why == Turn && !p.isPlain(q) && (t.timed.name == "" || now-t.timed.sent > 4*p.cfg.ProbeTimeout) {
+		t.timed = timedPing{q.target.Name, q.seq, now}
+	}
+}
+
+// measureAck takes the round-trip time of an ack, and adds it to v. q is nil if the probe has ended.
+func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message, v *Verdict) {
+	t := &p.timing
+	timed := from.Name != "" && from.Name == t.timed.name && ack.Seq == t.timed.seq
+	if timed {
+		took := now - t.timed.sent
+		t.timed = timedPing{}
+		t.typical += (min(took, p.cfg.ProbeTimeout) - t.typical) / 8 // capped, so that one paused member changes little
+		if took <= max(p.cfg.ProbeTimeout, t.shortestStage()) {
+			t.sample(from.Name, took)
+		}
+	}
+	if q == nil || ack.Kind != Ack || q.stage != direct || q.retry.count > 0 || q.refusal.afterFIN {
+		return
+	}
+	v.Took, v.Payload = now-q.start, bytes.Clone(ack.Payload)
+	t.acks, t.total = t.acks+1, t.total+v.Took
+	t.histogram[min(bits.Len64(uint64(max(v.Took-1, 0)/(125*time.Microsecond))), len(t.histogram)-1)]++
+	if q.why.affectsMembership() && !timed {
+		t.sample(q.target.Name, v.Took)
+	}
+}
+
+// Forget drops the measurements of a member.
+func (p *Prober) Forget(name string) {
+	delete(p.timing.byName, name)
+	if p.timing.timed.name == name {
+		p.timing.timed = timedPing{}
+	}
+}
+
+// RoundTrip returns the smoothed round-trip time to a member, or zero if it has never been measured.
+func (p *Prober) RoundTrip(name string) time.Duration { return p.timing.byName[name].smoothed }
+
+// Answers returns how many first pings were acked, and the sum of their round-trip times.
+func (p *Prober) Answers() (count int, took time.Duration) { return p.timing.acks, p.timing.total }
+
+// AnswerTimes returns a histogram of those times: see swim.Stats.
+func (p *Prober) AnswerTimes() [18]uint64 { return p.timing.histogram }
