@@ -50,6 +50,7 @@ func (c *Core) reportChange(now time.Duration, change member.Change) {
 	}
 	again := change.Was == member.Dead && m.State == member.Dead // only others do not know it yet
 	if change.News && !again || change.Replaced {
+		c.repairs.MembersChanged()
 		c.ready.Changes = append(c.ready.Changes, change)
 	}
 	switch {

@@ -53,6 +53,13 @@ func (c *Core) Join(now time.Duration, seeds []netip.AddrPort) { c.repairs.Seeds
 // News says that the application has something new to tell.
 func (c *Core) News() { c.rounds.Fresh() }
 
+// Churn is News for a change of a member's metadata, which may recur at any rate. Gossip rounds come more often while it does, and
+// push-pulls do not.
+func (c *Core) Churn() {
+	c.rounds.Churn()
+	c.repairs.Churn()
+}
+
 // LeftOver says that a packet had no room for something that the application has not told yet.
 func (c *Core) LeftOver() { c.rounds.LeftOver() }
 

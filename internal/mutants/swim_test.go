@@ -155,4 +155,8 @@ var swimMutants = []mutant{
 		"pingOverdue = 8"},
 	{"a table that lacks us says nothing", "internal/bounds.TestWhomNobodyReachesLeavesQuorum/3_of_8", "swim/reach.go",
 		"	if dial.First.Join || with == \"\"", "	if true"},
+	{"metadata changes get no extra rounds", "swim/gossip.TestChurnHasFrequentRounds", "swim/gossip/rounds.go",
+		"r.churn = r.fresh", "r.churn = false"},
+	{"churn postpones push-pulls forever", "swim/repair.TestChurnAllowsOnePushPullPerInterval", "swim/repair/churn.go",
+		"c.recent && now < c.until", "c.recent && c.until > 0"},
 }

@@ -105,3 +105,26 @@ func TestTheGraphReachesAllMembers(t *testing.T) {
 		}
 	}
 }
+
+// Under churn, a round comes at most a twentieth of the interval after a change, and no more often than that. Other news keeps its
+// average of one round per interval, and is not delayed by the extra rounds.
+func TestChurnHasFrequentRounds(t *testing.T) {
+	view := member.New(member.Config{MaxMembers: 1}, member.Claim{Name: "a"}).View()
+	count := func(news func(*Rounds)) (rounds int) {
+		r := NewRounds(200*time.Millisecond, 3, rand.New(rand.NewPCG(1, 2)))
+		now := time.Second
+		for ; now < 11*time.Second; now += time.Millisecond {
+			news(r)
+			if _, due := r.Round(now, view); due {
+				rounds++
+			}
+		}
+		if r.Fresh(); r.Next() > now+300*time.Millisecond {
+			t.Errorf("other news waits for %v", r.Next()-now)
+		}
+		return rounds
+	}
+	if churn, fresh := count((*Rounds).Churn), count((*Rounds).Fresh); churn < 1000 || churn > 1060 || fresh > 60 {
+		t.Errorf("in 10 s, churn has %d rounds and other news %d; want about 1000 and 55", churn, fresh)
+	}
+}

@@ -17,6 +17,8 @@ type Rounds struct {
 	rng      *rand.Rand
 	next     time.Duration // not before this time
 	fresh    bool          // there is news that no round has told
+	last     time.Duration // when the latest round began
+	churn    bool          // some of the fresh news is a metadata change: see Churn
 	leftOver bool          // there is some for which the last round had no room
 }
 
@@ -28,6 +30,13 @@ func NewRounds(interval time.Duration, nodes int, rng *rand.Rand) *Rounds {
 
 // Fresh says that there is something that was not told yet.
 func (r *Rounds) Fresh() { r.fresh = r.Rules == member.Nekton }
+
+// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, it waits only
+// interval/hurry after the previous round. That bounds both the delay per hop and the packet rate.
+func (r *Rounds) Churn() {
+	r.Fresh()
+	r.churn = r.fresh
+}
 
 // LeftOver says that something was not told yet for lack of room. The next round goes to the same members as for fresh news, but
 // no earlier for that.
@@ -48,6 +57,14 @@ const burst = 5
 
 // Next is when the next round may be: at once if there were few lately.
 func (r *Rounds) Next() time.Duration {
+	if r.churn && r.interval > 0 {
+		return min(r.budgeted(), r.last+r.interval/hurry)
+	}
+	return r.budgeted()
+}
+
+// budgeted is when the average of one round per interval allows the next one.
+func (r *Rounds) budgeted() time.Duration {
 	switch {
 	case r.interval <= 0:
 		return member.Never
@@ -67,11 +84,13 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 	if now < r.Next() {
 		return nil, false
 	}
-	r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
+	if now >= r.budgeted() { // an extra round for churn does not delay other news
+		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
+	}
 	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && view.Suspects() < 2 {
 		targets = r.successors(view)
 	}
-	r.fresh, r.leftOver = false, false
+	r.fresh, r.churn, r.leftOver, r.last = false, false, false, now
 	return targets, true
 }
 

@@ -46,6 +46,7 @@ type Repairer struct {
 	heal   time.Duration // our next turn to look for the lost
 	tries  time.Duration // the pause between two of them, while we know nobody
 	seed   int           // the one that we tried last
+	churn  churn
 }
 
 // New makes a repairer.
@@ -141,12 +142,15 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 	case view.Fingerprint() == r.theirs: // the news has come
 		r.next, r.pause, r.peer = member.Never, shortestPause, netip.AddrPort{}
 		return peer
+	case r.theirs > 0 && r.began == 0 && r.churn.explains(now): // only fingerprints differ, and the last push-pull was answered
+		r.next, r.churn.recent = now+shortestPause, false
+		return peer
 	case r.cfg.WholeTables: // where nobody calls Compared
 		peer, r.peer, r.next = r.peer, peer, now+r.pause
 		r.pause = r.longer()
 	default:
 		peer, r.peer, r.next = r.peer, peer, now+max(r.pause, unanswered)
-		r.began = now
+		r.began, r.churn = now, churn{until: now + cmp.Or(r.cfg.PushPullInterval, longestPause)}
 	}
 	if !peer.IsValid() {
 		for _, m := range view.Pick(r.rng, 1, func(member.Member) bool { return true }) {

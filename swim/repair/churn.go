@@ -1,0 +1,22 @@
+package repair
+
+import "time"
+
+// churn limits push-pulls while metadata changes continuously. Fingerprints then differ even if nothing was lost, because some
+// change is always in flight. They still cause one push-pull per PushPullInterval, which repairs a real divergence.
+//
+// The limit does not apply to a known gap (see Missing), after a push-pull that failed, or after a change of membership.
+type churn struct {
+	recent bool          // metadata has changed since the last push-pull, or since one was last postponed
+	until  time.Duration // PushPullInterval after the last push-pull
+}
+
+// Churn reports a metadata change that is being gossiped.
+func (r *Repairer) Churn() { r.churn.recent = true }
+
+// MembersChanged reports a join, a suspicion, a refutation or a departure. Gossip is most likely to be lost then, so churn does not
+// postpone the next push-pull.
+func (r *Repairer) MembersChanged() { r.churn.until = 0 }
+
+// explains reports whether a difference of fingerprints is taken for changes in flight.
+func (c *churn) explains(now time.Duration) bool { return c.recent && now < c.until }
