@@ -129,11 +129,6 @@ func (c *Core) handleVerdict(now time.Duration, v probe.Verdict) {
 		c.handleChange(now, c.members.Met(now, v.Member.Claim, v.Alive), v.Why)
 	case v.Why == probe.Farewell:
 		c.heardFarewell(now, v)
-	case v.Why == probe.Lost && v.Alive:
-		d := c.PushPull(v.Member.Addr)
-		d.Name = v.Member.Name
-		c.ready.Dials = append(c.ready.Dials, d)
-	case v.Why == probe.Lost:
 	case v.Moved:
 		if change := c.members.Found(v.Member.Claim); change.Member.Name != "" {
 			c.ready.Changes = append(c.ready.Changes, change)

@@ -163,10 +163,8 @@ func (c *Core) compareTables(now time.Duration) {
 // seekLost looks for members that we have lost, if it is time to.
 func (c *Core) seekLost(now, wall time.Duration) {
 	for _, place := range c.repairs.Seek(now, wall, c.view, c.members.CutOff) {
-		// A process of another cluster may have the address of a failed member. On memberlist's wire protocol a push-pull would merge
-		// the clusters before we could check, so the member has to answer a ping for its name first.
 		if m := c.view.Get(c.view.Whose(place)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(place) {
-			c.handleOutcome(now, c.probes.Ask(now, m, probe.Lost))
+			c.ready.Dials = append(c.ready.Dials, peek(m))
 		} else {
 			c.ready.Dials = append(c.ready.Dials, c.resync(place))
 		}

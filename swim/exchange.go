@@ -28,7 +28,7 @@ func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
 	default:
 		f.Sums = repair.Sums(c.view)
 	}
-	verify = verify && !c.cfg.WholeTables && !c.isTrustedSeed(with) // memberlist has no instance IDs: see seekLost
+	verify = verify && !c.cfg.WholeTables && !c.isTrustedSeed(with) // memberlist has no instance IDs: see peek
 	f.Join = f.Join && !verify
 	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f, Verify: verify}
 }
@@ -58,6 +58,10 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	}
 	if f.Kind == FrameAck && f.Seq != dial.First.Seq {
 		return answer, false // it may have been recorded
+	}
+	if c.cfg.WholeTables && f.Kind == FrameAnswer && dial.Verify {
+		c.finishPeek(now, dial, f)
+		return answer, false
 	}
 	if !c.isTrusted(dial, f) {
 		return c.answerUntrusted(now, dial, f)

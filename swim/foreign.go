@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -80,6 +81,31 @@ func (c *Core) isOurs(dial *Dial, answer *Frame) bool {
 		}
 	}
 	return alone
+}
+
+// peek returns a push-pull that only reads the member list at a failed member's address. On memberlist's wire protocol the peer merges
+// whatever it is sent, so nothing is sent until finishPeek has accepted it. A ping would not do: it proves only the name, and its ack may
+// carry the other cluster's gossip.
+func peek(m member.Member) Dial {
+	return Dial{To: m.Addr, Name: m.Name, First: Frame{Kind: FrameOpen, Bare: true}, Verify: true}
+}
+
+// finishPeek starts a push-pull with the process that has answered a peek, if it belongs to this cluster. The rule is that of isOurs, but
+// without instance IDs a member is identified by its name and address.
+func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
+	shares, alone := false, true
+	for _, r := range answer.Rows {
+		if r.Addr != dial.To || r.Name != answer.From.Name {
+			shares, alone = shares || c.hadAt(r.Name, r.Addr), alone && !r.State.Live()
+		}
+	}
+	if !shares && !(alone && answer.From.Name == dial.Name) {
+		c.rejectForeign(now, answer.From.Name, dial.To)
+		return
+	}
+	d := c.PushPull(dial.To)
+	d.Name = cmp.Or(answer.From.Name, dial.Name)
+	c.ready.Dials = append(c.ready.Dials, d)
 }
 
 // hadAt reports whether the member list has a name at an address.

@@ -16,7 +16,6 @@ import (
 //	StreamEnded                 1       k, one in large clusters  yes                 yes                       no
 //	Meet, Learn, Join           1       one, k for a suspect      no                  no                        yes
 //	Farewell, Command           3       if time remains           no                  no                        yes
-//	Lost                        1       none                      no                  no                        yes
 
 // A Reason says why a member is probed.
 type Reason uint8
@@ -29,7 +28,7 @@ const (
 	Learn                     // admission of a member that all others already list
 	Farewell                  // the ping carries this node's leave
 	Command                   // the application has asked for it
-	Lost                      // it is dead, and may have returned
+	Lost                      // Deprecated: it is no longer used, and is treated as Command.
 	StreamEnded               // it has closed its idle connection
 	Join                      // admission of a node that has joined through this one
 )

@@ -28,9 +28,6 @@ func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
 		q.deadline = now + p.health.stretch(p.cfg.ProbeTimeout)
 	}
 	q.next = p.ackOverdueAt(now, q)
-	if q.why == Lost {
-		q.next = q.deadline // most dead members stay dead
-	}
 }
 
 // maybeExtendDirectStage handles an overdue ack. It returns false if it is time to ask relays.
