@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -42,13 +43,16 @@ const (
 )
 
 type departures struct {
-	missed  map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
-	unmet   map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
-	asks    int                    // requests left for those
-	horizon uint64                 // the boot of the oldest process whose departures we have, first-hand or not
-	askNext time.Duration          // no request is made before
-	askPeer netip.AddrPort         // where the next Ready sends a request, if valid
-	request []byte
+	self     string
+	view     member.View
+	askDelay time.Duration          // between two requests
+	missed   map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
+	unmet    map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
+	asks     int                    // requests left for those
+	horizon  uint64                 // the boot of the oldest process whose departures we have, first-hand or not
+	askNext  time.Duration          // no request is made before
+	askPeer  netip.AddrPort         // where the next Ready sends a request, if valid
+	request  []byte
 }
 
 // Missed returns the latest departure of a member, if this node knows it only from a peer.
@@ -57,88 +61,93 @@ func (n *Node) Missed(name string) (d Departure, ok bool) {
 	return d, ok
 }
 
+func (n *Node) emitMissed(names []string) {
+	for _, name := range names {
+		n.events = append(n.events, Event{Kind: Missed, Name: name})
+	}
+}
+
 // knowsLife reports whether we have met a process or know how it ended, or the same of a later one.
-func (n *Node) knowsLife(name string, life member.Life) bool {
-	m := n.core.View().Get(name)
-	d, missed := n.departures.missed[name]
-	return name == n.cfg.Name || m.State != member.Unknown && life.Compare(m.Stamp.Life) <= 0 || missed && life.Compare(d.Life) <= 0
+func (ds *departures) knowsLife(name string, life member.Life) bool {
+	m := ds.view.Get(name)
+	d, missed := ds.missed[name]
+	return name == ds.self || m.State != member.Unknown && life.Compare(m.Stamp.Life) <= 0 || missed && life.Compare(d.Life) <= 0
 }
 
 // noteUnmet notes a process that a peer knows, and reports whether we do not. It may fail before it answers us.
-func (n *Node) noteUnmet(c *member.Claim) bool {
-	d := &n.departures
-	if c.State == member.Left || len(c.Name) > member.MaxName || n.knowsLife(c.Name, c.Stamp.Life) || len(d.unmet) >= MaxMembers {
+func (ds *departures) noteUnmet(c *member.Claim) bool {
+	if c.State == member.Left || len(c.Name) > member.MaxName || ds.knowsLife(c.Name, c.Stamp.Life) || len(ds.unmet) >= MaxMembers {
 		return false
 	}
-	if d.unmet == nil {
-		d.unmet = map[string]member.Life{}
+	if ds.unmet == nil {
+		ds.unmet = map[string]member.Life{}
 	}
-	d.unmet[c.Name], d.asks = c.Stamp.Life, departureAsks
+	ds.unmet[c.Name], ds.asks = c.Stamp.Life, departureAsks
 	return true
 }
 
-// watchDepartures looks at a packet for signs that its sender knows of departures that we have missed.
-func (n *Node) watchDepartures(now time.Duration, p *swim.Packet) {
-	knowsMore := p.Print == n.core.View().Fingerprint() // it lists no process that we have not met
+// watch looks at a packet for signs that its sender knows of departures that we have missed.
+func (ds *departures) watch(now time.Duration, p *swim.Packet) {
+	knowsMore := p.Print == ds.view.Fingerprint() // it lists no process that we have not met
 	for i := range p.Claims {
-		if c := &p.Claims[i]; c.State != member.Alive && n.noteUnmet(c) && c.State == member.Dead {
-			knowsMore = true
+		if c := &p.Claims[i]; c.State != member.Alive {
+			unmet := ds.noteUnmet(c)
+			knowsMore = knowsMore || unmet && c.State == member.Dead
 		}
 	}
 	if knowsMore {
-		n.maybeAskDepartures(now, p.From)
+		ds.maybeAsk(now, p.From)
 	}
 }
 
-// maybeAskDepartures prepares a request to a member, if it may know something that we lack.
-func (n *Node) maybeAskDepartures(now time.Duration, name string) {
-	d, peer := &n.departures, n.core.View().Get(name)
-	if now < d.askNext || !peer.State.Live() || name == n.cfg.Name {
+// maybeAsk prepares a request to a member, if it may know something that we lack.
+func (ds *departures) maybeAsk(now time.Duration, name string) {
+	peer := ds.view.Get(name)
+	if now < ds.askNext || !peer.State.Live() || name == ds.self {
 		return
 	}
-	maps.DeleteFunc(d.unmet, n.knowsLife)
-	if d.asks == 0 || len(d.unmet) == 0 {
-		d.unmet = nil
+	maps.DeleteFunc(ds.unmet, ds.knowsLife)
+	if ds.asks == 0 || len(ds.unmet) == 0 {
+		ds.unmet = nil
 	}
-	if !startedBefore(peer.Stamp.Boot, d.horizon) && d.unmet == nil {
+	if !broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) && ds.unmet == nil {
 		return
 	}
-	d.request, d.askPeer, d.askNext = []byte{departureRequest}, peer.Addr, now+n.cfg.Protocol.ProbeTimeout
-	if startedBefore(peer.Stamp.Boot, d.horizon) {
+	ds.request, ds.askPeer, ds.askNext = []byte{departureRequest}, peer.Addr, now+ds.askDelay
+	if broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) {
 		return
 	}
-	d.asks--
-	names := slices.Sorted(maps.Keys(d.unmet))
+	ds.asks--
+	names := slices.Sorted(maps.Keys(ds.unmet))
 	for _, name := range names[:min(len(names), maxDepartures)] {
-		d.request = fields.Append(d.request, name)
+		ds.request = fields.Append(ds.request, name)
 	}
 }
 
-// sendDepartureRequest opens the push-pull that maybeAskDepartures has prepared.
-func (n *Node) sendDepartureRequest(r *swim.Ready) {
-	if d := &n.departures; d.askPeer.IsValid() {
-		dial := n.core.PushPull(d.askPeer)
-		dial.First.State = entries.Append(nil, entries.Departures, d.request)
-		r.Dials, d.askPeer, d.request = append(r.Dials, dial), netip.AddrPort{}, nil
+// requestDepartures opens the push-pull that maybeAsk has prepared.
+func (n *Node) requestDepartures(r *swim.Ready) {
+	if ds := &n.departures; ds.askPeer.IsValid() {
+		dial := n.core.PushPull(ds.askPeer)
+		dial.First.State = entries.Append(nil, entries.Departures, ds.request)
+		r.Dials, ds.askPeer, ds.request = append(r.Dials, dial), netip.AddrPort{}, nil
 	}
 }
 
-// answerDepartures answers the request in the first frame of a push-pull. A node that is cut off holds everybody failed, and
-// does not answer.
-func (n *Node) answerDepartures(now time.Duration, open, answer *swim.Frame) {
+// answer answers the request in the first frame of a push-pull. met has the members that have answered this node.
+func (ds *departures) answer(now time.Duration, open, answer *swim.Frame, met map[string]knowledge) {
 	request, _ := entries.Find(open.State, entries.Departures)
-	if len(request) == 0 || request[0] != departureRequest || n.core.CutOff() {
+	if len(request) == 0 || request[0] != departureRequest {
 		return
 	}
 	wanted := map[string]bool{}
 	for r := (fields.Reader{B: request[1:]}); len(r.B) > 0 && !r.Bad && len(wanted) < maxDepartures; {
 		wanted[r.Text()] = true
 	}
-	list := slices.DeleteFunc(n.allDepartures(), func(d Departure) bool { return len(wanted) > 0 && !wanted[d.Name] })
+	list := slices.DeleteFunc(ds.all(met), func(d Departure) bool { return len(wanted) > 0 && !wanted[d.Name] })
 	slices.SortFunc(list, func(a, b Departure) int { // Dead sorts before Left
 		return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(b.Since, a.Since), cmp.Compare(a.Name, b.Name))
 	})
-	b := binary.AppendUvarint([]byte{departureResponse}, n.departures.horizon)
+	b := binary.AppendUvarint([]byte{departureResponse}, ds.horizon)
 	for _, d := range list[:min(len(list), maxDepartures)] {
 		b = fields.AppendAddr(fields.Append(append(b, byte(d.State)), d.Name), d.Addr)
 		b = binary.AppendUvarint(binary.AppendUvarint(b, d.Life.Generation), d.Life.Boot)
@@ -147,21 +156,21 @@ func (n *Node) answerDepartures(now time.Duration, open, answer *swim.Frame) {
 	answer.State = entries.Append(answer.State, entries.Departures, b)
 }
 
-// allDepartures lists what this node has witnessed, and what it has learned from peers.
-func (n *Node) allDepartures() []Departure {
-	list := slices.Collect(maps.Values(n.departures.missed))
-	for m := range n.core.View().All() {
-		_, superseded := n.departures.missed[m.Name]
-		_, met := n.known[m.Name] // the table also keeps the goodbyes of processes that never answered
-		if (m.State == member.Dead || m.State == member.Left && met) && !superseded && m.Name != n.cfg.Name {
+// all lists what this node has witnessed, and what it has learned from peers.
+func (ds *departures) all(met map[string]knowledge) []Departure {
+	list := slices.Collect(maps.Values(ds.missed))
+	for m := range ds.view.All() {
+		_, superseded := ds.missed[m.Name]
+		_, answered := met[m.Name] // the table also keeps the goodbyes of processes that never answered
+		if (m.State == member.Dead || m.State == member.Left && answered) && !superseded && m.Name != ds.self {
 			list = append(list, Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since})
 		}
 	}
 	return list
 }
 
-// learnDepartures takes in the answer to a push-pull that this node has opened.
-func (n *Node) learnDepartures(now time.Duration, open, answer *swim.Frame) {
+// learn takes in the answer to a push-pull that this node has opened. It returns the members whose departure is new.
+func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names []string) {
 	request, asked := entries.Find(open.State, entries.Departures)
 	response, _ := entries.Find(answer.State, entries.Departures)
 	r, horizon := fields.Reader{B: response}, answer.From.Stamp.Boot
@@ -170,22 +179,23 @@ func (n *Node) learnDepartures(now time.Duration, open, answer *swim.Frame) {
 			horizon = min(horizon, told)
 		}
 		for i := 0; i < maxDepartures && len(r.B) > 0 && !r.Bad; i++ {
-			if d, ok := parseDeparture(&r, now); ok && !n.knowsLife(d.Name, d.Life) && !n.core.View().Get(d.Name).State.Live() {
+			if d, ok := parseDeparture(&r, now); ok && !ds.knowsLife(d.Name, d.Life) && !ds.view.Get(d.Name).State.Live() {
 				d.Addr = fields.WithZone(d.Addr, answer.From.Addr.Addr().Zone())
-				n.recordMissed(d)
+				names = ds.record(names, d)
 			}
 		}
 	}
 	if len(request) == 1 { // for all. Asking this peer again would not help, even if it has not answered
-		n.departures.horizon = min(n.departures.horizon, horizon)
+		ds.horizon = min(ds.horizon, horizon)
 	}
-	before := len(n.departures.unmet)
+	before := len(ds.unmet)
 	for i := range answer.Rows {
-		n.noteUnmet(&answer.Rows[i].Claim)
+		ds.noteUnmet(&answer.Rows[i].Claim)
 	}
-	if len(n.departures.unmet) > before {
-		n.departures.askNext = now + n.cfg.Protocol.ProbeTimeout // most are about to answer our first ping
+	if len(ds.unmet) > before {
+		ds.askNext = now + ds.askDelay // most are about to answer our first ping
 	}
+	return names
 }
 
 func parseDeparture(r *fields.Reader, now time.Duration) (d Departure, ok bool) {
@@ -197,25 +207,28 @@ func parseDeparture(r *fields.Reader, now time.Duration) (d Departure, ok bool) 
 		d.Name != "" && len(d.Name) <= member.MaxName && member.Printable(d.Name)
 }
 
-func (n *Node) recordMissed(d Departure) {
-	if _, has := n.departures.missed[d.Name]; has || len(n.departures.missed) < MaxMembers {
-		n.departures.missed[d.Name] = d
-		n.events = append(n.events, Event{Kind: Missed, Name: d.Name})
+// record stores a departure if there is room, and then appends its name.
+func (ds *departures) record(names []string, d Departure) []string {
+	if _, has := ds.missed[d.Name]; has || len(ds.missed) < MaxMembers {
+		ds.missed[d.Name] = d
+		names = append(names, d.Name)
 	}
+	return names
 }
 
-// supersedeMissed updates a missed departure when the table learns something newer: the member is back, or has said goodbye.
-func (n *Node) supersedeMissed(now time.Duration, m *member.Member) {
-	switch d, ok := n.departures.missed[m.Name]; {
+// supersede updates a missed departure when the table learns something newer: the member is back, or has said goodbye.
+func (ds *departures) supersede(now time.Duration, m *member.Member) (names []string) {
+	switch d, ok := ds.missed[m.Name]; {
 	case ok && m.State.Live():
-		delete(n.departures.missed, m.Name)
+		delete(ds.missed, m.Name)
 	case ok && m.State == member.Left && (m.Stamp.Life.Compare(d.Life) > 0 || m.Stamp.Life == d.Life && d.State == member.Dead):
-		n.recordMissed(Departure{m.Name, m.Addr, m.Stamp.Life, member.Left, now})
+		return ds.record(nil, Departure{m.Name, m.Addr, m.Stamp.Life, member.Left, now})
 	}
+	return nil
 }
 
-// forgetDepartures drops missed departures when the table would drop them, and unmet processes that have been met since.
-func (n *Node) forgetDepartures(now time.Duration) {
-	maps.DeleteFunc(n.departures.unmet, n.knowsLife)
-	maps.DeleteFunc(n.departures.missed, func(_ string, d Departure) bool { return now-d.Since >= tombstoneTTL })
+// expire drops missed departures when the table would drop them, and unmet processes that have been met since.
+func (ds *departures) expire(now time.Duration) {
+	maps.DeleteFunc(ds.unmet, ds.knowsLife)
+	maps.DeleteFunc(ds.missed, func(_ string, d Departure) bool { return now-d.Since >= tombstoneTTL })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/repair"
@@ -79,7 +80,7 @@ func TestAResponseHasTheLatestFailuresFirstAndIsBounded(t *testing.T) {
 		respond(n, 0, askForAll, list)
 	}
 	answer, _ := n.Frame(0, nil, &swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: claim(2)}, State: askForAll})
-	response, _ := node.EntryIn(answer.State, departuresEntry)
+	response, _ := entries.Find(answer.State, departuresEntry)
 	want := []byte{1, 1}
 	for i := range uint64(3000) {
 		want = appendDeparture(want, member.Dead, fmt.Sprint(member.Dead, "-", i), 1, i)
@@ -105,7 +106,7 @@ func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
 		var r swim.Ready
 		n.Ready(now, &r, nil)
 		for _, dial := range r.Dials {
-			if _, asks := node.EntryIn(dial.First.State, departuresEntry); asks {
+			if _, asks := entries.Find(dial.First.State, departuresEntry); asks {
 				requests++
 				n.Frame(now, &dial, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(1)}})
 			}

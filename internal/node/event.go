@@ -10,26 +10,27 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Kind is what has happened.
+// A Kind is the type of an event.
 type Kind uint8
 
+// The kinds of events, each with the fields that it sets besides Name.
 const (
-	Changed   Kind = iota + 1 // the state of a member. Change
-	Published                 // other values. Name
-	Status                    // ours, or that of a node that the program has named. Name, Quorum
-	Message                   // to all members. Name, Text
-	Pinged                    // somebody has answered a ping, or did not: for Node.Ping, among others. Ping
-	Conflict                  // somebody else says that it is a member, and on nekton's wire that it is us. Name, Rival
-	Rejected                  // what a member publishes or sends, and we cannot take in. Name, Err
-	Missed                    // a departure that this node has learned from a peer: see Node.Missed. Name
+	Changed   Kind = iota + 1 // a member's state has changed. Change, Left
+	Published                 // a member's metadata or version has changed
+	Status                    // the quorum status of this node, or of one that the application has named. Quorum
+	Message                   // a broadcast. Text
+	Pinged                    // the result of a ping, such as Node.Ping. Ping
+	Conflict                  // another process claims a member's name; on wire protocol v2, this node's name. Rival
+	Rejected                  // metadata or a broadcast was not accepted. Err
+	Missed                    // a departure that this node has learned from a peer: see Node.Missed
 )
 
-// An Event is something that has happened. Events come in order.
+// An Event is something that has happened. Events are reported in order.
 type Event struct {
 	Kind   Kind
 	Name   string
 	Change member.Change
-	Left   bool // if Change.Restarted: the process before has said goodbye
+	Left   bool // if Change.Restarted: the previous process has left gracefully
 	Quorum quorum.Change
 	Ping   *probe.Verdict
 	Rival  *member.Claim
@@ -37,29 +38,27 @@ type Event struct {
 	Err    error
 }
 
-// followCore follows what the core has found out since the last input. Values that came with it are taken in afterwards.
+// followCore applies the membership changes of the last input to the other parts. Call it before merging that input's metadata.
 func (n *Node) followCore(now time.Duration) {
 	for c := range n.core.Changes() {
 		n.followChange(now, c)
 	}
 }
 
-// followChange updates values and statuses when the core has found out something about a member.
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
-	n.supersedeMissed(now, &m)
+	n.emitMissed(n.departures.supersede(now, &m))
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed
 	}
-	if k, ok := n.known[m.Name]; ok && !m.State.Live() {
-		k.gone = true
-		n.known[m.Name] = k
+	if !m.State.Live() {
+		n.voting.Gone(m.Name)
 	}
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
 	if begins && !self {
 		n.holdEvents(m.Name)
-		n.order.joined = min(n.order.joined, now)
-		n.tellReturned(now, m.Name, c.Was != member.Unknown)
+		n.broadcasts.Joined(now)
+		n.voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
 	if begins {
@@ -67,11 +66,10 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	}
 }
 
-// emit tells the owner of an event, and quorum of members that come and go. What is about a member whose values are on
-// their way waits for them.
+// emit reports an event to the owner, and joins and departures to the quorum machine. The events of an arriving member are held back.
 func (n *Node) emit(now time.Duration, e Event) {
 	if e.Kind == Changed {
-		n.voting.recount = now // the member may be suspect, or have other voters than we
+		n.recountAt = now // the member may be suspect, or have another voter list
 	}
 	if held, arriving := n.heldEvents[e.Name]; arriving {
 		n.heldEvents[e.Name] = append(held, e)
@@ -94,60 +92,4 @@ func (n *Node) emit(now time.Duration, e Event) {
 	case !m.State.Live() && e.Change.Was.Live() && !n.Lives(id):
 		n.Quorum.HandlePeerLeft(now, id)
 	}
-}
-
-// isApart reports whether we list a peer, and cannot count on it on any wire. Either it does not list us, or it has been suspect for
-// the shortest time of a suspicion. If a cut is the cause, it may hold us dead by then, while we still wait for confirmations.
-func (n *Node) isApart(now time.Duration, id types.NodeId) (apart bool) {
-	for _, life := range []*Node{n, n.beside} {
-		if life != nil && life.lives(id) {
-			name := string(id) + life.cfg.Suffix
-			if end := life.core.View().ShortestDeadline(name); now < end && life.core.Lists(name) {
-				n.voting.recount = min(n.voting.recount, end)
-				return false
-			}
-			apart = true
-		}
-	}
-	return apart
-}
-
-// attendQuorum pings the siblings of lost peers that quorum asks for, and tells which statuses have
-// changed. asked says that there is something to send.
-func (n *Node) attendQuorum(now time.Duration) (asked bool) {
-	if is := n.open && n.core.Apart(); is || n.divided || now >= n.voting.recount {
-		n.divided = is
-		n.countVotes(now)
-	}
-	for _, sibling := range n.Quorum.TakeSiblings() {
-		if n.askSibling(now, sibling) || n.beside != nil && n.beside.askSibling(now, sibling) {
-			asked = true
-		} else {
-			n.Quorum.HandleSiblingAnswer(now, sibling, false)
-		}
-	}
-	for _, c := range n.Quorum.TakeChanges() {
-		n.events = append(n.events, Event{Kind: Status, Name: string(c.ID), Quorum: c})
-	}
-	return asked
-}
-
-// askSibling pings a node on this wire, unless we know of none.
-func (n *Node) askSibling(now time.Duration, id types.NodeId) bool {
-	if !n.open {
-		return false
-	}
-	m := n.core.View().Get(string(id) + n.cfg.Suffix)
-	if m.Addr.IsValid() {
-		n.core.Ping(now, probe.Peer{Name: m.Name, Addr: m.Addr})
-	}
-	return m.Addr.IsValid()
-}
-
-// handlePing takes the answer to a ping: for the quorum of failure domains, or for the program.
-func (n *Node) handlePing(now time.Duration, v probe.Verdict) {
-	m := n.core.View().Get(v.Member.Name)
-	moved := m.State.Live() && m.Addr != v.Member.Addr // since we have asked
-	n.Quorum.HandleSiblingAnswer(now, n.ID(v.Member.Name), v.Alive || moved)
-	n.events = append(n.events, Event{Kind: Pinged, Name: v.Member.Name, Ping: &v})
 }

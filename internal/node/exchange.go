@@ -28,33 +28,34 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	}
 	requested, out := n.values.Frame(now, view, dial, f, &answer)
 	n.applyValues(now, out)
-	if f.Kind != swim.FramePing { // its sender may be anybody: see hearPing
+	if f.Kind != swim.FramePing { // its sender may be anybody: see handlePing
 		n.readAccount(now, f)
 	}
 	switch f.Kind {
 	case swim.FrameOpen:
-		n.answerDepartures(now, f, &answer)
+		if !n.core.CutOff() { // it would have declared all members failed
+			n.departures.answer(now, f, &answer, n.known)
+		}
 		if n.isSoleVoter() && !view.Get(f.From.Name).State.Live() {
 			answer.Rows = []repair.Row{answer.From} // we accuse no member, but the peer has to know that we do not list it
 		}
 	case swim.FrameAnswer:
-		n.learnDepartures(now, &dial.First, f)
+		n.emitMissed(n.departures.learn(now, &dial.First, f))
 		if len(answer.Rows)+len(answer.State) == 0 {
 			answer.Kind = 0 // the peer lacks nothing
 		}
 	case swim.FramePing:
 		n.acceptIdle(now, f, &answer)
-		n.hearPing(now, f, &answer)
+		n.handlePing(now, f, &answer)
 	case swim.FrameAck:
 		n.openedIdle(now, dial, f)
-		n.hearAck(now, dial, f)
+		n.voting.HandleAck(now, view, dial.First.Seq, f.State)
 	}
 	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign
-		n.maybeAskDepartures(now, f.From.Name)
+		n.departures.maybeAsk(now, f.From.Name)
 	}
 	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // now the peer lists us
-		own := n.ownAccount()
-		answer.State = entries.Append(answer.State, entries.Account, own.append(nil))
+		answer.State = n.appendAccount(answer.State)
 	}
 	if answer.Kind != 0 {
 		n.values.Describe(&answer)
@@ -67,6 +68,21 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		n.core.Repairs().Again(now) // there may be more
 	}
 	return answer, requested || f.Kind == swim.FrameOpen
+}
+
+// handlePing handles the account and the proposal in a ping over TCP, if its sender is a listed process.
+func (n *Node) handlePing(now time.Duration, f, answer *swim.Frame) {
+	sender := n.core.View().Get(f.From.Name)
+	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
+		return
+	}
+	if body, ok := entries.Find(f.State, entries.Account); ok {
+		told := parseAccount(body, "")
+		n.learn(now, f.From.Name, &told)
+	}
+	if sender.State.Live() {
+		answer.State = append(answer.State, n.voting.HandlePing(now, n.core.View(), f.State)...)
+	}
 }
 
 // readAccount notes what the sender of a frame says about itself.
@@ -91,7 +107,7 @@ func (n *Node) Broken(now time.Duration, dial *swim.Dial, connRefused bool) {
 	if dial.First.Idle != 0 {
 		n.openedIdle(now, dial, &swim.Frame{})
 	}
-	n.endCall(now, dial.First.Seq, false)
+	n.voting.CallFailed(now, dial.First.Seq)
 	if dial.First.Kind == swim.FrameOpen && !n.memberlist {
 		n.values.PushPullFailed(now, n.core.View(), dial)
 	}

@@ -1,11 +1,15 @@
-// Package node is one whole member without I/O: the protocol (package swim), what each member
-// publishes (store), who has the majority (quorum), and messages of the program.
+// Package node is one whole member without I/O. A Node passes each input to the protocol core (package swim) and to the parts above
+// it, and carries their results to each other:
 //
-//	packet, frame, time ──▶ swim.Core ──changes──▶ quorum.Machine, store.Store ──▶ events
+//	packet, frame, time ──▶ swim.Core ──changes──▶ values      metadata (package store)
+//	                                               broadcast   the application's messages
+//	                                               voters      voter lists, for the count in package quorum
 //
-// Inputs take the time. After each of them the owner calls Ready, and does what it says. A Node
-// is not safe for concurrent use: its owner guards it with one lock. Bytes are parsed and written
-// without that lock, by a Wire, which has no state.
+// Each part is a package that takes the time and a view of the members, and returns what it wants done. On memberlist's wire protocol
+// they stay empty, and the owner handles metadata and messages itself.
+//
+// After each input the owner calls Ready, and does what it says. A Node is not safe for concurrent use: its owner guards it with one
+// lock. A Wire has no state, so bytes are parsed and written without that lock.
 package node
 
 import (
@@ -17,10 +21,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/values"
+	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
-	"github.com/nekton-go/nekton/swim/gossip"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 
@@ -29,7 +34,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Wire turns what nodes say into bytes, and back. It may be used concurrently.
+// A Wire encodes and decodes packets and frames. It may be used concurrently.
 type Wire interface {
 	swim.Wire
 	AppendPacket(b []byte, p *swim.Packet) []byte
@@ -39,60 +44,59 @@ type Wire interface {
 	ParseFrame(b []byte, f *swim.Frame) error
 }
 
-// Config is what a node is told.
+// Config has the settings of a node.
 type Config struct {
 	Name     string
 	Domain   string // its failure domain, for quorum
-	Release  string // of nekton, as others see it
+	Release  string // the version of nekton that it announces
 	Store    store.Config
-	Protocol swim.Config // Self, Rand and Wire are those of Open
+	Protocol swim.Config // Open sets Self, Rand and Wire
 
-	NoIdleStreams bool // none is kept with the neighbours on the ring
-	Parts         Part // what the owner supports, and the node announces with its own parts
+	NoIdleStreams bool // keep no idle connections with the neighbors on the ring
+	Parts         Part // features of the owner, which the node announces with its own
 
-	// On memberlist's wire:
-	Suffix   string  // what follows the program's id in the names of members
-	Meta     []byte  // what we say about ourselves
-	Versions [6]byte // of memberlist's protocol and of the program's: lowest, highest, spoken; zero: memberlist's alone
+	// On memberlist's wire protocol:
+	Suffix   string  // follows the application's ID in the names of members
+	Meta     []byte  // this node's metadata
+	Versions [6]byte // lowest, highest and current version of memberlist's protocol and of the application's; zero: memberlist's default
 }
 
-// A Node is one member. Values, voters and statuses outlive Close, and may be changed before
-// Open.
+// A Node is one member. Metadata, voters and statuses outlive Close, and may be changed before Open.
 type Node struct {
 	Quorum *quorum.Machine
 	Values *store.Store
 
-	cfg        Config
-	beside     *Node      // ours on the other wire, or nil
-	core       *swim.Core // nil before the first Open
-	open       bool       // between Open and Close
-	memberlist bool       // we speak memberlist's wire, on which values and messages are the program's business
-	rng        *rand.Rand
-	wire       Wire
+	cfg       Config
+	beside    *Node // this process on the other wire protocol, or nil
+	voting    *voters.Voting
+	recountAt time.Duration // when to count the votes again
+	wasApart  bool          // at the last count, some members did not list this node
+	waiting   bool          // see Waiting
+	events    []Event
+	run
+}
+
+// A run is the state of one membership, which Open replaces as a whole.
+type run struct {
+	open       bool // until Close
+	core       *swim.Core
 	values     *values.Replicator
-	messages   *gossip.Queue[*message] // of the program, to all
-	own        []*message              // ours among them, from the oldest that is still to be sent
-	seen       map[uint64]time.Duration
-	sent       uint64 // number of our latest message
-	order      order
+	broadcasts *broadcast.Broadcaster
 	departures departures
-	idle       map[int]idleStream   // by the place of the other side: see neighbour
-	idleDue    time.Duration        // when to look whether the next members are still the same
-	heldEvents map[string][]Event   // of the members that are arriving
-	goodbyes   map[string]goodbye   // of the last seconds, by member
-	known      map[string]knowledge // what members have said of themselves
-	brief      []byte               // what each ack says of us
-	meetings   []uint32             // numbers of the pings since the last Ready that named a life
-	voting     voting
-	longest    int           // piece that fits into a packet of ours. Bytes
-	waiting    bool          // the owner has messages of the program
-	crowded    bool          // a packet had no room for all messages, or they cannot wait
-	divided    bool          // some members do not list us
-	valuesNext bool          // values come first in the next packet, and not messages
-	sweep      time.Duration // when to look for values that nobody needs
-	lastInput  time.Duration // when this process last did something: see noteInput
-	readsOld   time.Duration // until when messages that we read may be old
-	events     []Event
+	idle       map[int]idleStream   // by slot
+	idleDue    time.Duration        // when to check whether the successors have changed
+	known      map[string]knowledge // by member
+	goodbyes   map[string]goodbye
+	heldEvents map[string][]Event // of the members that are arriving
+	sweepAt    time.Duration
+
+	rng          *rand.Rand
+	wire         Wire
+	memberlist   bool     // wire is memberlist's protocol
+	room         int      // see Room
+	briefAccount []byte   // the payload of most acks
+	firstPings   []uint32 // numbers of the pings since the last Ready that have named a life
+	valuesFirst  bool     // metadata came before broadcasts in the last packet
 }
 
 // New makes a node that is no member yet.
@@ -107,62 +111,60 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Quorum: machine, Values: s, cfg: cfg}, nil
+	return &Node{Quorum: machine, Values: s, cfg: cfg, voting: voters.New(cfg.Name)}, nil
 }
 
-// Beside returns another node of ours, for a life on the other wire at the same time. Both share
-// values and statuses, and so one lock. A peer is alive while it is on either wire.
+// Beside returns another node of ours, which runs on the other wire protocol at the same time. Both share
+// metadata and statuses, and so one lock. A peer is alive while it is alive on either protocol.
 func (n *Node) Beside(cfg Config) *Node {
-	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n}
+	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n, voting: voters.New(cfg.Name)}
 	return n.beside
 }
 
 // Lives reports whether a peer is alive, on this wire or on the one beside it.
 func (n *Node) Lives(id types.NodeId) bool {
-	return n.lives(id) || n.beside != nil && n.beside.lives(id)
+	return n.listsAlive(id) || n.beside != nil && n.beside.listsAlive(id)
 }
 
-func (n *Node) lives(id types.NodeId) bool {
+func (n *Node) listsAlive(id types.NodeId) bool {
 	return n.open && n.core.View().Get(string(id)+n.cfg.Suffix).State.Live()
 }
 
-// ID is how the program knows a member.
+// ID returns the application's name for a member.
 func (n *Node) ID(name string) types.NodeId {
 	return types.NodeId(strings.TrimSuffix(name, n.cfg.Suffix))
 }
 
-// Open makes the node a member that knows nobody else.
+// Open makes the node a member that knows no other.
 func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wire Wire, rng *rand.Rand) {
 	cfg := n.cfg.Protocol
 	cfg.Self = member.Claim{Name: n.cfg.Name, Addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), Long: addr.Addr().Is4In6(),
 		Stamp: member.Stamp{Life: life}, Meta: n.cfg.Meta}
 	cfg.Wire, cfg.Rand = wire, rng
-	if cfg.Self.Versions = n.cfg.Versions; wire.Memberlist() && cfg.Self.Versions == [6]byte{} {
-		cfg.Self.Versions = [6]byte{1, 5, 2} // what memberlist's members say of themselves
+	cfg.Self.Versions = n.cfg.Versions
+	if wire.Memberlist() && cfg.Self.Versions == [6]byte{} {
+		cfg.Self.Versions = [6]byte{1, 5, 2}
 	}
-	n.core, n.rng, n.wire, n.memberlist, n.open = swim.New(cfg), rng, wire, wire.Memberlist(), true
-	n.values = values.New(cfg, n.Values)
-	n.messages = gossip.NewQueue[*message](2*cfg.RetransmitMult, cfg.GossipNodes) // nothing repairs a message whose copies are all lost
-	n.messages.Together = cfg.GossipNodes > 0
-	n.order, n.own = order{sequences: map[uint64]*sequence{}, joined: member.Never}, nil
-	n.seen = map[uint64]time.Duration{}
-	n.goodbyes, n.known = map[string]goodbye{}, map[string]knowledge{}
-	n.heldEvents = nil
-	n.departures = departures{missed: map[string]Departure{}, horizon: life.Boot}
-	n.longest = cfg.Budget - wire.PacketSize(&swim.Packet{From: n.cfg.Name}) - entries.PieceOverhead
-	n.voting = n.voting.begin()
-	n.sweep, n.lastInput = now+sweepInterval, now
-	n.brief = (&account{parts: n.parts()}).appendBrief(nil)
-	n.idle, n.idleDue = map[int]idleStream{}, now+cfg.ProbeInterval // others hear of us with our values first
+	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
+	n.run = run{
+		open: true, core: core, values: values.New(cfg, n.Values), broadcasts: broadcast.New(cfg, room-entries.PieceOverhead),
+		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
+			horizon: life.Boot},
+		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata
+		known: map[string]knowledge{}, goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval,
+		rng: rng, wire: wire, memberlist: wire.Memberlist(), room: room,
+	}
+	n.briefAccount = (&account{parts: n.parts()}).appendBrief(nil)
+	n.voting.Open(rng)
+	self := core.View().Self()
 	if !n.memberlist {
-		self := n.core.View().Self()
-		n.applyValues(now, n.values.Begin(now, n.core.View(), &self, false))
+		n.applyValues(now, n.values.Begin(now, core.View(), &self, false))
 	}
 	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
-	n.followChange(now, member.Change{Member: n.core.View().Self(), News: true})
+	n.followChange(now, member.Change{Member: core.View().Self(), News: true})
 }
 
-// Close ends the membership. left says that the node has said goodbye.
+// Close ends the membership. left says that the node has left gracefully.
 func (n *Node) Close(now time.Duration, left bool) {
 	if left {
 		n.Quorum.HandleEvent(now, types.SELF_LEAVE)
@@ -170,7 +172,7 @@ func (n *Node) Close(now time.Duration, left bool) {
 	n.open = false
 }
 
-// Protocol has the settings of the core, as the program has given them.
+// Protocol returns the settings of the core, as they were given to New.
 func (n *Node) Protocol() swim.Config { return n.cfg.Protocol }
 
 // IsOpen reports whether the node is a member.
@@ -179,23 +181,12 @@ func (n *Node) IsOpen() bool { return n.open }
 // Core is the protocol. It is nil before the first Open, and can still be read after Close.
 func (n *Node) Core() *swim.Core { return n.core }
 
-// Join says where others may be.
+// Join gives the addresses of the seeds.
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	if n.open {
 		addrs = slices.Clone(addrs)
 		slices.SortFunc(addrs, netip.AddrPort.Compare)
 		n.core.Join(now, slices.Compact(addrs))
-	}
-}
-
-// SetVoters says which members the program knows, and which of them count for quorum.
-func (n *Node) SetVoters(now time.Duration, voters map[types.NodeId]types.NodeUpdate) {
-	added := n.Quorum.UpdateCluster(now, voters)
-	n.voting.recount = now
-	for _, id := range added {
-		if n.Lives(id) {
-			n.Quorum.HandlePeerAlive(now, id)
-		}
 	}
 }
 
@@ -205,22 +196,18 @@ func (n *Node) Tick(now, wall time.Duration) {
 	if !n.open {
 		return
 	}
-	n.noteInput(now)
 	n.core.Tick(now, wall)
-	if now >= n.sweep && !n.memberlist {
-		n.sweep = now + sweepInterval
-		n.forgetGone(now)
-		n.forgetMessages(now)
-		n.forgetSequences(now)
-		n.forgetDepartures(now)
+	if now >= n.sweepAt && !n.memberlist {
+		n.sweepAt = now + sweepInterval
+		n.sweep(now)
 	}
 }
 
 // sweepInterval is how often expired state is dropped. It is long, because that looks at all members.
 const sweepInterval = 10 * time.Second
 
-// forgetGone drops what is no longer needed of members that are gone. Voters keep their metadata.
-func (n *Node) forgetGone(now time.Duration) {
+// sweep drops expired state. Voters keep their metadata when they are gone.
+func (n *Node) sweep(now time.Duration) {
 	view := n.core.View()
 	for _, id := range n.values.Forget(now, view, func(id types.NodeId) bool { _, named := n.Quorum.Node(id); return named }) {
 		n.events = append(n.events, Event{Kind: Published, Name: string(id)})
@@ -228,41 +215,47 @@ func (n *Node) forgetGone(now time.Duration) {
 	maps.DeleteFunc(n.goodbyes, func(_ string, g goodbye) bool { return now-g.since >= sweepInterval })
 	if len(n.known) >= view.Len() { // otherwise few of them are forgotten members, or none
 		maps.DeleteFunc(n.known, func(name string, _ knowledge) bool { return view.Get(name).State == member.Unknown })
+		n.voting.Forget(view)
 	}
+	n.broadcasts.Forget(now, view)
+	n.departures.expire(now)
 }
 
-// Waiting says whether the owner has messages of the program, which it adds to packets itself.
+// Waiting says whether the owner has messages of the application, which it adds to packets itself.
 func (n *Node) Waiting(so bool) { n.waiting = so }
 
-// Ready moves what there is to do since the last call into r, and returns what has happened. The
-// memory of events is used again.
+// Ready moves what the owner has to do into r, and returns the events since the last call. It reuses the memory of events.
 func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
-	if !n.open {
-		*r = swim.Ready{Next: member.Never}
+	if n.open {
+		n.collect(now, r)
 	} else {
-		n.ready(now, r)
+		*r = swim.Ready{Next: member.Never}
 	}
-	if n.attendQuorum(now) {
-		r.Next = now // there are pings to send
+	if pinged := n.updateQuorum(now); pinged {
+		r.Next = now
 	}
 	if at, ok := n.Quorum.NextDeadline(); ok {
 		r.Next = min(r.Next, at)
 	}
-	r.Next = min(r.Next, n.voting.recount)
+	r.Next = min(r.Next, n.recountAt)
 	events, n.events = n.events, swim.Reuse(events)
 	return events
 }
 
-func (n *Node) ready(now time.Duration, r *swim.Ready) {
-	if n.messages.Len() > 0 && (n.core.View().Others() == 0 || n.isBehind(now)) {
-		n.messages.Clear() // they are not for those who come later
-		n.own = nil
+// collect fills r with what the core and the other parts want done.
+func (n *Node) collect(now time.Duration, r *swim.Ready) {
+	view := n.core.View()
+	if n.broadcasts.WantsRounds() && (view.Others() == 0 || n.isStale(now)) {
+		n.broadcasts.DropRumors() // they are not for members that join later
 	}
 	n.followCore(now)
-	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.messages.Len() > 0, r)
-	r.Next = min(r.Next, n.endArrivals(now), n.handleMessages(now), n.continueRounds(now, r))
+	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(), r)
+	r.Next = min(r.Next, n.endArrivals(now))
+	out, next := n.broadcasts.Deliver(now, view)
+	n.applyBroadcasts(now, out)
+	r.Next = min(r.Next, next, n.callVoters(now, r))
 	n.openIdle(now, r)
-	n.sendDepartureRequest(r)
+	n.requestDepartures(r)
 	for i := range r.Dials {
 		n.introduce(&r.Dials[i].First)
 	}
@@ -270,26 +263,33 @@ func (n *Node) ready(now time.Duration, r *swim.Ready) {
 		n.events = append(n.events, Event{Kind: Conflict, Name: c.Name, Rival: &c})
 	}
 	for _, v := range r.Pings {
-		n.handlePing(now, v)
+		n.handleVerdict(now, v)
 	}
-	kept := 0
+	n.finishPackets(now, r)
+}
+
+// finishPackets fills the core's packets, and drops those that stay empty.
+func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
+	kept, hurry := 0, false
 	for i := range r.Packets {
 		p := &r.Packets[i]
-		if n.fillPacket(now, p); n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
-			if kept < i { // a copy would share the memory of its claims, which the core uses again
+		if !n.memberlist {
+			hurry = n.fillPacket(now, p) || hurry
+		}
+		if n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
+			if kept < i { // swap, because a copy would share the memory of its claims, which the core reuses
 				r.Packets[kept], *p = *p, r.Packets[kept]
 			}
 			kept++
 		}
 	}
-	r.Packets, n.meetings = r.Packets[:kept], n.meetings[:0]
-	if n.crowded {
-		n.crowded = false
+	r.Packets, n.firstPings = r.Packets[:kept], n.firstPings[:0]
+	if hurry {
 		r.Next = min(r.Next, n.core.Hurry(now))
 	}
 }
 
-// Ping asks whether somebody is at an address. An event has the answer.
+// Ping probes the member of that name at an address. An event of kind Pinged has the result.
 func (n *Node) Ping(now time.Duration, name string, addr netip.AddrPort) error {
 	if !n.open {
 		return fmt.Errorf("node %q is not running", n.cfg.Name)

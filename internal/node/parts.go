@@ -6,29 +6,28 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A Part is something that nekton's own wire did not have in its first release. A member says which parts it
-// knows with each ack, and on streams. Whatever nodes of the first release would refuse is sent only to members
-// that know it.
+// A Part is an optional feature of wire protocol v2. A member announces its features in every ack. Anything that an older version
+// would reject is sent only to members that have announced the feature.
 type Part uint64
 
-// Each part is a bit. A number is never used again.
+// Each feature is a bit, which is never reused.
 const (
-	idleStreams Part = 1 << iota // keeps idle streams with its neighbours on the ring: see idle.go
-	_                            // no member has ever said it
-	tellsVoters                  // it tells its list of voters, and follows when they change: see voters.go
-
+	idleStreams  Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
+	tellsVoters  Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
 	KeptRequests Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
-	farStreams   Part = 1 << 5 // it accepts idle connections from more than the two preceding members: see idle.go
+	farStreams   Part = 1 << 5 // it accepts idle connections from more than the two preceding members
 )
 
-// ours has all parts that this release knows.
+// ours has the features of this version.
 const ours = idleStreams | tellsVoters | farStreams
 
-// parts are those that this node knows, with its settings.
+// parts returns the features that this node announces.
 func (n *Node) parts() Part {
 	if !n.keepsIdle() {
 		return n.cfg.Parts | ours&^(idleStreams|farStreams)
@@ -36,13 +35,13 @@ func (n *Node) parts() Part {
 	return n.cfg.Parts | ours
 }
 
-// Knows reports whether a member knows a part. It is false until the member has answered us.
+// Knows reports whether a member has announced a feature. It is false until the member has answered a ping.
 func (n *Node) Knows(name string, part Part) bool {
 	k := n.known[name]
 	return part&^k.parts == 0 && n.open && k.life == n.core.View().Get(name).Stamp.Life
 }
 
-// Release is the release of nekton that a member runs; empty if it does not tell, or has not told yet.
+// Release returns the version of nekton that a member runs, or "" if it has announced none.
 func (n *Node) Release(name string) string {
 	if name == n.cfg.Name {
 		return n.cfg.Release
@@ -53,49 +52,49 @@ func (n *Node) Release(name string) string {
 	return ""
 }
 
-// What a member has said of itself holds until it restarts.
+// knowledge is what one process of a member has announced.
 type knowledge struct {
 	life    member.Life
 	parts   Part
 	release string
-	told    bool          // it has told its voters, or was asked for them
-	toldAt  time.Duration // when it last told them
-	voters  ballot        // 0: it has none, or does not tell
-	gone    bool          // it was dead since it told them
-	differs time.Duration // since when that is another one than ours
 }
 
-// An account is what a member says of itself with an answer. In packets it is the payload of an ack, and on streams an entry of
-// the State. Most acks have only the parts. Those to a ping that names a life, as the first ping of each member does, have all, and so
-// do streams.
+// An account is what a member says about itself: the payload of an ack over UDP, or an entry over TCP. Most acks have only the
+// features. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does.
 //
 //	parts │ count │ address │ address … │ kind │ field │ kind │ field …
 type account struct {
-	parts   Part
-	addrs   []netip.AddrPort // where else it may be
-	release string
-	told    bool // it has what follows, too
-	life    uint32
-	voters  ballot
-	asks    uint32      // the number of a ping that goes with the ack
-	whom    member.Life // the process that it is for
+	parts    Part
+	addrs    []netip.AddrPort // the member's additional addresses
+	release  string
+	isFull   bool   // life and voters are set
+	life     uint32 // see swim.Mark
+	voters   voters.Version
+	pingSeq  uint32      // if not 0, the ack also carries a ping with this number
+	pingLife member.Life // the process that the ping is for
 }
 
 // Kinds of fields. Each field has its length before it, so readers skip kinds that they do not know. The text of a member is
 // shorter than maxField.
 const (
 	releaseField = 1
-	votersField  = 2 // life 4 │ number 4 │ mark 8
-	pingField    = 3 // seq 4 │ life: the sender asks, too
+	votersField  = 2 // life 4 │ number 4 │ hash 8
+	pingField    = 3 // seq 4 │ life
 
 	maxField = 64 // bytes
 )
 
-// ownAccount is what we say of ourselves.
+// ownAccount returns this node's full account.
 func (n *Node) ownAccount() account {
 	view := n.core.View()
-	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, told: true,
-		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.ballot}
+	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, isFull: true,
+		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.Version()}
+}
+
+// appendAccount appends this node's account to the state of a frame.
+func (n *Node) appendAccount(state []byte) []byte {
+	own := n.ownAccount()
+	return entries.Append(state, entries.Account, own.append(nil))
 }
 
 // appendBrief appends what each ack has.
@@ -109,20 +108,20 @@ func (a *account) append(b []byte) []byte {
 	if a.release != "" {
 		b = fields.Append(append(b, releaseField), a.release)
 	}
-	if a.told {
+	if a.isFull {
 		b = binary.BigEndian.AppendUint32(append(b, votersField, 16), a.life)
-		b = binary.BigEndian.AppendUint32(b, a.voters.number)
-		b = binary.BigEndian.AppendUint64(b, a.voters.mark)
+		b = binary.BigEndian.AppendUint32(b, a.voters.Number)
+		b = binary.BigEndian.AppendUint64(b, a.voters.Hash)
 	}
-	if a.asks != 0 {
-		ping := binary.BigEndian.AppendUint32(nil, a.asks)
-		ping = binary.AppendUvarint(binary.AppendUvarint(ping, a.whom.Generation), a.whom.Boot)
+	if a.pingSeq != 0 {
+		ping := binary.BigEndian.AppendUint32(nil, a.pingSeq)
+		ping = binary.AppendUvarint(binary.AppendUvarint(ping, a.pingLife.Generation), a.pingLife.Boot)
 		b = fields.Append(append(b, pingField), ping)
 	}
 	return b
 }
 
-// parseAccount reads it, as far as it makes sense. Link-local addresses get the zone in which they came.
+// parseAccount reads an account, as far as it is well formed. Link-local addresses get the zone in which they came.
 func parseAccount(b []byte, zone string) (a account) {
 	r := fields.Reader{B: b}
 	a.parts = Part(r.Number())
@@ -140,52 +139,38 @@ func parseAccount(b []byte, zone string) (a account) {
 			}
 		case votersField:
 			r := fields.Reader{B: []byte(field)}
-			a.life, a.voters = r.Uint32(), ballot{r.Uint32(), r.Uint64()}
-			a.told = !r.Bad
+			a.life, a.voters = r.Uint32(), voters.Version{Number: r.Uint32(), Hash: r.Uint64()}
+			a.isFull = !r.Bad
 		case pingField:
 			r := fields.Reader{B: []byte(field)}
 			seq, life := r.Uint32(), member.Life{Generation: r.Number(), Boot: r.Number()}
 			if !r.Bad {
-				a.asks, a.whom = seq, life
+				a.pingSeq, a.pingLife = seq, life
 			}
 		}
 	}
 	return a
 }
 
-// learn notes what a member has said of itself.
+// learn notes what a member has said about itself.
 func (n *Node) learn(now time.Duration, name string, a *account) {
 	m := n.core.View().Get(name)
-	if m.State == member.Unknown || a.told && a.life != swim.Mark(name, m.Stamp.Life) { // another process has the name by now
+	if m.State == member.Unknown || a.isFull && a.life != swim.Mark(name, m.Stamp.Life) { // another process has the name by now
 		return
 	}
-	k, before := n.known[name]
-	first := k.life != m.Stamp.Life
-	if first {
-		k = knowledge{life: m.Stamp.Life, differs: member.Never}
-		n.voting.recount = now
+	k := n.known[name]
+	if k.life != m.Stamp.Life {
+		k = knowledge{life: m.Stamp.Life}
 	}
-	news := a.release != "" && a.release != k.release
-	if k.parts = a.parts; news {
+	k.parts = a.parts
+	if a.release != "" && a.release != k.release {
 		k.release = a.release
-	}
-	if a.told {
-		k.toldAt = now
-	}
-	if a.told && (!k.told || a.voters.number > k.voters.number) { // streams may overtake each other
-		k.told, n.voting.recount = true, now
-		k.compare(now, n.voting.mark, n.voting.mark, a.voters.mark)
-		k.voters, k.gone = a.voters, false
-		n.voting.noteMark(k.voters.mark)
-	} else if !k.told && a.parts&tellsVoters != 0 { // somebody else has vouched for it, and has not said this
-		k.told = true
-		n.beginRound(&round{waits: []string{name}})
-	}
-	if n.known[name] = k; first {
-		differs := a.told && a.voters.mark != n.voting.mark // it may have met us long before
-		n.tellReturned(now, name, before || differs)
-	}
-	if news {
 		n.emit(now, Event{Kind: Published, Name: name})
 	}
+	n.known[name] = k
+	var announced *voters.Version
+	if a.isFull {
+		announced = &a.voters
+	}
+	n.voting.Learn(now, &m, a.parts&tellsVoters != 0, announced)
 }

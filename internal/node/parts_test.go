@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -135,7 +136,7 @@ func TestWhoIsSlowToIntroduceItselfHearsOfNewVoters(t *testing.T) {
 		var r swim.Ready
 		n.Ready(time.Second, &r, nil)
 		for _, d := range r.Dials {
-			_, ok := node.EntryIn(d.First.State, 3)
+			_, ok := entries.Find(d.First.State, 3)
 			told = told || ok
 		}
 		return told

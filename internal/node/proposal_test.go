@@ -1,13 +1,15 @@
 package node
 
 import (
-	"errors"
+	"encoding/binary"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -62,53 +64,23 @@ func TestOnlyAListedLiveMemberChangesVoters(t *testing.T) {
 		"a host that uses the node's own ID": {peerRow("a"), false},
 	} {
 		n := openVoter(t, "b", "c")
-		sendPing(n, 0, test.from, (&proposal{kind: promises, turn: turn{1, 1}, round: 1}).entry())
-		ack := sendPing(n, 0, test.from, (&proposal{kind: ends, turn: turn{1, 1}, round: 2, names: []string{"a"}}).entry())
-		if _, answered := proposalIn(ack); answered != test.follows || slices.Equal(n.VoterList(), []string{"a"}) != test.follows {
+		sendPing(n, 0, test.from, proposal(promise, 1, 1))
+		ack := sendPing(n, 0, test.from, proposal(finish, 1, 2, "a"))
+		_, answered := entries.Find(ack, entries.Proposal)
+		if answered != test.follows || slices.Equal(n.VoterList(), []string{"a"}) != test.follows {
 			t.Errorf("%s: answered %v, voters %v", name, answered, n.VoterList())
 		}
 	}
 }
 
-// runChange runs a change to its end, with peer b if that is not nil.
-func runChange(t *testing.T, n, b *Node, now time.Duration, names ...string) error {
-	c := n.ChangeVoters(now, names)
-	for range 100 {
-		var r swim.Ready
-		n.Ready(now, &r, nil)
-		if c.Done {
-			return c.Err
-		}
-		for _, d := range r.Dials {
-			if p, ok := proposalIn(d.First.State); ok {
-				reply := b.consider(now, &p)
-				n.Frame(now, &d, &swim.Frame{Kind: swim.FrameAck, From: peerRow("b"), Seq: d.First.Seq, State: reply.entry()})
-			}
-		}
+// proposal encodes the entry of that name as docs/wire-v2.md has it.
+func proposal(kind byte, term, round uint32, names ...string) []byte {
+	b := binary.BigEndian.AppendUint32([]byte{kind}, term)
+	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, 1), round)
+	for _, name := range names {
+		b = fields.Append(b, name)
 	}
-	t.Fatal("the change does not end")
-	return nil
+	return entries.Append(nil, entries.Proposal, b)
 }
 
-// Whatever term and round a member has sent, a change ends, and works again once the promise has expired.
-func TestNoTermWedgesAChange(t *testing.T) {
-	for _, term := range []uint32{0, 1 << 31, lastTerm - 2, lastTerm - 1, lastTerm} {
-		for _, peers := range [][]string{nil, {"b"}} {
-			a, b := openVoter(t, peers...), openVoter(t)
-			b.Vote(0, a.VoterList())
-			target := a
-			if peers != nil {
-				target = b
-			}
-			target.consider(0, &proposal{kind: promises, turn: turn{term, 1}, round: lastTerm})
-			if err := runChange(t, a, b, 0, "a"); !errors.Is(err, ErrTwoChanges) {
-				t.Errorf("term %d, peers %v, during the promise: %v", term, peers, err)
-			}
-			for i := range time.Duration(4) {
-				if err := runChange(t, a, b, (i+1)*promiseTime, "a"); err != nil {
-					t.Errorf("term %d, peers %v, change %d after the promise: %v", term, peers, i, err)
-				}
-			}
-		}
-	}
-}
+const promise, finish = 1, 3 // kinds of proposals

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	healInterval = 6 * time.Second  // in which all members together look for one that they have lost
-	tombstoneTTL = 24 * time.Hour   // how long the dead are remembered, and looked for
-	MaxMembers   = swim.MaxRows / 2 // that are listed; a table has as many dead, at most
-	maxPacket    = 1400             // bytes, which fit one frame of Ethernet with headers and a tunnel around them
+	MaxMembers   = swim.MaxRows / 2 // live members; the table also keeps up to as many that are gone
+	healInterval = 6 * time.Second  // between two attempts of the whole cluster to reconnect to failed members
+	tombstoneTTL = 24 * time.Hour   // how long failed members are remembered
+	maxPacket    = 1400             // bytes, which fit one Ethernet frame with the headers of a tunnel
 )
 
-// Protocol returns the settings of the core: the intervals of a program, and what suits all programs.
+// Protocol returns the settings of the core for an application's intervals.
 func Protocol(i types.GossipIntervals) swim.Config {
 	return swim.Config{
 		ProbeInterval: i.ProbeInterval, ProbeTimeout: i.ProbeTimeout, SuspicionMult: i.SuspicionMult, IndirectProbes: 3,

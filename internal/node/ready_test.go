@@ -29,7 +29,7 @@ func TestEachPacketHasClaimsOfItsOwn(t *testing.T) {
 			n.Waiting(true)
 			n.Ready(now, &r, nil)
 			n.Waiting(false)
-			n.Core().News()
+			n.News()
 			n.Tick(now, now)
 		}
 		for i := range 8 {

@@ -1,4 +1,4 @@
-package node
+package voters
 
 import (
 	"slices"
@@ -38,7 +38,7 @@ func TestTwoListsThatDifferByOneNameNeverBothHaveAMajority(t *testing.T) {
 						lists[voter] = other
 					}
 				}
-				if len(list) > 0 && hasMajority(lists, list) && hasMajority(lists, longer) {
+				if len(list) > 0 && isHeldByQuorum(lists, list) && isHeldByQuorum(lists, longer) {
 					t.Fatalf("%v and %v both have a majority: %v", list, longer, lists)
 				}
 			}

@@ -1,7 +1,6 @@
-package node
+package broadcast
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"time"
@@ -16,12 +15,12 @@ const (
 	countBits = 20
 	countMask = 1<<countBits - 1
 
-	longestGap = time.Second            // how long a message waits for its predecessors
-	firstGap   = 250 * time.Millisecond // the same for the first message from a process, after backlogTime: there may be none to come
-	maxHeld    = 1 << 12                // how many messages are held at a time
+	gapTimeout   = time.Second            // how long a message waits for its predecessors
+	firstTimeout = 250 * time.Millisecond // the same for the first message from a process, after backlogTime: there may be none to come
+	maxHeld      = 1 << 12                // how many messages are held at a time
 
-	// backlogTime is how long after joining a node may still receive messages that were sent before: see forgetMessages.
-	backlogTime = 2 * sweepInterval
+	// backlogTime is how long after joining a node may still receive messages that were sent before: see rumors.expire.
+	backlogTime = 2 * rumorTTL
 )
 
 // An order holds back the messages that have arrived too early.
@@ -39,20 +38,19 @@ type sequence struct {
 }
 
 type heldMessage struct {
-	sender   string
+	Message
 	sequence *sequence
 	number   uint64
-	piece    []byte
 	until    time.Duration
 }
 
-// noneYet is the number before that of the first message that a member sends in a life.
-func noneYet(m member.Member) uint64 {
+// firstNumber returns the number at which the count of a process begins. Its first message has the next one.
+func firstNumber(m member.Member) uint64 {
 	return member.Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, countBits) &^ countMask
 }
 
-// next is the number after another one.
-func next(number uint64) uint64 { return number&^countMask | (number+1)&countMask }
+// nextNumber returns the number after another one.
+func nextNumber(number uint64) uint64 { return number&^countMask | (number+1)&countMask }
 
 // steps is how far a number is after another one of the same sequence. It is negative if it is before that.
 func steps(from, to uint64) int {
@@ -76,61 +74,54 @@ func (s *sequence) isDue(number uint64) bool {
 // expectsBacklog reports whether this node has joined so recently that messages from before may still arrive.
 func (o *order) expectsBacklog(now time.Duration) bool { return now-o.joined < backlogTime }
 
-// predatesUs reports whether a member may have sent messages before this node started. One that is not listed may have.
-func (n *Node) predatesUs(name string) bool {
-	view := n.core.View()
-	return startedBefore(view.Get(name).Stamp.Boot, view.Self().Stamp.Boot)
-}
-
-// startedBefore reports whether one process started more than a second before another, by their boots.
-func startedBefore(a, b uint64) bool {
+// StartedBefore reports whether one process started more than a second before another, by their boots.
+func StartedBefore(a, b uint64) bool {
 	const second = 1000 << 8 // see member.NewLife
 	return a < b && b-a > second
 }
 
-// holdMessage queues a message for delivery in order.
-func (n *Node) holdMessage(now time.Duration, sender string, number uint64, piece []byte) {
-	key, wait := sequenceKey(sender, number), longestGap
-	s := n.order.sequences[key]
+// hold queues a message for delivery in order. It returns false if the message has no place in an order.
+func (o *order) hold(now time.Duration, view member.View, m Message, number uint64) (held bool) {
+	key, wait := sequenceKey(m.From, number), gapTimeout
+	s := o.sequences[key]
 	if s == nil {
-		m := n.core.View().Get(sender)
 		// The first release uses random numbers. They match neither the listed life nor, as a rule, the count of a new process.
-		if m.State.Live() && number&^countMask != noneYet(m) && number&countMask > maxMessages {
-			n.deliverMessage(now, piece)
-			return
+		if from := view.Get(m.From); from.State.Live() && number&^countMask != firstNumber(from) && number&countMask > maxRumors {
+			return false
 		}
 		s = &sequence{}
-		n.order.sequences[key] = s
-		if !n.order.expectsBacklog(now) {
-			wait = firstGap
+		o.sequences[key] = s
+		if !o.expectsBacklog(now) {
+			wait = firstTimeout
 		}
 	}
 	s.heard = now
-	n.order.held = append(n.order.held, heldMessage{sender, s, number, bytes.Clone(piece), now + wait})
+	o.held = append(o.held, heldMessage{m, s, number, now + wait})
+	return true
 }
 
-// handleMessages delivers all messages that are due or overdue. It returns when to call it again.
+// appendDue appends the messages that are due or overdue. It returns when to call it again.
 //
 // A message that arrives after a successor was delivered is delivered late, with one exception. A node that has just joined still
 // receives stray copies of what older members sent before. It is not owed those, and skips them to keep the order.
-func (n *Node) handleMessages(now time.Duration) (again time.Duration) {
-	o := &n.order
+func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_ []Message, again time.Duration) {
 	for {
 		i := slices.IndexFunc(o.held, func(h heldMessage) bool { return h.sequence.isDue(h.number) })
 		if i < 0 {
-			if i, again = o.overdue(now); i < 0 {
-				return again
-			}
+			i, again = o.overdue(now)
+		}
+		if i < 0 {
+			return due, again
 		}
 		h, s := o.held[i], o.held[i].sequence
 		o.held = slices.Delete(o.held, i, i+1)
 		switch {
 		case !s.started || steps(s.last, h.number) > 0:
 			s.started, s.last = true, h.number
-		case o.expectsBacklog(now) && n.predatesUs(h.sender):
+		case o.expectsBacklog(now) && StartedBefore(view.Get(h.From).Stamp.Boot, view.Self().Stamp.Boot): // or is not listed
 			continue
 		}
-		n.deliverMessage(now, h.piece)
+		due = append(due, h.Message)
 	}
 }
 
@@ -153,15 +144,15 @@ func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
 	return first, again
 }
 
-// forgetSequences drops the sequences of processes that are not listed and have been silent for seenTTL.
-func (n *Node) forgetSequences(now time.Duration) {
-	if len(n.order.sequences) == 0 {
+// expire drops the sequences of processes that are not listed and have been silent for seenTTL.
+func (o *order) expire(now time.Duration, view member.View) {
+	if len(o.sequences) == 0 {
 		return
 	}
-	for m := range n.core.View().All() {
-		if s := n.order.sequences[sequenceKey(m.Name, noneYet(m))]; s != nil && m.State.Live() {
+	for m := range view.All() {
+		if s := o.sequences[sequenceKey(m.Name, firstNumber(m))]; s != nil && m.State.Live() {
 			s.heard = now
 		}
 	}
-	maps.DeleteFunc(n.order.sequences, func(_ uint64, s *sequence) bool { return now-s.heard >= seenTTL })
+	maps.DeleteFunc(o.sequences, func(_ uint64, s *sequence) bool { return now-s.heard >= seenTTL })
 }

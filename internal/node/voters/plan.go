@@ -1,0 +1,84 @@
+package voters
+
+import (
+	"fmt"
+	"slices"
+)
+
+// nextVoters returns the list that all members are to take next; nil if each has the goal. lists has those of the live members.
+func nextVoters(lists map[string][]string, goal []string) (next []string, err error) {
+	alive := func(name string) bool { _, is := lists[name]; return is }
+	var having [][]string // lists with a quorum
+	done, allAlive, anyList := true, true, false
+	for _, list := range lists {
+		done = done && slices.Equal(list, goal)
+		allAlive = allAlive && !slices.ContainsFunc(list, func(voter string) bool { return !alive(voter) })
+		anyList = anyList || len(list) > 0
+		if !slices.ContainsFunc(having, func(l []string) bool { return slices.Equal(l, list) }) && isHeldByQuorum(lists, list) {
+			having = append(having, list)
+		}
+	}
+	switch {
+	case done:
+		return nil, nil
+	case !anyList:
+		return nil, ErrNoVoters
+	case 2*count(goal, alive) <= len(goal):
+		return nil, fmt.Errorf("%w for a quorum of %v", ErrNoMajority, goal)
+	case len(having) == 1:
+		return step(having[0], goal, alive), nil
+	case allAlive:
+		return goal, nil
+	}
+	return nil, fmt.Errorf("%w, or their voter lists differ", ErrNoMajority)
+}
+
+// isHeldByQuorum reports whether more than half of the voters of a list have it, or have none.
+func isHeldByQuorum(lists map[string][]string, list []string) bool {
+	return 2*count(list, func(voter string) bool {
+		theirs, alive := lists[voter]
+		return alive && (len(theirs) == 0 || slices.Equal(theirs, list))
+	}) > len(list)
+}
+
+func count(names []string, is func(string) bool) (sum int) {
+	for _, name := range names {
+		if is(name) {
+			sum++
+		}
+	}
+	return sum
+}
+
+// step returns a list with one name more or less, on the way to the goal. It removes failed voters and adds live ones first, so that
+// every intermediate list has a quorum if the first and the last have one.
+func step(from, goal []string, alive func(string) bool) []string {
+	var more, less []string
+	for _, name := range goal {
+		if !slices.Contains(from, name) {
+			more = append(more, name)
+		}
+	}
+	for _, name := range from {
+		if !slices.Contains(goal, name) {
+			less = append(less, name)
+		}
+	}
+	dead := func(name string) bool { return !alive(name) }
+	without := func(i int) []string {
+		return slices.DeleteFunc(slices.Clone(from), func(name string) bool { return name == less[i] })
+	}
+	if i := slices.IndexFunc(less, dead); i >= 0 {
+		return without(i)
+	}
+	if i := slices.IndexFunc(more, alive); i >= 0 {
+		return sorted(append(slices.Clone(from), more[i]))
+	}
+	if len(less) > 0 {
+		return without(0)
+	}
+	if len(more) > 0 {
+		return sorted(append(slices.Clone(from), more[0]))
+	}
+	return goal // some members do not have it yet
+}

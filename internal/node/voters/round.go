@@ -1,0 +1,140 @@
+package voters
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A round sends the same request to several members, in pings over TCP, until each has answered or is gone.
+type round struct {
+	state     []byte
+	announces bool    // see Call
+	fetches   bool    // it asks for lists: see askForLists
+	change    *Change // that it belongs to, or nil
+
+	pending []string // members that are still to be called
+	failed  []string // members that are called again at retryAt
+	retryAt time.Duration
+	open    int // calls under way
+}
+
+// A Call is a ping that the caller sends over TCP. It reports the result with [Voting.HandleAck] or [Voting.CallFailed].
+type Call struct {
+	To       member.Member
+	Seq      uint32
+	State    []byte
+	Announce bool // the caller adds this node's account, which has the Version
+}
+
+type call struct {
+	*round
+	to       string
+	deadline time.Duration
+}
+
+const (
+	maxCalls    = 8 // of one round at a time; the engine drops pings if there are many
+	callTimeout = 3 * time.Second
+	retryDelay  = time.Second
+)
+
+// Continue returns the calls that are due, and when to call it again.
+func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, next time.Duration) {
+	next = v.fetchLists(now, view)
+	if len(v.rounds) == 0 {
+		clear(v.calls)
+		return nil, next
+	}
+	for _, seq := range slices.Sorted(maps.Keys(v.calls)) { // the order of the retries
+		if c := v.calls[seq]; now < c.deadline {
+			next = min(next, c.deadline)
+		} else {
+			v.CallFailed(now, seq)
+		}
+	}
+	for i := 0; i < len(v.rounds); i++ {
+		r := v.rounds[i]
+		calls = v.appendCalls(calls, now, view, r)
+		switch {
+		case r.open > 0:
+			next = min(next, now+callTimeout)
+		case len(r.failed) > 0:
+			next = min(next, r.retryAt)
+		default:
+			v.rounds = slices.Delete(v.rounds, i, i+1)
+			i--
+			if r.change != nil {
+				v.continueChange(now, view) // it may begin and end other rounds
+				i = -1
+			}
+		}
+	}
+	return calls, next
+}
+
+func (v *Voting) appendCalls(calls []Call, now time.Duration, view member.View, r *round) []Call {
+	if now >= r.retryAt {
+		r.pending, r.failed = append(r.pending, r.failed...), nil
+	}
+	for len(r.pending) > 0 && r.open < maxCalls {
+		m := view.Get(r.pending[0])
+		r.pending = r.pending[1:]
+		if m.State.Live() && (r.change != nil || v.peerOf(&m).supports) {
+			seq := v.rng.Uint32()
+			r.open++
+			v.calls[seq] = call{r, m.Name, now + callTimeout}
+			calls = append(calls, Call{m, seq, r.state, r.announces})
+		}
+	}
+	return calls
+}
+
+func (v *Voting) takeCall(seq uint32) (c call, ok bool) {
+	c, ok = v.calls[seq]
+	if ok {
+		delete(v.calls, seq)
+		c.open--
+	}
+	return c, ok
+}
+
+func (c call) retry(now time.Duration) { c.failed, c.retryAt = append(c.failed, c.to), now+retryDelay }
+
+// CallFailed notes that a ping was not answered. It ignores pings that were no Call.
+func (v *Voting) CallFailed(now time.Duration, seq uint32) {
+	if c, ok := v.takeCall(seq); ok {
+		c.retry(now)
+	}
+}
+
+// HandleAck takes the state of the ack to a ping. It ignores pings that were no Call.
+func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, state []byte) {
+	c, ok := v.takeCall(seq)
+	if !ok {
+		return
+	}
+	m := view.Get(c.to)
+	p, answered := parseProposal(state)
+	switch {
+	case answered && c.fetches:
+		v.storeList(p.names)
+	case c.change == nil:
+	case !answered && v.peerOf(&m).supports: // it does not list us yet
+		c.retry(now)
+	case c.change == v.change:
+		c.change.noteAnswer(c.to, &p, answered)
+	}
+}
+
+// HandlePing returns the entry that answers the proposal in the state of a ping, or nil. The sender must be a listed, live member.
+func (v *Voting) HandlePing(now time.Duration, view member.View, state []byte) []byte {
+	p, ok := parseProposal(state)
+	if !ok {
+		return nil
+	}
+	answer := v.consider(now, view, &p)
+	return answer.entry()
+}

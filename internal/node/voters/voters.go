@@ -1,0 +1,260 @@
+// Package voters keeps a node's voter list, tracks the lists of the other members, and reconfigures the cluster. It performs no I/O:
+// inputs take the time and a view of the members, and the caller sends the [Call] values that it gets from [Voting.Continue].
+//
+// A voter counts for a node only while both have the same list. So two lists L and M, of which M has one more name, cannot both have
+// a quorum:
+//
+//	Each voter has one list, so the holders of L and those of M are different members, together at most |M| = |L|+1.
+//	Two quorums are at least (⌊|L|/2⌋+1) + (⌊(|L|+1)/2⌋+1) = |L|+2 members.
+//
+// A voter that has no list, or does not announce it, counts for every list. It is on only one side of a partition, and any two
+// quorums of L and M have a voter in common.
+//
+//	voters.go    this node's list, and those that members announce
+//	conflict.go  two unrelated lists that both have a quorum
+//	change.go    reconfiguration, with its promises; plan.go chooses its steps
+//	round.go     a request to many members over TCP
+package voters
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Voting is one node's state. It is not safe for concurrent use.
+type Voting struct {
+	self        string
+	list        []string // sorted
+	version     Version
+	wasVoter    bool          // this node has been on its own list, so other members may count on it
+	stableSince time.Duration // when the list last changed, or a conflict ended
+	out         Outcome
+	run
+}
+
+// A run is what a node forgets when it is opened again.
+type run struct {
+	rng        *rand.Rand
+	peers      map[string]peer
+	freshUntil time.Duration // until then, a member that joins may have heard of our previous list
+	promise    promise
+	change     *Change // the one that this node coordinates, or nil
+	rounds     []*round
+	calls      map[uint32]call // by the number of the ping
+	conflict
+}
+
+// A Version identifies a member's list.
+type Version struct {
+	Number uint32 // of lists that the member has had
+	Hash   uint64 // 0 for an empty list
+}
+
+// A peer is what one process of a member has announced.
+type peer struct {
+	life         member.Life
+	version      Version       // zero if it has no list, or does not announce it
+	announcedAt  time.Duration // when it last announced its list
+	differsSince time.Duration // since when its list is not ours; member.Never if it counts for ours
+	supports     bool          // it announces its list, and follows changes
+	asked        bool          // it has announced its list, or was asked for it
+	wasGone      bool          // it was declared failed, or has left, since then
+}
+
+// An Outcome is what the caller has to pass on to its count of the quorum.
+type Outcome struct {
+	Lists   [][]string // that this node has taken, in order
+	Recount bool       // the result of DissentsAt or CheckConflict may have changed
+}
+
+// settleTime is how long a voter still counts after its list or ours has changed. A change reaches all members within this time, so
+// none of them loses quorum meanwhile.
+const settleTime = 3 * time.Second
+
+// New returns the state of a node without a list.
+func New(self string) *Voting { return &Voting{self: self} }
+
+// Open begins a run, in which no member is known yet. The list stays.
+func (v *Voting) Open(rng *rand.Rand) {
+	v.run = run{rng: rng, peers: map[string]peer{}, calls: map[uint32]call{}, conflict: conflict{lists: map[uint64][]string{}}}
+}
+
+// TakeOutcome returns what the inputs since the last call have caused.
+func (v *Voting) TakeOutcome() (out Outcome) {
+	out, v.out = v.out, Outcome{}
+	return out
+}
+
+// List returns this node's voters, sorted. The caller must not modify them.
+func (v *Voting) List() []string { return v.list }
+
+// Version returns what this node announces.
+func (v *Voting) Version() Version { return v.version }
+
+// Hash is how members compare their lists: the sum of the hashes of all names. Only an empty list has 0.
+func Hash(list []string) (sum uint64) {
+	for _, name := range list {
+		sum += member.Hash(name)
+	}
+	if sum == 0 && len(list) > 0 {
+		return 1
+	}
+	return sum
+}
+
+// sorted returns a sorted list without duplicates and empty names.
+func sorted(names []string) []string {
+	list := slices.Clone(names)
+	slices.Sort(list)
+	return slices.DeleteFunc(slices.Compact(list), func(name string) bool { return name == "" })
+}
+
+// Set gives this node a list. A voter announces it to all members.
+func (v *Voting) Set(now time.Duration, view member.View, names []string) {
+	list := sorted(names)
+	if slices.Equal(list, v.list) {
+		return
+	}
+	v.storeList(v.list)
+	previous := v.version.Hash
+	v.list, v.version = list, Version{v.version.Number + 1, Hash(list)}
+	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
+	v.out.Lists = append(v.out.Lists, list)
+	for name, p := range v.peers {
+		p.compare(now, previous, v.version.Hash, p.version.Hash)
+		v.peers[name] = p
+	}
+	v.wasVoter = v.wasVoter || slices.Contains(list, v.self)
+	if !v.wasVoter {
+		return
+	}
+	v.rounds = slices.DeleteFunc(v.rounds, func(r *round) bool { return r.change == nil })
+	if others := v.others(view); len(others) > 0 {
+		v.freshUntil = now + settleTime
+		v.rounds = append(v.rounds, &round{announces: true, pending: others})
+	}
+}
+
+// others returns the names of the live members besides this node.
+func (v *Voting) others(view member.View) (names []string) {
+	for m := range view.All() {
+		if m.State.Live() && m.Name != v.self {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// Learn notes what a member's current process has said about itself: whether it supports this package, and its list, if not nil.
+func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, announced *Version) {
+	p, metBefore := v.peers[m.Name]
+	isNew := p.life != m.Stamp.Life
+	if isNew {
+		p = peer{life: m.Stamp.Life, differsSince: member.Never}
+		v.out.Recount = true
+	}
+	p.supports = supports
+	if announced != nil {
+		p.announcedAt = now
+	}
+	switch {
+	case announced != nil && (!p.asked || announced.Number > p.version.Number): // connections may overtake each other
+		p.compare(now, v.version.Hash, v.version.Hash, announced.Hash)
+		p.version, p.asked, p.wasGone = *announced, true, false
+		v.out.Recount = true
+		v.noteHash(announced.Hash)
+	case !p.asked && supports: // its ack was relayed, without the list
+		p.asked = true
+		v.rounds = append(v.rounds, &round{pending: []string{m.Name}})
+	}
+	v.peers[m.Name] = p
+	if isNew {
+		differs := announced != nil && announced.Hash != v.version.Hash // it may have met us long before we met it
+		v.Joined(now, m.Name, metBefore || differs)
+	}
+}
+
+// Joined announces this node's list to a member that has just been listed, if the member may know only an earlier one. That is so if it
+// has returned, or if the list has just changed.
+func (v *Voting) Joined(now time.Duration, name string, returned bool) {
+	v.noteHash(v.peers[name].version.Hash)
+	if v.version.Number > 1 && (returned || now < v.freshUntil) && v.wasVoter {
+		v.rounds = append(v.rounds, &round{announces: true, pending: []string{name}})
+	}
+}
+
+// Gone notes that a member was declared failed, or has left.
+func (v *Voting) Gone(name string) {
+	if p, ok := v.peers[name]; ok {
+		p.wasGone = true
+		v.peers[name] = p
+	}
+}
+
+// Forget drops what is known of members that are no longer in the table.
+func (v *Voting) Forget(view member.View) {
+	maps.DeleteFunc(v.peers, func(name string, _ peer) bool { return view.Get(name).State == member.Unknown })
+}
+
+// peerOf returns what a member's current process has announced.
+func (v *Voting) peerOf(m *member.Member) peer {
+	if p, ok := v.peers[m.Name]; ok && p.life == m.Stamp.Life {
+		return p
+	}
+	return peer{differsSince: member.Never}
+}
+
+// compare updates differsSince when our list changes from previous to ours, or the peer's changes to theirs.
+func (p *peer) compare(now time.Duration, previous, ours, theirs uint64) {
+	agreed := previous != 0 && previous == p.version.Hash && !p.wasGone
+	switch {
+	case ours == 0 || theirs == 0 || ours == theirs:
+		p.differsSince = member.Never
+	case agreed:
+		p.differsSince = now
+	case p.differsSince == member.Never: // they have never had the same list
+		p.differsSince = now - settleTime
+	}
+}
+
+// DissentsAt returns the time from which a member does not count for this node because it has another list, or member.Never.
+func (v *Voting) DissentsAt(m *member.Member) time.Duration {
+	if since := v.peerOf(m).differsSince; since != member.Never {
+		return since + settleTime
+	}
+	return member.Never
+}
+
+// OtherLists returns the lists of the live members that dissent, by member, as far as they are known.
+//
+// A non-voter does not announce a new list, so its list may have changed along with ours. It is left out until it has answered since
+// then, and each call asks one such member.
+func (v *Voting) OtherLists(now time.Duration, view member.View) map[string][]string {
+	lists := map[string][]string{}
+	var unverified []string
+	for m := range view.All() {
+		p := v.peerOf(&m)
+		list := v.lists[p.version.Hash]
+		if list == nil || !m.State.Live() || now < v.DissentsAt(&m) {
+			continue
+		}
+		_, isVoter := slices.BinarySearch(list, m.Name)
+		if isVoter || v.version.Number == 1 || p.announcedAt >= v.stableSince+settleTime {
+			lists[m.Name] = list
+		} else {
+			unverified = append(unverified, m.Name)
+		}
+	}
+	if len(unverified) > 0 {
+		v.askForLists([]string{unverified[v.rng.IntN(len(unverified))]})
+	}
+	return lists
+}
+
+// maxVoters is the length of the longest list, which is the size of the largest cluster.
+const maxVoters = swim.MaxRows / 2
