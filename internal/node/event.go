@@ -54,6 +54,9 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if !m.State.Live() {
 		n.voting.Gone(m.Name)
 	}
+	if n.memberlist && !m.State.Live() {
+		delete(n.known, m.Name) // there is no instance ID that would tell its successor from it
+	}
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
 	if begins && !self {
 		n.holdEvents(m.Name)

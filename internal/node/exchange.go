@@ -20,6 +20,9 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	before := view.Fingerprint()
 	answer, ok := n.core.Frame(now, dial, f)
 	n.followCore(now)
+	if n.memberlist && ok {
+		n.negotiateIdle(now, dial, f, &answer)
+	}
 	if n.memberlist || !ok {
 		return answer, false
 	}

@@ -30,7 +30,8 @@ const farthest = 16
 
 // keepsIdle is false without a probe interval: nobody probes then, and there would be no pause between two dials.
 func (n *Node) keepsIdle() bool {
-	return !n.cfg.NoIdleStreams && !n.memberlist && n.cfg.Protocol.Rules == swim.Nekton && n.cfg.Protocol.ProbeInterval > 0
+	p := &n.cfg.Protocol
+	return !n.cfg.NoIdleStreams && (!n.memberlist || p.DetectCrashes) && p.Rules == swim.Nekton && p.ProbeInterval > 0
 }
 
 // neighbors returns up to count members that keep idle connections, the nearest first. step is 1 for successors on the ring, and -1 for
@@ -84,7 +85,7 @@ func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 		seq := n.rng.Uint32()
 		n.release(now, slot)
 		n.idle[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: seq}
-		dial := entries.Ping(view, &m, seq, appendPlace(nil, place))
+		dial := entries.Ping(view, &m, seq, n.idleRequest(place))
 		dial.First.Idle = slot
 		r.Dials = append(r.Dials, dial)
 		budget--

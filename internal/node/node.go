@@ -275,6 +275,8 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 		p := &r.Packets[i]
 		if !n.memberlist {
 			hurry = n.fillPacket(now, p) || hurry
+		} else if p.Probe.Kind == probe.Ack {
+			p.Extension = n.appendCapabilities(nil)
 		}
 		if n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
 			if kept < i { // swap, because a copy would share the memory of its claims, which the core reuses

@@ -17,11 +17,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.StreamEnded(now, p.Probe.Seq)
 	}
 	if n.memberlist {
-		n.core.Receive(now, from, p)
-		n.followCore(now)
-		for _, piece := range slices.Backward(p.Pieces) {
-			n.events = append(n.events, Event{Kind: Message, Name: p.From, Text: append([]byte(nil), piece...)})
-		}
+		n.receiveMemberlist(now, from, p)
 		return
 	}
 	told := parseAccount(p.Probe.Payload, from.Addr().Zone())

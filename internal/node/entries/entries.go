@@ -31,6 +31,7 @@ const (
 	Question   Kind = 8  // inspect: a diagnostic query
 	Answer     Kind = 9  // inspect: the response to a Question
 	Departures Kind = 10 // node: which members have failed or left, and when
+	Sender     Kind = 11 // node: the sender's name, on memberlist's wire protocol
 )
 
 // An Entry is one part of a state. Its slices point into the state.

@@ -1,0 +1,73 @@
+package node
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// receiveMemberlist is Receive on memberlist's wire protocol, where every piece is a message of the application.
+func (n *Node) receiveMemberlist(now time.Duration, from netip.AddrPort, p *swim.Packet) {
+	n.core.Receive(now, from, p)
+	n.followCore(now)
+	if p.Probe.Kind == probe.Ack {
+		n.noteCapabilities(n.core.View().Whose(from), p.Extension)
+	}
+	for _, piece := range slices.Backward(p.Pieces) {
+		n.events = append(n.events, Event{Kind: Message, Name: p.From, Text: append([]byte(nil), piece...)})
+	}
+}
+
+// On memberlist's wire protocol, idle connections are opt-in (swim.Config.DetectCrashes), and a cluster may have any mix of nodes. The
+// payload of an ack belongs to the application there, so a node announces its capabilities in an extension field that other nodes skip.
+// An ack without that field withdraws them, because a member may have restarted on another library under the same name and address.
+// Members that announce nothing are never dialed for an idle connection.
+
+// appendCapabilities appends this node's announcement to a state, if it keeps idle connections.
+func (n *Node) appendCapabilities(state []byte) []byte {
+	if !n.keepsIdle() {
+		return state
+	}
+	return entries.Append(state, entries.Account, n.briefAccount)
+}
+
+// noteCapabilities records what a member announces in a state.
+func (n *Node) noteCapabilities(name string, state []byte) {
+	if !n.keepsIdle() {
+		return
+	}
+	if b, ok := entries.Find(state, entries.Account); ok && n.core.View().Get(name).State.Live() {
+		n.known[name] = knowledge{parts: parseAccount(b, "").parts}
+	} else {
+		delete(n.known, name)
+	}
+}
+
+// idleRequest returns the state of a ping that asks for an idle connection. On memberlist's wire protocol a frame does not identify its
+// sender, so the state does.
+func (n *Node) idleRequest(place int) []byte {
+	state := appendPlace(nil, place)
+	if n.memberlist {
+		state = entries.Append(n.appendCapabilities(state), entries.Sender, []byte(n.cfg.Name))
+	}
+	return state
+}
+
+// negotiateIdle handles a request for an idle connection, or its response, on memberlist's wire protocol.
+func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim.Frame) {
+	sender, requested := entries.Find(f.State, entries.Sender)
+	switch {
+	case requested && answer.Kind == swim.FrameAck:
+		ping := *f
+		ping.From.Name, answer.State = string(sender), n.appendCapabilities(nil)
+		n.noteCapabilities(ping.From.Name, f.State)
+		n.acceptIdle(now, &ping, answer)
+	case f.Kind == swim.FrameAck && dial.First.Idle != 0:
+		n.noteCapabilities(dial.Name, f.State)
+		n.openedIdle(now, dial, f)
+	}
+}
