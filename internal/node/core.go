@@ -62,4 +62,5 @@ type Core interface {
 	Pinged() time.Duration
 	RoundTrip(name string) time.Duration
 	LastStall() (end, length time.Duration)
+	WorstDelay(now time.Duration) time.Duration
 }

@@ -10,11 +10,8 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// EntryIn is entries.Find.
-func EntryIn(state []byte, kind byte) ([]byte, bool) { return entries.Find(state, entries.Kind(kind)) }
-
 // Frame handles a frame of a TCP connection. dial is nil if the peer has opened the connection. Frame returns the answer, whose kind
-// is 0 if there is none, and whether another frame may follow.
+// is 0 if there is none, and whether another frame may follow. If answer.Idle is set, the connection stays open in that slot.
 func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer swim.Frame, more bool) {
 	view := n.core.View()
 	before := view.Fingerprint()
@@ -51,7 +48,7 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		n.acceptIdle(now, f, &answer)
 		n.handlePing(now, f, &answer)
 	case swim.FrameAck:
-		n.openedIdle(now, dial, f)
+		answer.Idle = n.openedIdle(now, dial, f)
 		n.voting.HandleAck(now, view, dial.First.Seq, f.State)
 	}
 	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign

@@ -140,7 +140,7 @@ func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) (
 	switch {
 	case slot == 0 || s.seq != dial.First.Seq:
 	case placeIn(ack.State) != 0:
-		ack.Idle, s.open = slot, true
+		s.open = true
 		n.idle[slot] = s
 		n.core.StreamStays(now, s.name)
 		return slot

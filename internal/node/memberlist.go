@@ -68,6 +68,6 @@ func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim
 		n.acceptIdle(now, &ping, answer)
 	case f.Kind == swim.FrameAck && dial.First.Idle != 0:
 		n.noteCapabilities(dial.Name, f.State)
-		n.openedIdle(now, dial, f)
+		answer.Idle = n.openedIdle(now, dial, f)
 	}
 }

@@ -178,8 +178,8 @@ func (n *Node) Protocol() swim.Config { return n.cfg.Protocol }
 // IsOpen reports whether the node is a member.
 func (n *Node) IsOpen() bool { return n.open }
 
-// Core is the protocol. It is nil before the first Open, and can still be read after Close.
-func (n *Node) Core() *swim.Core { return n.core }
+// Core shows the protocol core. It may be used after the first Open, also after Close.
+func (n *Node) Core() Core { return n.core }
 
 // Join gives the addresses of the seeds.
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
