@@ -146,8 +146,8 @@ func (e *Engine) readReplies(s *transport.Stream, framing seal.Framing, d *swim.
 		if !e.isPeek(d) {
 			e.mergeState(&received, false)
 		}
-		if slot := cmp.Or(f.Idle, received.Idle); slot != 0 {
-			e.watchIdle(s, slot, d.First.Seq)
+		if f.Idle != 0 {
+			e.watchIdle(s, f.Idle, d.First.Seq)
 			return nil
 		}
 		if f.Kind == 0 {
