@@ -564,10 +564,12 @@ func TestRequestsShareAConnectionUntilItIsIdleForThirtySeconds(t *testing.T) {
 
 func TestRequestsMayExceedTheByteLimitOfOneConnection(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
-		c.nodes[1].Handle("echo", echo)
 		body := make([]byte, nekton.MaxMessage)
+		c.nodes[1].Handle("get", func(nekton.Message) ([]byte, error) { return body, nil })
 		for range transport.DefaultMaxStream/len(body) + 1 {
-			c.echoes(c.nodes[0], "n1", body)
+			if _, err := c.nodes[0].Ask(c.Context(), "n1", "get", nil); err != nil {
+				c.Fatal(err)
+			}
 		}
 	})
 }
