@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -690,6 +692,7 @@ func TestErrMaybeHandledSaysWhetherTheHandlerRan(t *testing.T) {
 			n.Handle("echo", echo)
 			n.Handle("fail", func(nekton.Message) ([]byte, error) { return nil, errors.New("no disk") })
 			n.Handle("slow", func(nekton.Message) ([]byte, error) { time.Sleep(time.Second); return nil, nil })
+			n.Handle("relay", func(nekton.Message) ([]byte, error) { return nil, errors.New(`no handler for topic "relay"`) })
 		}
 		expect := func(want bool, what, name, topic string) {
 			c.Helper()
@@ -702,6 +705,7 @@ func TestErrMaybeHandledSaysWhetherTheHandlerRan(t *testing.T) {
 		for _, name := range []string{"n0", "n1"} {
 			expect(true, "the handler fails", name, "fail")
 			expect(true, "the handler is slow", name, "slow")
+			expect(true, "the handler relays the error of another member", name, "relay")
 			expect(false, "there is no handler", name, "none")
 		}
 		expect(false, "there is no member", "nobody", "echo")
@@ -761,4 +765,55 @@ func TestRecordedRequestsAreNotHandledAgain(t *testing.T) {
 			c.Errorf("%d frames were recorded, and the handler ran %d times", len(recorded), calls.Load())
 		}
 	})
+}
+
+func TestAHandlerRunsConcurrentlyUpToItsLimit(t *testing.T) {
+	slow := func(nekton.Message) ([]byte, error) { time.Sleep(100 * time.Millisecond); return nil, nil }
+	change := func(c *nekton.Config) {
+		c.Handlers = map[string]nekton.Handler{"1": {Func: slow}, "10": {Func: slow, Concurrency: 10}, "25": {Func: echo}}
+	}
+	virtual(t, 2, change, func(c *cluster) {
+		c.nodes[1].HandleConcurrently("25", 25, slow)
+		for _, limit := range []time.Duration{1, 10, 25} {
+			var group sync.WaitGroup
+			began := time.Now()
+			flood(c, &group, c.nodes[0], "n1", fmt.Sprint(int(limit)), 50, func(err error) {
+				if err != nil {
+					c.Error(err)
+				}
+			})
+			group.Wait()
+			if took, want := time.Since(began), 50*100*time.Millisecond/limit; took != want {
+				c.Errorf("with a limit of %d, 50 requests take %v, want %v", limit, took, want)
+			}
+		}
+	})
+}
+
+func TestConfigHandlersServeTheFirstRequest(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		done := make(chan error)
+		go func() {
+			for e := range c.nodes[0].Events(c.Context()) {
+				if e.Member.Name == "n1" {
+					break
+				}
+			}
+			_, err := c.nodes[0].Ask(c.Context(), "n1", "echo", nil)
+			done <- err
+		}()
+		c.start(func(c *nekton.Config) { c.Handlers = map[string]nekton.Handler{"echo": {Func: echo}} })
+		if err := <-done; err != nil {
+			c.Error(err)
+		}
+	})
+}
+
+func TestStartRejectsInvalidHandlers(t *testing.T) {
+	_, err := nekton.Start(nekton.Config{Network: new(nektontest.Network).Host("a"), Handlers: map[string]nekton.Handler{
+		"nil": {}, "negative": {Func: echo, Concurrency: -1}, "huge": {Func: echo, Concurrency: 1001}, strings.Repeat("x", 256): {Func: echo},
+	}})
+	if got := strings.Count(fmt.Sprint(err), "Handlers["); got != 4 {
+		t.Errorf("%d of 4 problems are reported: %v", got, err)
+	}
 }

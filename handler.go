@@ -2,24 +2,72 @@ package nekton
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/nekton-go/nekton/internal/engine"
 )
 
 // Handle registers f for the broadcasts and requests of a topic, replacing any previous handler. The result of f is the response to
-// a request, and is ignored for a broadcast. Call Handle right after [Start], because a message that arrives earlier finds no
-// handler.
+// a request, and is ignored for a broadcast. A message that arrives before the call finds no handler: see [Config.Handlers].
 //
-// The messages of one topic are handled one at a time, and the broadcasts of one sender in the order of sending. While f is busy,
-// up to 1,000 messages are queued per topic, and up to 128 MiB or 4,096 requests for all topics together. Beyond that, broadcasts
-// are dropped, and [Node.Ask] fails with [ErrBusy].
+// The messages of one topic are handled one at a time, and the broadcasts of one sender in the order of sending; see also
+// [Node.HandleConcurrently]. While f is busy, up to 1,000 messages are queued per topic, and up to 128 MiB or 4,096 requests for all
+// topics together. Beyond that, broadcasts are dropped, and [Node.Ask] fails with [ErrBusy].
 //
 // A panic in f crashes the process, as in any goroutine. Handle panics if f is nil.
 func (n *Node) Handle(topic string, f func(Message) (answer []byte, err error)) {
-	if f == nil {
-		panic("nekton: Handle called with a nil function")
+	n.HandleConcurrently(topic, 1, f)
+}
+
+// HandleConcurrently is like [Node.Handle], but calls f for up to limit messages at a time, each in its own goroutine. With a limit
+// above 1, broadcasts may be handled out of order. A limit of 0 means 1. It panics if f is nil, or limit is negative or above 1,000.
+func (n *Node) HandleConcurrently(topic string, limit int, f func(Message) (answer []byte, err error)) {
+	h := Handler{Func: f, Concurrency: limit}
+	if err := h.validate(); err != nil {
+		panic(fmt.Sprintf("nekton: handler for topic %q: %v", topic, err))
 	}
+	n.register(topic, h)
+}
+
+// A Handler is an entry of [Config.Handlers].
+type Handler struct {
+	// Func is called for each message of the topic, as described at [Node.Handle].
+	Func func(Message) (answer []byte, err error)
+	// Concurrency is how many calls of Func may run at a time, up to 1,000. The default is 1. See [Node.HandleConcurrently].
+	Concurrency int
+}
+
+// maxConcurrency limits the goroutines of one handler, which run for as long as it is registered.
+const maxConcurrency = 1000
+
+func (h Handler) validate() error {
+	switch {
+	case h.Func == nil:
+		return errors.New("the function is nil")
+	case h.Concurrency < 0 || h.Concurrency > maxConcurrency:
+		return fmt.Errorf("concurrency is %d, but must be from 0 to %d", h.Concurrency, maxConcurrency)
+	}
+	return nil
+}
+
+// validateHandlers returns the problems of Config.Handlers.
+func (c *Config) validateHandlers() (errs []error) {
+	for _, topic := range slices.Sorted(maps.Keys(c.Handlers)) {
+		_, err := pack(topic, nil, MaxMessage)
+		if err = cmp.Or(err, c.Handlers[topic].validate()); err != nil {
+			errs = append(errs, fmt.Errorf("Handlers[%.256q]: %w", topic, err))
+		}
+	}
+	return errs
+}
+
+// register replaces the handler of a topic. Queued messages move to the new one.
+func (n *Node) register(topic string, h Handler) {
 	t := &handler{make(chan call, maxWaiting), make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -37,19 +85,27 @@ func (n *Node) Handle(topic string, f func(Message) (answer []byte, err error)) 
 		}
 	}
 	n.topics[topic] = t
-	n.spawn(func() {
-		for n.ctx.Err() == nil {
-			select {
-			case c := <-t.calls:
-				n.queued[classOf(topic)].Add(-c.cost)
-				answer, err := f(c.message)
-				c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
-			case <-t.replaced:
-				return
-			case <-n.ctx.Done():
+	for range max(1, h.Concurrency) {
+		n.spawn(func() { n.runHandler(topic, t, h.Func) })
+	}
+}
+
+// runHandler calls f for queued messages, until the handler is replaced or the node is closed.
+func (n *Node) runHandler(topic string, t *handler, f func(Message) ([]byte, error)) {
+	for n.ctx.Err() == nil {
+		select {
+		case c := <-t.calls:
+			n.queued[classOf(topic)].Add(-c.cost)
+			answer, err := f(c.message)
+			if err != nil && meansNotHandled(topic, err.Error()) { // such as the relayed Text of an AnswerError
+				err = fmt.Errorf("handler: %w", err)
 			}
+			c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
+		case <-t.replaced:
+			return
+		case <-n.ctx.Done():
 		}
-	})
+	}
 }
 
 const (
@@ -62,7 +118,7 @@ const (
 	requestCost = maxWaitingBytes / 4096
 )
 
-// A handler runs in a goroutine of its own.
+// A handler is the queue of a topic, which its goroutines share.
 type handler struct {
 	calls    chan call
 	replaced chan struct{} // closed when its topic has another handler
@@ -116,3 +172,8 @@ func (n *Node) enqueue(m Message, cost int) (answer chan reply) {
 const tooMany = "too many messages are waiting"
 
 func noHandler(topic string) string { return fmt.Sprintf("no handler for topic %q", topic) }
+
+// meansNotHandled reports whether a caller takes an error text as proof that no handler ran.
+func meansNotHandled(topic, text string) bool {
+	return text == tooMany || text == engine.ErrAnother.Error() || text == noHandler(topic)
+}

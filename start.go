@@ -118,6 +118,9 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
 		Logger: n.config.Logger, Follow: n.follow, Answer: n.answer, Tried: n.haveTried, Inspector: n.inspector,
 	})
+	for topic, h := range n.config.Handlers {
+		n.register(topic, h)
+	}
 	n.warnOfConfig()
 	n.mu.Lock() // a process with the same name can stop this node as soon as it runs, and stop must find all goroutines started
 	defer n.mu.Unlock()

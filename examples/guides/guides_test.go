@@ -128,11 +128,12 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 
 func TestMetadataRequestsAndBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := nektontest.NewCluster(t, nekton.Start, "a", "b")
-		a, b := c.Running()["a"], c.Running()["b"]
 		var atA, atB sync.Map
+		caches := map[string]*sync.Map{"a": &atA, "b": &atB}
+		c := nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) { return startCache(c, caches[c.Name]) }, "a", "b")
+		a, b := c.Running()["a"], c.Running()["b"]
 		atB.Store("key", []byte("value"))
-		if err := errors.Join(serveCache(a, &atA), serveCache(b, &atB), publish(b, "b:8080")); err != nil {
+		if err := publish(b, "b:8080"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)

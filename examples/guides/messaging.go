@@ -30,19 +30,21 @@ func addresses(node *nekton.Node, role string) (addrs []string) {
 
 var errNotFound = errors.New("not found")
 
-// serveCache registers the handlers, and only then tells peers that this member is serving.
-func serveCache(node *nekton.Node, cache *sync.Map) error {
-	node.Handle("get", func(m nekton.Message) ([]byte, error) {
-		if value, ok := cache.Load(string(m.Body)); ok {
-			return value.([]byte), nil
-		}
-		return nil, errNotFound
-	})
-	node.Handle("invalidate", func(m nekton.Message) ([]byte, error) {
-		cache.Delete(string(m.Body))
-		return nil, nil // the result of a broadcast handler is ignored
-	})
-	return node.Set("serving", true)
+// startCache starts a node whose handlers are in place before any peer can reach it.
+func startCache(config nekton.Config, cache *sync.Map) (*nekton.Node, error) {
+	config.Handlers = map[string]nekton.Handler{
+		"get": {Concurrency: 16, Func: func(m nekton.Message) ([]byte, error) {
+			if value, ok := cache.Load(string(m.Body)); ok {
+				return value.([]byte), nil
+			}
+			return nil, errNotFound
+		}},
+		"invalidate": {Func: func(m nekton.Message) ([]byte, error) {
+			cache.Delete(string(m.Body))
+			return nil, nil // the result of a broadcast handler is ignored
+		}},
+	}
+	return nekton.Start(config)
 }
 
 func get(ctx context.Context, node *nekton.Node, member, key string) ([]byte, error) {

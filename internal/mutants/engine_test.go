@@ -19,6 +19,7 @@ var engineMutants = []mutant{
 	{"the pool has no limit", ".TestIdleConnectionsForRequestsAreBounded", "internal/engine/pool.go", "len(p.idle) >= maxIdle", "false"},
 	{"a connection stays encrypted after encryption was disabled", ".TestRequestsSurviveEveryChangeOfKeys", "internal/seal/reuse.go",
 		"return ok && s.sealed", "return false && ok && s.sealed"},
+	{"a handler has one goroutine", ".TestAHandlerRunsConcurrentlyUpToItsLimit", "handler.go", "max(1, h.Concurrency)", "1"},
 	{"only the first frame is checked for replay", "internal/seal.TestTheFirstEncryptedFrameIsAcceptedOnceEvenAfterPlaintext",
 		"internal/seal/v2_stream.go", "s.before == [tagLen]byte{}", "s.number == 0"},
 }
