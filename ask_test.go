@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -592,6 +593,51 @@ func TestIdleConnectionsForRequestsAreBounded(t *testing.T) {
 				c.Errorf("after bursts to %d members, %d connections are open", i+1, len(open))
 			}
 		}
+	})
+}
+
+// Beyond 1,024 connections, the receiver serves one request on each, and says so. No request fails.
+func TestAMemberKeepsALimitedNumberOfConnections(t *testing.T) {
+	if os.Getenv("NEKTON_LONG") == "" {
+		t.Skip("set NEKTON_LONG=1")
+	}
+	var dials [18]connLog
+	change := func(c *nekton.Config) {
+		for i := range dials {
+			dials[i].on(fmt.Sprint("n", i))(c)
+		}
+	}
+	virtual(t, len(dials), change, func(c *cluster) {
+		c.nodes[0].HandleConcurrently("slow", 64, func(nekton.Message) ([]byte, error) { time.Sleep(10 * dialTime); return nil, nil })
+		time.Sleep(5 * time.Second)
+		kept := 0
+		for i, n := range c.nodes[1:] {
+			for range 2 {
+				var group sync.WaitGroup
+				flood(c, &group, n, "n0", "slow", 64, func(err error) {
+					if err != nil {
+						c.Error(err)
+					}
+				})
+				group.Wait()
+			}
+			_, open := dials[i+1].requestConns()
+			kept += len(open)
+		}
+		if kept != 1024 {
+			c.Errorf("%d connections are kept", kept)
+		}
+	})
+}
+
+func TestKeptConnectionsDoNotDelayCrashDetection(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		time.Sleep(5 * time.Second)
+		c.nodes[2].Handle("echo", echo)
+		c.echoes(c.nodes[0], "n2", nil)
+		c.echoes(c.nodes[1], "n2", nil)
+		c.nodes[2].Kill()
+		c.until(200*time.Millisecond, "the crash is detected", func() bool { return len(c.nodes[0].Gone())+len(c.nodes[1].Gone()) == 2 })
 	})
 }
 
