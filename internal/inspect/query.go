@@ -34,7 +34,7 @@ func answerIn(state []byte) (a report.Answer, err error) {
 }
 
 // isFromMemberlist reports whether the response to a query comes from hashicorp/memberlist. Its acks over TCP have no payload, whereas
-// every release of nekton sends an answer or a fingerprint.
+// nekton sends an answer or a fingerprint. Only its first release does not.
 func isFromMemberlist(wire swim.Wire, f *swim.Frame) bool {
 	return wire.Memberlist() && f.Kind == swim.FrameAck && len(f.State) == 0 && f.Print == 0
 }
