@@ -17,8 +17,9 @@ import (
 // checkKey is the reserved key under which a node publishes the result of its Config.Check. Member.Values omits it.
 const checkKey types.StoreKey = "\x00check"
 
-// ErrReservedKey is returned for an attempt to set or delete the key "\x00check", which holds the result of [Config.Check].
-var ErrReservedKey = errors.New("the key is reserved for the result of Config.Check")
+// ErrReservedKey is returned for an attempt to set or delete the key "\x00check", which holds the result of [Config.Check], or a key
+// that begins with "\x00lease ", which holds a [LeaseHint].
+var ErrReservedKey = errors.New("the key is reserved for nekton's own metadata")
 
 // notChecked is the problem of a node whose first Check has not returned.
 const notChecked = "its first Check has not passed yet"

@@ -60,6 +60,9 @@ func (c *cluster) set(m Member) {
 		}
 	}
 	if same {
+		if hintsDiffer(m.values, r.values) {
+			c.replace(r, m) // so that the next comparison does not visit these changes again
+		}
 		return
 	}
 	switch was := living(*r.Member); {
@@ -93,8 +96,10 @@ func (c *cluster) setMissed(m Member) {
 
 // isSame reports whether a and b are equal in all that causes an event.
 func isSame(a, b *Member) bool {
-	for range a.values.Changed(b.values) {
-		return false
+	for key := range a.values.Changed(b.values) {
+		if !isHintKey(key) {
+			return false
+		}
 	}
 	return a.Addr == b.Addr && a.State == b.State && a.Release == b.Release
 }

@@ -49,6 +49,9 @@ func (e Event) news() (list []string) {
 	}
 	var keys []string
 	for key := range e.Member.values.Changed(e.Was.values) {
+		if isHintKey(key) {
+			continue
+		}
 		if key == checkKey {
 			list = append(list, describeCheck(e.Was, e.Member))
 			continue

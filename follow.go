@@ -24,6 +24,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 			}
 			if e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
 				n.cluster.restarted(m.Name, e.Left)
+				n.logRestart(e)
 			}
 			n.show(us, m.Name)
 		case node.Published:
@@ -33,6 +34,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 				n.cluster.setMissed(missedMember(now, d))
 			}
 		case node.Status:
+			n.logQuorum(us)
 			n.cluster.setMajority(us.Quorum.InQuorum())
 		case node.Message:
 			if m, ok := unpack(e.Name, e.Text); ok {
@@ -65,11 +67,14 @@ func (n *Node) show(us *node.Node, name string) {
 	if name == n.name && m.Addr.Addr().IsUnspecified() {
 		m.Addr = n.likely
 	}
-	n.cluster.set(Member{
+	shown := Member{
 		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Release: us.Release(name),
 		Why:    inspect.Why(us, &m),
 		values: us.Values.Map(types.NodeId(name)),
-	})
+	}
+	n.hints.update(shown)
+	n.cluster.set(shown)
+	n.logMember(listed, shown)
 }
 
 // missedMember describes a member whose departure this node has learned from a peer.

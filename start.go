@@ -14,6 +14,7 @@ import (
 	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/seeds"
@@ -49,6 +50,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		},
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
+	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
 	n.seeds = seeds.New(n.names, n.lookUpSeed)
 	_ = setKeys(&n.keys, c.Keys) // already validated by check
@@ -91,7 +93,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.likely = likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
-		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests, Protocol: protocol,
+		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | hidesLeaseHints, Protocol: protocol,
 		Store:         store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
 	})
@@ -128,6 +130,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.spawn(func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
 	n.spawn(n.look)
 	n.spawn(n.warn)
+	n.spawn(n.maintainAnnouncements)
 	if n.config.Check != nil {
 		n.spawn(n.check)
 	}

@@ -3,6 +3,7 @@ package nekton
 import (
 	"time"
 
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 )
 
@@ -10,8 +11,12 @@ import (
 type Stats struct {
 	// Alive, Suspect and Gone count the members by state, including this node. Gone is the length of [Node.Gone].
 	Alive, Suspect, Gone int
+	// Down counts those of the Gone members that are [Failed].
+	Down int
 	// InMajority reports whether this node has quorum.
 	InMajority bool
+	// Voters is the length of this node's voter list, and VotersAlive the number that count toward its quorum: see [Node.Voters].
+	Voters, VotersAlive int
 	// HealthScore is Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks from many members,
 	// because it is overloaded or poorly connected.
 	HealthScore int
@@ -23,15 +28,30 @@ type Stats struct {
 
 	// These count UDP packets and their bytes. They do not include TCP connections.
 	PacketsSent, PacketsReceived, BytesSent, BytesReceived uint64
+	// These count the bytes of all TCP connections.
+	TCPBytesSent, TCPBytesReceived uint64
 	// Answers counts the acks to this node's direct probes, and AnswerTime is the sum of their round-trip times.
 	Answers    uint64
 	AnswerTime time.Duration
+	// RoundTrips is the distribution of those round-trip times.
+	RoundTrips Histogram
+	// Asks counts the application's requests.
+	Asks AskStats
 	// MessagesLost counts the incoming broadcasts and requests that were dropped because a handler's queue was full.
 	MessagesLost uint64
 	// KeyUses counts this process's encryptions with the current primary key.
 	KeyUses uint64
+	// KeyFingerprint identifies that key without revealing it. It is empty without keys.
+	KeyFingerprint string
 	// Refused counts rejected traffic by reason. The reasons are listed in docs/metrics.md.
 	Refused map[string]uint64
+
+	// Leases is the result of [Node.LeaseHints].
+	Leases []LeaseHint
+	// LeasesHeld is the number of leases that this node holds.
+	LeasesHeld int
+	// LeasesAcquired counts this node's acquisitions, and LeasesLost those that ended before the application released them.
+	LeasesAcquired, LeasesLost uint64
 }
 
 // Stats returns the current values of the node's counters and gauges.
@@ -43,10 +63,31 @@ func (n *Node) Stats() Stats {
 		view, c := node.Core().View(), node.Core().Stats()
 		s.Alive, s.Suspect, s.HealthScore = view.Live()-view.Suspects(), view.Suspects(), node.Core().Health()
 		s.FalseAlarms, s.Answers, s.AnswerTime = uint64(c.FalseAlarms), uint64(c.Answers), c.AnswerTime
+		s.RoundTrips = Histogram{c.AnswerTimes, c.AnswerTime}
+		alive, missing := votersOf(node)
+		s.Voters, s.VotersAlive = len(alive)+len(missing), len(alive)
 	})
-	s.Gone, s.InMajority = n.cluster.forget(), n.InMajority()
+	s.Gone, s.Down, s.InMajority = n.cluster.forget(), n.cluster.down(), n.InMajority()
 	t := n.engine.Traffic()
 	s.PacketsSent, s.PacketsReceived, s.BytesSent, s.BytesReceived = t.PacketsOut, t.PacketsIn, t.PacketBytesOut, t.PacketBytesIn
 	s.MessagesLost, s.KeyUses, s.Refused = n.lost.Load(), n.keys.Uses(), n.engine.Refused()
+	if keys := inspect.Fingerprints(n.keys.Keys()); len(keys) > 0 {
+		s.KeyFingerprint = keys[0]
+	}
+	s.TCPBytesSent, s.TCPBytesReceived, s.Asks = n.engine.SentOnStreams(), n.engine.ReceivedOnStreams(), n.asks.read()
+	s.Leases = n.LeaseHints()
+	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.counts()
 	return s
+}
+
+// down returns the number of listed departures that were failures.
+func (c *cluster) down() (count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.departed {
+		if r.State == Failed {
+			count++
+		}
+	}
+	return count
 }

@@ -70,8 +70,10 @@ func TestALogThatBlocksDisturbsNobody(t *testing.T) {
 			c.Errorf("it took %v to end", took)
 		}
 		close(open)
-		if first := <-lines; !strings.Contains(first, "rejected traffic from a peer") {
-			c.Errorf("the first line is %q", first)
+		for _, want := range []string{"member joined", "member joined", "member joined", "rejected traffic from a peer"} {
+			if line := <-lines; !strings.Contains(line, want) {
+				c.Errorf("the log has %q, want %q", line, want)
+			}
 		}
 	})
 }

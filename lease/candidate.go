@@ -58,7 +58,7 @@ func (c *candidate) backoff() time.Duration {
 	return c.ttl/20 + rand.N(c.ttl/10+min(10*c.latency, c.ttl))
 }
 
-var errNoVoters = errors.New("the node has no voters: set Config.Voters")
+var errNoVoters = fmt.Errorf("%w: the node has no voters: set Config.Voters", ErrConfig)
 
 // usable is how long a holder relies on a grant. The rest of the TTL covers clock drift, and the time that the application needs to stop.
 func (c *candidate) usable() time.Duration { return c.ttl - c.ttl/10 }

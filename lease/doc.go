@@ -1,11 +1,13 @@
 // Package lease provides leader election with fencing tokens: one node at a time runs the scheduler, writes to a device, or leads the
 // others. It needs no database and no disk. A quorum of the cluster's voters ([nekton.Config.Voters]) grants a lease for a fixed TTL,
-// and [Leases.Hold] renews it in the background.
+// and the holder renews it in the background. [Leases.Campaign] leads whenever it can, and [Leases.Hold] does so once.
 //
 //	leases := lease.New(node) // on every node, right after nekton.Start
-//	err := leases.Hold(ctx, "scheduler", 5*time.Second, func(ctx context.Context, token int64) error {
+//	err := leases.Campaign(ctx, "scheduler", 5*time.Second, func(ctx context.Context, token int64) error {
 //		return schedule(ctx, token) // returns when ctx ends
 //	})
+//
+// Any node can look up and watch the probable holder, with [nekton.Node.LeaseHint] and [nekton.Node.WatchLease].
 //
 // # Assumptions
 //

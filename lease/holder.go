@@ -15,6 +15,7 @@ func (c *candidate) hold(ctx context.Context, f func(context.Context, int64) err
 	ctx, end := context.WithCancelCause(ctx)
 	keep, stop := context.WithCancelCause(context.Background())
 	renewals, watched := make(chan renewal), make(chan error, 1)
+	announced := make(chan func(lost error), 1)
 	var group sync.WaitGroup
 	group.Add(2)
 	go func() { defer group.Done(); c.renew(keep, stop, renewals) }()
@@ -23,8 +24,11 @@ func (c *candidate) hold(ctx context.Context, f func(context.Context, int64) err
 		lost := c.watch(keep, renewals)
 		end(lost)
 		stop(nil)
+		withdraw := <-announced // only now: an announcement waits for the node's lock, and must not delay the end of ctx
+		withdraw(lost)
 		watched <- lost
 	}()
+	announced <- c.announce()
 	defer func() { // also if f panics
 		stop(nil)
 		group.Wait()

@@ -19,6 +19,9 @@ const MaxTerm = 10 * time.Second
 // ErrLost means that leadership ended before the function passed to [Leases.Hold] returned.
 var ErrLost = errors.New("the lease was lost")
 
+// ErrConfig means that an argument of [Leases.Hold] or [Leases.Campaign] is invalid, or the node has no voters. Retrying does not help.
+var ErrConfig = errors.New("invalid configuration")
+
 // Leases is one node's part in leader election: it grants leases if the node is a voter, and acquires them with [Leases.Hold]. Its
 // methods may be called concurrently.
 type Leases struct {
@@ -57,7 +60,8 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 }
 
 // Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
-// [ErrLost] if the lease ended before f returned; call Hold again to stand for election again.
+// [ErrLost] if the lease ended before f returned; [Leases.Campaign] then stands for election again. It returns [ErrConfig] at once if an
+// argument is invalid or the node has no voters, so do not call it in a loop that retries every error.
 //
 // The name is any string of at most 255 bytes. The TTL is from one second to [MaxTerm]. If the holder crashes, another
 // candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down when it has had no quorum of renewals
@@ -74,27 +78,47 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 // If Hold keeps failing for any reason other than another holder, the node logs the reason once a minute. If ctx ends while Hold waits,
 // the error says why the last attempt failed.
 func (l *Leases) Hold(ctx context.Context, name string, ttl time.Duration, f func(ctx context.Context, token int64) error) error {
+	_, err := l.holdOnce(ctx, name, ttl, f)
+	return err
+}
+
+// Campaign calls f whenever this node holds the named lease. It is [Leases.Hold], repeated each time the lease is lost; what f returns
+// after a loss is ignored. It waits through partitions and loss of quorum, and returns only for a reason that a retry cannot fix:
+//
+//   - ctx has ended, or the node is closed;
+//   - f has returned while this node held the lease. Campaign then returns the error of f;
+//   - an argument is invalid or the node has no voters. The error wraps [ErrConfig].
+func (l *Leases) Campaign(ctx context.Context, name string, ttl time.Duration, f func(ctx context.Context, token int64) error) error {
+	for {
+		if isLost, err := l.holdOnce(ctx, name, ttl, f); !isLost {
+			return err
+		}
+	}
+}
+
+// holdOnce implements Hold. It also reports whether the lease was lost, because the error of f may wrap the ErrLost of another lease.
+func (l *Leases) holdOnce(ctx context.Context, name string, ttl time.Duration, f func(context.Context, int64) error) (bool, error) {
 	switch {
 	case len(name) > maxName:
-		return fmt.Errorf("lease: hold %.20q…: the name has %d bytes, the limit is %d", name, len(name), maxName)
+		return false, fmt.Errorf("lease: hold %.20q…: %w: the name has %d bytes, the limit is %d", name, ErrConfig, len(name), maxName)
 	case ttl < time.Second || ttl > MaxTerm:
-		return fmt.Errorf("lease: hold %q: TTL %v is not between 1s and %v", name, ttl, MaxTerm)
+		return false, fmt.Errorf("lease: hold %q: %w: TTL %v is not between 1s and %v", name, ErrConfig, ttl, MaxTerm)
 	case f == nil:
-		return fmt.Errorf("lease: hold %q: the function is nil", name)
+		return false, fmt.Errorf("lease: hold %q: %w: the function is nil", name, ErrConfig)
 	}
 	c, err := l.acquire(ctx, name, ttl)
 	if err != nil {
-		return fmt.Errorf("lease: hold %q: %w", name, err)
+		return false, fmt.Errorf("lease: hold %q: %w", name, err)
 	}
 	defer c.release()
 	err, lost := c.hold(ctx, f)
 	switch {
 	case lost == nil:
-		return err
+		return false, err
 	case err == nil:
-		return fmt.Errorf("lease: hold %q: %w", name, lost)
+		return true, fmt.Errorf("lease: hold %q: %w", name, lost)
 	}
-	return fmt.Errorf("lease: hold %q: %w: %w", name, lost, err)
+	return true, fmt.Errorf("lease: hold %q: %w: %w", name, lost, err)
 }
 
 // checkQuorum returns nil if the node has quorum, and otherwise the reason why not.

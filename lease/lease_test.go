@@ -326,10 +326,10 @@ func TestHoldSaysWhatIsWrong(t *testing.T) {
 				t.Errorf("%v\nis not %v, or does not say %q", err, is, text)
 			}
 		}
-		expect(hold(time.Minute), nil, `hold "job": TTL 1m0s is not between 1s and 10s`)
-		expect(hold(0), nil, "TTL 0s")
-		expect(holdNamed(strings.Repeat("x", 256), time.Second), nil, "the name has 256 bytes, the limit is 255")
-		expect(leases.Hold(t.Context(), "job", time.Second, nil), nil, "the function is nil")
+		expect(hold(time.Minute), ErrConfig, `hold "job": invalid configuration: TTL 1m0s is not between 1s and 10s`)
+		expect(hold(0), ErrConfig, "TTL 0s")
+		expect(holdNamed(strings.Repeat("x", 256), time.Second), ErrConfig, "the name has 256 bytes, the limit is 255")
+		expect(leases.Hold(t.Context(), "job", time.Second, nil), ErrConfig, "the function is nil")
 		expect(hold(5*time.Second), context.DeadlineExceeded, `no handler for topic "nekton/lease"`)
 		New(c.Running()["b"])
 		New(c.Running()["c"])
@@ -338,7 +338,7 @@ func TestHoldSaysWhatIsWrong(t *testing.T) {
 		c.Crash("c")
 		expect(hold(5*time.Second), context.DeadlineExceeded, `no quorum: of the voters ["a" "b" "c"], ["b" "c"] are down`)
 		a.SetVoters()
-		expect(hold(5*time.Second), nil, "set Config.Voters")
+		expect(hold(5*time.Second), ErrConfig, "set Config.Voters")
 		a.SetVoters("a")
 		a.Kill()
 		expect(hold(5*time.Second), net.ErrClosed, "")

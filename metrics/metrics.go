@@ -8,13 +8,7 @@
 // of [nekton.Stats], and the repository's docs/metrics.md lists them. Each has the label node, so that several nodes in one process
 // can share a registry. To add labels, use [prometheus.WrapRegistererWith].
 //
-// # What to alert on
-//
-//	nekton_in_majority == 0                          quorum lost: this node must not act for the cluster
-//	nekton_health_score > 2                          this node is overloaded or poorly connected
-//	nekton_members{state="suspect"} > 0              a member is not responding to probes
-//	rate(nekton_false_alarms_total[10m]) > 0         members are repeatedly slow to respond
-//	rate(nekton_refused_total{reason="…"}[10m]) > 0  a peer has a different key or cluster name
+// The repository's deploy/prometheus.yaml has alerting rules for them.
 package metrics
 
 import (
@@ -35,57 +29,57 @@ type collector struct {
 	descs   []*prometheus.Desc // of metrics
 }
 
-// A metric has one sample, or one for each value of its label. A metric whose name ends with
-// _total is a counter.
+// A metric is one row of docs/metrics.md.
 type metric struct {
-	name, label, help string
-	read              func(s *nekton.Stats) samples
+	name, labels, help string // the labels are separated by spaces
+	read               func(s *nekton.Stats) value
 }
 
-type samples map[string]float64
+// A value is what a metric has at one scrape.
+type value interface {
+	export(m metric, d *prometheus.Desc, ch chan<- prometheus.Metric)
+}
 
-// one is the sample of a metric without a label.
-func one[T uint64 | int | float64](x T) samples { return samples{"": float64(x)} }
+// samples is the value of a gauge, or of a counter if the name ends with _total. Its keys are the values of the labels.
+type samples map[[2]string]uint64
+
+func (s samples) export(m metric, d *prometheus.Desc, ch chan<- prometheus.Metric) {
+	for labels, x := range s {
+		ch <- prometheus.MustNewConstMetric(d, m.kind(), float64(x), labels[:len(strings.Fields(m.labels))]...)
+	}
+}
+
+// A single is the value of a gauge or counter without labels.
+type single float64
+
+func (x single) export(m metric, d *prometheus.Desc, ch chan<- prometheus.Metric) {
+	ch <- prometheus.MustNewConstMetric(d, m.kind(), float64(x))
+}
+
+func (m metric) kind() prometheus.ValueType {
+	if strings.HasSuffix(m.name, "_total") {
+		return prometheus.CounterValue
+	}
+	return prometheus.GaugeValue
+}
+
+type histogram nekton.Histogram
+
+func (h histogram) export(_ metric, d *prometheus.Desc, ch chan<- prometheus.Metric) {
+	count, buckets := uint64(0), map[float64]uint64{}
+	for i, n := range h.Counts {
+		count += n
+		if i < len(h.Counts)-1 {
+			buckets[nekton.Histogram(h).Bound(i).Seconds()] = count
+		}
+	}
+	ch <- prometheus.MustNewConstHistogram(d, count, h.Sum.Seconds(), buckets)
+}
 
 func collect(node string, stats func() nekton.Stats) *collector {
-	type stat = nekton.Stats
-	c := &collector{stats: stats, metrics: []metric{
-		{"members", "state", "Members by state, including this node. Gone members failed or left in the last 24 hours.", func(s *stat) samples {
-			return samples{"alive": float64(s.Alive), "suspect": float64(s.Suspect), "gone": float64(s.Gone)}
-		}},
-		{"in_majority", "", "1 if this node has quorum, otherwise 0.", func(s *stat) samples {
-			if s.InMajority {
-				return one(1)
-			}
-			return one(0)
-		}},
-		{"health_score", "", "Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks.",
-			func(s *stat) samples { return one(s.HealthScore) }},
-		{"joined_total", "", "Members that joined, rejoined or restarted.", func(s *stat) samples { return one(s.Joined) }},
-		{"failed_total", "", "Members that were declared failed.", func(s *stat) samples { return one(s.Failed) }},
-		{"left_total", "", "Members that left gracefully.", func(s *stat) samples { return one(s.Left) }},
-		{"false_alarms_total", "", "Suspicions that the suspect refuted.", func(s *stat) samples { return one(s.FalseAlarms) }},
-		{"answers_total", "", "Acks to this node's direct probes.", func(s *stat) samples { return one(s.Answers) }},
-		{"answer_seconds_total", "", "Total round-trip time of probe acks.", func(s *stat) samples { return one(s.AnswerTime.Seconds()) }},
-		{"packets_total", "direction", "UDP packets.", func(s *stat) samples {
-			return samples{"sent": float64(s.PacketsSent), "received": float64(s.PacketsReceived)}
-		}},
-		{"packet_bytes_total", "direction", "Bytes in UDP packets.", func(s *stat) samples {
-			return samples{"sent": float64(s.BytesSent), "received": float64(s.BytesReceived)}
-		}},
-		{"messages_lost_total", "", "Messages dropped at a full handler queue.", func(s *stat) samples { return one(s.MessagesLost) }},
-		{"key_uses", "", "Packets and TCP frames that this process has encrypted with the current primary key.",
-			func(s *stat) samples { return one(s.KeyUses) }},
-		{"refused_total", "reason", "Rejected packets, TCP connections and members, by reason.", func(s *stat) samples {
-			refused := samples{}
-			for reason, count := range s.Refused {
-				refused[reason] = float64(count)
-			}
-			return refused
-		}},
-	}}
+	c := &collector{stats: stats, metrics: allMetrics()}
 	for _, m := range c.metrics {
-		c.descs = append(c.descs, prometheus.NewDesc("nekton_"+m.name, m.help, strings.Fields(m.label), prometheus.Labels{"node": node}))
+		c.descs = append(c.descs, prometheus.NewDesc("nekton_"+m.name, m.help, strings.Fields(m.labels), prometheus.Labels{"node": node}))
 	}
 	return c
 }
@@ -101,16 +95,6 @@ func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	s := c.stats()
 	for i, m := range c.metrics {
-		kind := prometheus.GaugeValue
-		if strings.HasSuffix(m.name, "_total") {
-			kind = prometheus.CounterValue
-		}
-		for value, x := range m.read(&s) {
-			if m.label == "" {
-				ch <- prometheus.MustNewConstMetric(c.descs[i], kind, x)
-			} else {
-				ch <- prometheus.MustNewConstMetric(c.descs[i], kind, x, value)
-			}
-		}
+		m.read(&s).export(m, c.descs[i], ch)
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/nekton-go/nekton"
 )
 
 // The reference has exactly the metrics that a scrape returns, with their types, labels and label values. The root package checks the
@@ -30,7 +28,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	}
 
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collect("a", func() nekton.Stats { return nekton.Stats{Refused: map[string]uint64{"malformed": 1}} }))
+	registry.MustRegister(collect("a", labeled))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +40,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 				facts[label.GetName()], facts[label.GetValue()] = true, true
 			}
 		}
-		for _, elsewhere := range []string{"node", "a", "malformed"} {
+		for _, elsewhere := range []string{"node", "a", "malformed", "f00d", "job", "b"} {
 			delete(facts, elsewhere)
 		}
 		if got, want := documented[f.GetName()], slices.Sorted(maps.Keys(facts)); !slices.Equal(got, want) {

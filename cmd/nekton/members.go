@@ -18,7 +18,7 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-const membersHelp = `Lists the members of a running cluster, as one node sees them.
+const membersHelp = `Lists the members of a running cluster and the holders of its leases, as one node sees them.
 
   nekton members 10.0.0.7:7946
   nekton members 10.0.0.7:7946 -json | jq '.members[].name'
@@ -48,6 +48,9 @@ func members(ctx context.Context, c *command) error {
 	if err := printMembers(c.out, &a); err != nil {
 		return err
 	}
+	if err := printLeases(c.out, a.Leases); err != nil {
+		return err
+	}
 	fmt.Fprintf(c.out, "\n%d alive.", a.Alive)
 	if a.Name != "" { // a memberlist node behind a forwarded port cannot be identified
 		fmt.Fprint(c.out, " * marks the queried node.")
@@ -59,10 +62,10 @@ func members(ctx context.Context, c *command) error {
 		fmt.Fprint(c.out, "\nThis cluster uses memberlist's wire protocol, which reports neither ages nor reasons.")
 	}
 	if a.Truncated {
-		fmt.Fprint(c.out, "\nThe response reached its size limit, so some metadata is not shown.")
+		fmt.Fprint(c.out, "\nThe response reached its size limit, so some metadata or leases are not shown.")
 	}
 	if a.Stranger {
-		fmt.Fprint(c.out, "\nMetadata is hidden. To see it, run this command on a member's host.")
+		fmt.Fprint(c.out, "\nMetadata is hidden, and so are lease holders. To see them, run this command on a member's host.")
 	}
 	fmt.Fprintln(c.out)
 	return nil
@@ -106,6 +109,19 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		}
 	}
 	return nil
+}
+
+// printLeases prints the table of lease holders, if there are any.
+func printLeases(out io.Writer, leases []report.Lease) error {
+	if len(leases) == 0 {
+		return nil
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "\nLEASE\tHOLDER (HINT)\tTOKEN")
+	for _, l := range leases {
+		fmt.Fprintf(w, "%s\t%s\t%d\n", logs.Word(l.Name), logs.Word(l.Holder), l.Token)
+	}
+	return w.Flush()
 }
 
 // reason returns why the observer sees a member as suspect or failed, or else the error of the member's health check.

@@ -3,7 +3,6 @@
 package guides
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -111,8 +110,11 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 		time.Sleep(time.Second)
 		old := leader(observer)
 		stops[old]()
-		time.Sleep(3 * time.Second) // less than the TTL
-		if next := leader(observer); next == "" || next == old {
+		watch, stopWatching := context.WithTimeout(t.Context(), 3*time.Second) // less than the TTL
+		defer stopWatching()
+		next := old
+		followLeader(watch, observer, func(leader string) { next = leader })
+		if next == "" || next == old {
 			t.Errorf("after %s has shut down, the leader is %q", old, next)
 		}
 		if store.write(first, old) == nil {
@@ -181,24 +183,6 @@ func TestKeysProbesAndVoterChanges(t *testing.T) {
 		err := replaceVoter(t.Context(), c.Running()["a"])
 		if got := c.Running()["b"].VoterList().Names; err != nil || !slices.Equal(got, []string{"a", "b", "d"}) {
 			t.Errorf("b has the voters %v, %v", got, err)
-		}
-	})
-}
-
-func TestFailuresAreLoggedWithTheirReasons(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := nektontest.NewCluster(t, nekton.Start, "a", "b")
-		time.Sleep(5 * time.Second)
-		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-		defer stop()
-		a := c.Running()["a"]
-		time.AfterFunc(time.Second, c.Running()["b"].Kill)
-		var log bytes.Buffer
-		logFailures(ctx, a, slog.New(slog.NewJSONHandler(&log, nil)))
-		for _, want := range []string{`"member":"b","reason":{`, `"missing":["b"]`} {
-			if !strings.Contains(log.String(), want) {
-				t.Errorf("the log lacks %s:\n%s", want, &log)
-			}
 		}
 	})
 }

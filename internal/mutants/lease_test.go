@@ -30,4 +30,10 @@ var leaseMutants = []mutant{
 		"	case !slices.Equal(r.Voters, voters.Names):", "	case len(r.Voters) > len(voters.Names)+1:"},
 	{"a holder without quorum renews", "lease.TestAHolderThatNobodyCanReachStepsDown", "lease/holder.go",
 		"	case c.node.InMajority():", "	default:"},
+	{"a holder never withdraws its announcement", "lease.TestAHintEndsSoonAfterTheLease", "lease/announce.go",
+		"		withdraw(lost)\n", "		_ = withdraw\n"},
+	{"a suspect is named as the holder", "lease.TestAHintEndsSoonAfterTheLease", "leasehint.go",
+		"m.State == Alive && hasHints", "living(m) && hasHints"},
+	{"Campaign retries on the ErrLost of another lease", "lease.TestCampaignStandsAgainOnlyAfterALoss", "lease/lease.go",
+		"ttl, f); !isLost {", "ttl, f); !isLost && !errors.Is(err, ErrLost) {"},
 }

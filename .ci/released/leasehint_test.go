@@ -1,0 +1,38 @@
+//go:build go1.25 && !fc4bf6f
+
+package released
+
+import (
+	"testing"
+	"time"
+
+	today "github.com/nekton-go/nekton"
+)
+
+// A released node would show an announcement as metadata, which agree rejects. So there are hints only while no member is released.
+func TestLeaseHintsWaitForTheEndOfAnUpgrade(t *testing.T) {
+	play(t, func(c *cluster) {
+		e := elect(c, current, current, old, current)
+		expect := func(holder string) {
+			c.Helper()
+			time.Sleep(2 * time.Second)
+			if hint, _ := e.candidates["d"].node.(*today.Node).LeaseHint("leader"); hint.Holder != holder {
+				c.Errorf("the hint is %+v, want the holder %q", hint, holder)
+			}
+			c.agree()
+		}
+		e.campaign("a", time.Hour)
+		e.awaitLeader("a")
+		expect("")
+
+		c.leave(e.candidates["c"].node)
+		e.join(current, "c")
+		expect("a")
+
+		e.join(old, "e")
+		expect("")
+		if _, terms := e.leader(); terms != 1 {
+			c.Errorf("the lease was acquired %d times, want once", terms)
+		}
+	})
+}
