@@ -1,18 +1,54 @@
 # Prometheus alerting rules for the metrics of nekton agent -metrics or package metrics. List this file in rule_files, and use one
-# Prometheus job per cluster. When an alert fires, run nekton doctor for the cause.
+# Prometheus job per cluster. When an alert fires, run nekton doctor for the cause. docs/metrics.md describes the alerts.
+#
+#   promtool test rules deploy/prometheus_test.yaml
 groups:
   - name: nekton
+    interval: 1m # job_key:nekton_encryptions:total depends on this value
     rules:
+      # Quorum. Older releases do not export the number of voters. For them, a recent quorum or this alert itself shows that there are any.
       - alert: NektonOutsideMajority
-        expr: nekton_in_majority == 0 and max_over_time(nekton_in_majority[1d]) == 1
+        expr: |
+          nekton_in_majority == 0
+            and ignoring (alertname, alertstate)
+              (nekton_voters > 0 or max_over_time(nekton_in_majority[1d]) == 1 or ALERTS{alertname="NektonOutsideMajority"})
+            unless nekton_voters == 0
         for: 1m
         annotations:
           summary: "{{ $labels.node }} has lost quorum and cannot hold a lease"
+      - alert: NektonVoterDown
+        expr: min by (job) (nekton_voters - nekton_voters_alive) > 0
+        for: 15m
+        annotations:
+          summary: "every node of {{ $labels.job }} misses a voter, so the cluster tolerates fewer failures"
+
+      # Membership. A rolling restart changes the counts for seconds, and nodes are scraped at different times. So these rules compare
+      # the most members that a node has listed in five minutes with the fewest that there were.
+      - record: job:nekton_nodes:count
+        expr: count by (job) (nekton_members{state="alive"})
+      - record: job:nekton_members_alive:max
+        expr: max by (job) (nekton_members{state="alive"})
+      - alert: NektonPartitioned
+        expr: max_over_time(job:nekton_members_alive:max[5m]) < on (job) min_over_time(job:nekton_nodes:count[5m])
+        for: 2m
+        annotations:
+          summary: "no node of {{ $labels.job }} lists all that are running; they are partitioned or have never met"
       - alert: NektonViewsDiffer
-        expr: max by (job) (nekton_members{state="alive"}) != min by (job) (nekton_members{state="alive"})
-        for: 5m
+        expr: |
+          min by (job) (max_over_time(nekton_members{state="alive"}[5m]) and nekton_members{state="alive"} offset 5m)
+            < on (job) min_over_time(job:nekton_members_alive:max[5m])
+        for: 2m
         annotations:
           summary: "members of {{ $labels.job }} disagree on the number of live members; possible network partition"
+      # A failed member that was replaced under another name does not count, nor do the extra pods of a rollout of up to 30 minutes.
+      - alert: NektonMemberDown
+        expr: |
+          min by (job) (nekton_members_down) > 0
+            and on (job) job:nekton_members_alive:max < max_over_time(min_over_time(job:nekton_members_alive:max[30m])[1d:5m])
+        for: 15m
+        annotations:
+          summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
+
       - alert: NektonSlow
         expr: min_over_time(nekton_health_score[5m]) > 2
         annotations:
@@ -31,7 +67,16 @@ groups:
         expr: increase(nekton_messages_lost_total[10m]) > 0
         annotations:
           summary: "{{ $labels.node }} is dropping messages because a handler is too slow"
+
+      # The limit of a key counts all processes that ever used it. Their counters end with them, and a key can outlast Prometheus'
+      # retention. So this rule adds each minute's encryptions to its own previous result.
+      - record: job_key:nekton_encryptions:rate5m
+        expr: sum by (job, key) (rate(nekton_encryptions_total[5m]))
+      - record: job_key:nekton_encryptions:total
+        expr: |
+          60 * job_key:nekton_encryptions:rate5m
+            + (last_over_time(job_key:nekton_encryptions:total[1d]) or sum by (job, key) (nekton_encryptions_total))
       - alert: NektonKeyIsOld
-        expr: nekton_key_uses > 2 ^ 32
+        expr: sum by (job) (nekton_key_uses) > 2 ^ 32 or max by (job) (job_key:nekton_encryptions:total) > 2 ^ 32
         annotations:
-          summary: "the primary key of {{ $labels.node }} has been used more than 2^32 times; rotate it on all nodes"
+          summary: "the nodes of {{ $labels.job }} have used their primary key more than 2^32 times; rotate it"

@@ -1,0 +1,190 @@
+# Tests of the alerting rules: promtool test rules deploy/prometheus_test.yaml
+# Series have one sample per minute. "3x10 1x60" is 3 for 11 minutes and then 1, and "_x11" is 11 minutes without a sample.
+rule_files: [prometheus.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a rollout brings a wrong network policy, so the new pods never meet
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",instance="old",state="alive"}', values: 2x10 stale}
+      - {series: 'nekton_members{job="j",node="b",instance="old",state="alive"}', values: 2x10 stale}
+      - {series: 'nekton_members{job="j",node="a",instance="new",state="alive"}', values: _x11 1x60}
+      - {series: 'nekton_members{job="j",node="b",instance="new",state="alive"}', values: _x11 1x60}
+      - {series: 'nekton_in_majority{job="j",node="a",instance="old"}', values: 1x10 stale}
+      - {series: 'nekton_in_majority{job="j",node="a",instance="new"}', values: _x11 0x60}
+      - {series: 'nekton_voters{job="j",node="a",instance="new"}', values: _x11 3x60}
+    alert_rule_test:
+      - &partitioned
+        eval_time: 20m
+        alertname: NektonPartitioned
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: no node of j lists all that are running; they are partitioned or have never met}
+      - eval_time: 13m
+        alertname: NektonOutsideMajority
+        exp_alerts:
+          - exp_labels: {job: j, node: a, instance: new}
+            exp_annotations: &noQuorum {summary: a has lost quorum and cannot hold a lease}
+
+  - name: quorum is still lost after a day
+    interval: 1m
+    input_series:
+      - {series: 'nekton_in_majority{job="j",node="a"}', values: 1x10 0x1600}
+      - {series: 'nekton_voters{job="j",node="a"}', values: 3x1610}
+    alert_rule_test:
+      - &outside
+        eval_time: 25h
+        alertname: NektonOutsideMajority
+        exp_alerts:
+          - {exp_labels: {job: j, node: a}, exp_annotations: *noQuorum}
+
+  - name: a node of an older release loses quorum
+    interval: 1m
+    input_series:
+      - {series: 'nekton_in_majority{job="j",node="a"}', values: 1x10 0x1600}
+    alert_rule_test: [{<<: *outside, eval_time: 13m}, *outside]
+
+  - name: four members without voters split into equal halves
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 4x10 2x60}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 4x10 2x60}
+      - {series: 'nekton_members{job="j",node="c",state="alive"}', values: 4x10 2x60}
+      - {series: 'nekton_members{job="j",node="d",state="alive"}', values: 4x10 2x60}
+      - {series: 'nekton_in_majority{job="j",node="a"}', values: 0x70}
+      - {series: 'nekton_voters{job="j",node="a"}', values: 0x70}
+    alert_rule_test:
+      - *partitioned
+      - {eval_time: 1h, alertname: NektonOutsideMajority, exp_alerts: []}
+
+  - name: one node is isolated, and not all others are scraped
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 5x10 4x60}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 5x10 1x60}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: NektonViewsDiffer
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: members of j disagree on the number of live members; possible network partition}
+
+  - name: a voter crashes and stays down
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 3x40 2x1600}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x40 1x1439 0x160}
+      - {series: 'nekton_voters{job="j",node="a"}', values: 3x1640}
+      - {series: 'nekton_voters_alive{job="j",node="a"}', values: 3x40 2x1600}
+    alert_rule_test:
+      - {eval_time: 50m, alertname: NektonMemberDown, exp_alerts: []}
+      - &memberDown
+        eval_time: 1h
+        alertname: NektonMemberDown
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: a member of j has failed and was not restarted or replaced}
+      - {<<: *memberDown, eval_time: 23h}
+      - eval_time: 26h
+        alertname: NektonVoterDown
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: "every node of j misses a voter, so the cluster tolerates fewer failures"}
+
+  - name: three nodes together exceed the limit of a key
+    interval: 1m
+    input_series:
+      - {series: 'nekton_key_uses{job="j",node="a"}', values: 1500000000x10}
+      - {series: 'nekton_key_uses{job="j",node="b"}', values: 1500000000x10}
+      - {series: 'nekton_key_uses{job="j",node="c"}', values: 1500000000x10}
+    alert_rule_test:
+      - &oldKey
+        eval_time: 5m
+        alertname: NektonKeyIsOld
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: the nodes of j have used their primary key more than 2^32 times; rotate it}
+
+  - name: uses of a key add up across restarts, and a rotation ends the alert
+    interval: 1m
+    input_series:
+      - {series: 'nekton_encryptions_total{job="j",node="a",instance="old",key="k1"}', values: 0+50000000x60 stale}
+      - {series: 'nekton_encryptions_total{job="j",node="a",instance="new",key="k1"}', values: _x70 0+50000000x40 stale}
+      - {series: 'nekton_encryptions_total{job="j",node="a",instance="new",key="k2"}', values: _x111 0+50000000x20}
+    alert_rule_test:
+      - {eval_time: 90m, alertname: NektonKeyIsOld, exp_alerts: []} # 4.0 billion
+      - {<<: *oldKey, eval_time: 100m} # 4.5 billion
+      - {eval_time: 120m, alertname: NektonKeyIsOld, exp_alerts: []}
+
+  - name: a node is slow, suspects live members, rejects traffic and drops messages
+    interval: 1m
+    input_series:
+      - {series: 'nekton_health_score{job="j",node="a"}', values: 3x70}
+      - {series: 'nekton_false_alarms_total{job="j",node="a"}', values: 0+1x70}
+      - {series: 'nekton_refused_total{job="j",node="a",reason="key mismatch"}', values: 0+1x70}
+      - {series: 'nekton_refused_total{job="j",node="a",reason="for another process"}', values: 0+1x70}
+      - {series: 'nekton_messages_lost_total{job="j",node="a"}', values: 0+1x70}
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: NektonSlow
+        exp_alerts:
+          - exp_labels: {job: j, node: a}
+            exp_annotations: {summary: a is missing acks to its probes; check its CPU load and packet loss}
+      - eval_time: 65m
+        alertname: NektonFalseAlarms
+        exp_alerts:
+          - exp_labels: {job: j, node: a}
+            exp_annotations: {summary: a keeps suspecting live members; a member or the network to it is slow}
+      - eval_time: 65m
+        alertname: NektonRefuses
+        exp_alerts:
+          - exp_labels: {job: j, node: a, reason: key mismatch}
+            exp_annotations: {summary: a is rejecting traffic (key mismatch); its log has the source address}
+      - eval_time: 65m
+        alertname: NektonLosesMessages
+        exp_alerts:
+          - exp_labels: {job: j, node: a}
+            exp_annotations: {summary: a is dropping messages because a handler is too slow}
+
+  # No alert may fire at any time in the cases below.
+
+  # Each voter is down for two minutes, and its first scrape comes before it has joined.
+  - name: a slow rolling restart of three voters
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",instance="old",state="alive"}', values: 3x39 stale}
+      - {series: 'nekton_members{job="j",node="b",instance="old",state="alive"}', values: 3x39 2 2 2 stale}
+      - {series: 'nekton_members{job="j",node="c",instance="old",state="alive"}', values: 3x39 2x5 stale}
+      - {series: 'nekton_members{job="j",node="a",instance="new",state="alive"}', values: _x42 1 2x5 3x40}
+      - {series: 'nekton_members{job="j",node="b",instance="new",state="alive"}', values: _x45 1 2x2 3x40}
+      - {series: 'nekton_members{job="j",node="c",instance="new",state="alive"}', values: _x48 1 3x40}
+      - {series: 'nekton_members_down{job="j",node="a",instance="new"}', values: _x42 0x47}
+      - {series: 'nekton_in_majority{job="j",node="a",instance="new"}', values: _x42 0 1x46}
+      - {series: 'nekton_voters{job="j",node="a",instance="new"}', values: _x42 3x47}
+      - {series: 'nekton_voters_alive{job="j",node="a",instance="new"}', values: _x42 1 2x5 3x40}
+    promql_expr_test: &silent
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 89m, exp_samples: []}
+
+  # At every evaluation for half an hour, some node was scraped while another one was restarting.
+  - name: a long rolling restart, with scrapes at different times
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 3x9 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 3x60}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 3x9 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3x60}
+      - {series: 'nekton_members{job="j",node="c",state="alive"}', values: 3x9 2 2 3 2 2 3 2 2 3 2 2 3 2 2 3 2 2 3 2 2 3 2 2 3 2 2 3x60}
+    promql_expr_test: *silent
+
+  - name: a rollout adds a pod for 20 minutes, and later a failed pod is replaced under another name
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 3x9 4x19 3x9 2x2 3x60}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x39 1x63}
+    promql_expr_test: *silent
+
+  - name: a cluster is scaled down gracefully
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 2x39 1x60}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 2x39 stale}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x100}
+    promql_expr_test: *silent
