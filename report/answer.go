@@ -93,7 +93,7 @@ type Member struct {
 	RoundTrip time.Duration `json:"roundTrip,omitempty"` // the round-trip time, or 0 if not measured yet
 	Path      Path          `json:"path,omitempty"`      // the result of the last path test; see Question.Try
 
-	Foreign bool `json:"foreign,omitempty"` // it uses memberlist's wire protocol and cannot be queried
+	Foreign bool `json:"foreign,omitempty"` // it runs memberlist and cannot be queried: see ErrWire
 
 	// Values is the member's metadata, truncated as described at [Answer]. After a query, numbers are float64, except for integers
 	// too large for that: see [Member.UnmarshalJSON].

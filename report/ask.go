@@ -20,7 +20,7 @@ type Source interface {
 }
 
 // Errors of a query. Test for them with [errors.Is], and display them with [Explain]. Forwarding nodes send the texts of the first
-// five over the wire, where clients compare them, so those texts never change.
+// six over the wire, where clients compare them, so those texts never change.
 var (
 	// ErrSilent means that the node is running, but its version of nekton does not support queries.
 	ErrSilent = errors.New("it runs, and its release of nekton cannot answer yet")
@@ -32,9 +32,9 @@ var (
 	ErrNoHost = errors.New("no connection, so the host is down, or a network or firewall on the way")
 	// ErrTooLarge means that the answer exceeds the size limit described at [Answer].
 	ErrTooLarge = errors.New("its answer exceeds the size limit")
+	// ErrWire means that the member runs hashicorp/memberlist, or is reachable only over that library's wire protocol.
+	ErrWire = errors.New("the node runs memberlist, which does not support queries")
 
-	// ErrWire means that the member uses memberlist's wire protocol.
-	ErrWire = errors.New("the node uses memberlist's wire protocol, which does not support queries")
 	// ErrOther means that whatever listens at the address does not speak nekton's wire protocol.
 	ErrOther = errors.New("no valid response; the peer does not speak nekton's wire protocol")
 	// ErrShort means that the node responds to a small request, but its full answer does not arrive.
@@ -123,7 +123,7 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 	if r.Err == nil { // the first node has not tried it in vain
 		r = ask(ctx, from, at, q)
 	}
-	if r.Err != nil && !errors.Is(r.Err, ErrSilent) {
+	if r.Err != nil && !errors.Is(r.Err, ErrSilent) && !errors.Is(r.Err, ErrWire) {
 		q.Of, q.Referred = "", true
 		ctx, cancel := context.WithTimeout(ctx, alone)
 		defer cancel()

@@ -149,7 +149,7 @@ func (s *survey) signs() (all []sign) {
 		} else if errors.Is(r.Err, ErrSilent) {
 			note(isSilent, r.Name, "", diagnosis{kind: "not checked", detail: "That version of nekton does not support queries"})
 		} else if errors.Is(r.Err, ErrWire) {
-			note(isSilent, r.Name, "", diagnosis{kind: "not checked", detail: "The memberlist wire protocol does not support queries"})
+			note(isSilent, r.Name, "", diagnosis{kind: "not checked", detail: "The process runs memberlist, which does not support queries"})
 		}
 	}
 	for i := range s.Nodes {

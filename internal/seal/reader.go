@@ -25,19 +25,25 @@ const (
 	Member               // it has a key of the cluster
 )
 
-// RightsOf returns what the side may do whose messages a framing of nekton's own wire reads.
+// RightsOf returns what the side may do whose messages a framing reads.
 func RightsOf(f Framing) Rights {
-	if s, ok := f.(*v2Stream); ok {
+	switch s := f.(type) {
+	case *v1Stream:
+		return s.rights
+	case *v2Stream:
 		return s.rights
 	}
 	return Clear
 }
 
 // ForQueries returns a layer with the keys of l and a nonce sequence of its own. A node sends queries through it, so that no number
-// of them can push one of its protocol connections out of a peer's replay window. A layer of memberlist's wire is returned unchanged.
+// of them can push one of its protocol connections out of a peer's replay window.
 func ForQueries(l Layer) Layer {
-	if own, ok := l.(*v2); ok {
-		return V2(own.keyring)
+	switch l := l.(type) {
+	case *v1:
+		return &v1{crypt: newCrypt(l.keyring), cfg: l.cfg, header: l.header}
+	case *v2:
+		return V2(l.keyring)
 	}
 	return l
 }

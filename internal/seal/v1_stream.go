@@ -30,7 +30,8 @@ type v1Stream struct {
 	b       *Buffers
 	conn    net.Conn
 	r       *bufio.Reader
-	limit   int // of a message, encrypted or clear, compressed or expanded
+	limit   int    // of a message, encrypted or clear, compressed or expanded
+	rights  Rights // of the other side
 	dialled bool
 	wrote   bool
 	read    bool
@@ -117,7 +118,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 		if message, err = s.decrypt(); err != nil {
 			return nil, err
 		}
-		room = nil // who has a key is trusted
+		room, s.rights = nil, Member // who has a key is trusted
 	case ring.demands():
 		return nil, s.reject(DropUnauthenticated, "encryption is configured, and the message is not encrypted")
 	default:
