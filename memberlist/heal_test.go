@@ -41,6 +41,41 @@ func TestClustersStayApartWhenAnAddressIsUsedAgain(t *testing.T) {
 	})
 }
 
+// Two StatefulSets in different namespaces have the same pod names.
+func TestClustersStayApartWhenANameAndItsAddressAreUsedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, ours, theirs := newLAN(t), newProgram("ours"), newProgram("theirs")
+		a, failed := l.start("pod-0", 0, ours.attach), l.start("pod-2", 2, nil)
+		join(t, failed, a)
+		join(t, l.start("pod-1", 1, nil), a)
+		time.Sleep(5 * time.Second)
+		_ = failed.Shutdown()
+		time.Sleep(20 * time.Second)
+		heir := l.start("pod-2", 2, theirs.attach)
+		join(t, heir, l.start("pod-0", 10, nil))
+		time.Sleep(2 * time.Minute)
+		if a.NumMembers() != 2 || heir.NumMembers() != 2 || len(l.logged("name conflict")) > 0 {
+			t.Errorf("the clusters have merged: %v and %v", a.Members(), heir.Members())
+		}
+		if ours.has("state of theirs, join false") || theirs.has("state of ours, join false") {
+			t.Error("the applications have exchanged their state")
+		}
+		if len(l.logged("set Config.Label")) == 0 {
+			t.Error("no node has warned")
+		}
+	})
+}
+
+func TestAMemberThatRestartsWithoutJoiningIsFoundAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLAN(t)
+		nodes := l.cluster("000")
+		crashLast(t, nodes)
+		again := l.member(2, "0", nil)
+		eventually(t, "it is a member again", func() bool { return again.NumMembers() == 3 && nodes[0].NumMembers() == 3 })
+	})
+}
+
 // A breakable transport reaches only its own side while the network is cut.
 type breakable struct {
 	*MockTransport

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/wirev1"
@@ -29,6 +30,7 @@ import (
 type Memberlist struct {
 	config    *Config
 	engine    *engine.Engine
+	inspector *inspect.Inspector
 	log       *slog.Logger
 	lines     logs.Queue // buffers records for the configured logger
 	calls     *calls
@@ -49,7 +51,12 @@ type Memberlist struct {
 
 // Create starts a node as a cluster of one. Peers can join it immediately; call [Memberlist.Join] to join an existing
 // cluster.
-func Create(conf *Config) (*Memberlist, error) {
+func Create(conf *Config) (*Memberlist, error) { return create(conf, openSockets) }
+
+// An opener opens the default transport, and returns it with the advertised address.
+type opener func(*Config) (transport.Transport, netip.AddrPort, error)
+
+func create(conf *Config, open opener) (*Memberlist, error) {
 	if err := conf.complete(); err != nil {
 		return nil, fmt.Errorf("memberlist: %w", err)
 	}
@@ -68,7 +75,7 @@ func Create(conf *Config) (*Memberlist, error) {
 	for _, doubt := range conf.doubts() {
 		m.log.Warn(doubt)
 	}
-	if err := m.start(); err != nil {
+	if err := m.start(open); err != nil {
 		return nil, fmt.Errorf("memberlist: %w", err)
 	}
 	tell := func() {
@@ -85,7 +92,7 @@ func Create(conf *Config) (*Memberlist, error) {
 }
 
 // start starts the engine.
-func (m *Memberlist) start() error {
+func (m *Memberlist) start(open opener) error {
 	c := m.config
 	layer, err := c.layer()
 	if err != nil {
@@ -95,19 +102,28 @@ func (m *Memberlist) start() error {
 	if err != nil {
 		return err
 	}
-	n, err := node.New(node.Config{Name: c.Name, Protocol: c.protocol(layer.Overhead()), Meta: meta, Versions: c.versions()})
+	protocol := c.protocol(layer.Overhead())
+	if protocol.DetectCrashes, err = m.detectsCrashes(); err != nil {
+		return err
+	}
+	n, err := node.New(node.Config{Name: c.Name, Release: inspect.Release(), Protocol: protocol, Meta: meta, Versions: c.versions()})
 	if err != nil {
 		return err
 	}
-	t, at, err := m.transport()
+	if c.Transport != nil {
+		open = wrapTransport
+	}
+	t, at, err := open(c)
 	if err != nil {
 		return err
 	}
 	if isPublic(at.Addr().Unmap()) && !c.EncryptionEnabled() {
 		m.log.Warn("advertising a public address without encryption; set SecretKey or AdvertiseAddr", "addr", at)
 	}
+	m.inspector = inspect.New(m.report)
 	cfg := engine.Config{
-		Transport: t, Advertise: at, Layer: layer, Wire: wirev1.Wire{}, Networks: c.networks(), Logger: m.log, Lock: &m.mu,
+		Transport: t, Advertise: at, Layer: layer, Wire: wirev1.Wire{Refusals: protocol.DetectCrashes}, Networks: c.networks(),
+		Logger: m.log, Lock: &m.mu, Inspector: m.inspector,
 		Streams: transport.StreamsConfig{Limits: transport.Limits{Stream: wirev1.MaxMessage, Timeout: c.TCPTimeout}},
 		Follow:  m.follow, Answer: m.receive,
 		Program: engine.Program{
@@ -149,24 +165,25 @@ func (m *Memberlist) start() error {
 	return nil
 }
 
-// transport opens the sockets or wraps Config.Transport. It also returns the advertised address.
-func (m *Memberlist) transport() (transport.Transport, netip.AddrPort, error) {
-	c := m.config
-	if c.Transport == nil {
-		socket, err := listen(c.BindAddr, c.BindPort)
-		if err != nil {
-			return nil, netip.AddrPort{}, err
-		}
-		if c.BindPort == 0 {
-			c.BindPort = int(socket.LocalAddr().Port())
-			c.AdvertisePort = c.BindPort
-		}
-		at, err := advertise(socket, c.AdvertiseAddr, c.AdvertisePort)
-		if err != nil {
-			err = errors.Join(err, socket.Close())
-		}
-		return socket, at, err
+// openSockets listens on UDP and TCP.
+func openSockets(c *Config) (transport.Transport, netip.AddrPort, error) {
+	socket, err := listen(c.BindAddr, c.BindPort)
+	if err != nil {
+		return nil, netip.AddrPort{}, err
 	}
+	if c.BindPort == 0 {
+		c.BindPort = int(socket.LocalAddr().Port())
+		c.AdvertisePort = c.BindPort
+	}
+	at, err := advertise(socket, c.AdvertiseAddr, c.AdvertisePort)
+	if err != nil {
+		err = errors.Join(err, socket.Close())
+	}
+	return socket, at, err
+}
+
+// wrapTransport adapts Config.Transport.
+func wrapTransport(c *Config) (transport.Transport, netip.AddrPort, error) {
 	ip, port, err := c.Transport.FinalAdvertiseAddr(c.AdvertiseAddr, c.AdvertisePort)
 	if err != nil {
 		return nil, netip.AddrPort{}, fmt.Errorf("determine advertise address: %w", err)
