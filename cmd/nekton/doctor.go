@@ -27,11 +27,11 @@ const askAgain = 4 * time.Second
 // doctor is nekton doctor.
 func doctor(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the diagnosis as JSON")
-	cfg, _, err := c.asking(ctx, doctorHelp, 0)
+	from, _, err := c.asking(ctx, doctorHelp, 0)
 	if err != nil {
 		return err
 	}
-	cluster, err := askAll(ctx, &cfg)
+	cluster, err := askAll(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func doctor(ctx context.Context, c *command) error {
 			return errInterrupted
 		}
 		before := cluster
-		if cluster, err = askAll(ctx, &cfg); err != nil {
+		if cluster, err = askAll(ctx, from); err != nil {
 			return err
 		}
 		found = cluster.Findings(before)

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -27,20 +26,15 @@ const membersHelp = `Lists the members of a running cluster and the holders of i
 // members is nekton members.
 func members(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the node's whole report as JSON")
-	label := c.String("label", "", "the cluster's `label`, if it uses memberlist's wire protocol and has one")
-	cfg, _, err := c.asking(ctx, membersHelp, 0)
+	from, _, err := c.asking(ctx, membersHelp, 0)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	a, err := cfg.Inspect(ctx, "", report.Question{})
-	foreign := errors.Is(err, report.ErrOther)
-	if foreign {
-		a, err = listForeign(ctx, &cfg, *label)
-	}
+	a, err := from.members(ctx)
 	if err != nil {
-		return unanswered(ctx, &cfg, err)
+		return unanswered(ctx, from, err)
 	}
 	if *asJSON {
 		return printJSON(c.out, a)
@@ -58,8 +52,8 @@ func members(ctx context.Context, c *command) error {
 	if len(a.Voters) > 0 {
 		fmt.Fprintf(c.out, " It has %squorum.", map[bool]string{false: "NO "}[a.Majority])
 	}
-	if foreign {
-		fmt.Fprint(c.out, "\nThis cluster uses memberlist's wire protocol, which reports neither ages nor reasons.")
+	if a.Began.IsZero() {
+		fmt.Fprint(c.out, "\nThe queried node answers only on memberlist's wire protocol, which reports neither ages nor reasons.")
 	}
 	if a.Truncated {
 		fmt.Fprint(c.out, "\nThe response reached its size limit, so some metadata or leases are not shown.")
@@ -98,6 +92,8 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		}
 		if m.Release != "" {
 			version = logs.Word(m.Release)
+		} else if m.Foreign {
+			version = "memberlist"
 		}
 		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
 		fmt.Fprintln(w, strings.Join([]string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values), reason(m, a.Name)}, "\t"))

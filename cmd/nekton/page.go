@@ -18,17 +18,14 @@ The dashboard listens on loopback only. To serve it from your application, use p
 // showPage is nekton page.
 func showPage(ctx context.Context, c *command) error {
 	listen := c.String("listen", "127.0.0.1:7900", "loopback `address` to serve on; port 0 picks a free port")
-	cfg, _, err := c.asking(ctx, pageHelp, 0)
+	from, _, err := c.asking(ctx, pageHelp, 0)
 	if err != nil {
 		return err
 	}
 	first, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	a, err := cfg.Inspect(first, "", report.Question{Summary: true, NoValues: true})
-	if err != nil {
-		return unanswered(first, &cfg, err)
+	if _, err := from.Inspect(first, "", report.Question{Summary: true, NoValues: true}); err != nil {
+		return unanswered(first, from, err)
 	}
-	// A query that times out is followed by a plain ping. Without the cluster name, nodes would report those pings as rejected traffic.
-	cfg.Cluster = a.Settings["Cluster"]
-	return c.serve(ctx, *listen, "The dashboard", "/", func(string) http.Handler { return status.Handler(cfg) })
+	return c.serve(ctx, *listen, "The dashboard", "/", func(string) http.Handler { return status.Handler(from) })
 }

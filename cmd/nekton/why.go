@@ -17,11 +17,11 @@ views and histories. An unknown name is not an error; with -json, the field "kno
 // why is nekton why.
 func why(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the result as JSON")
-	cfg, words, err := c.asking(ctx, whyHelp, 1)
+	from, words, err := c.asking(ctx, whyHelp, 1)
 	if err != nil {
 		return err
 	}
-	cluster, err := askAll(ctx, &cfg)
+	cluster, err := askAll(ctx, from)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/report"
+)
+
+var (
+	errNoNode   = errors.New("not a nekton or memberlist node; if it is a memberlist node with a label, check -label")
+	errNoAnswer = errors.New("no reachable member of this cluster answers queries; with memberlist itself, only nekton members works")
+)
+
+// A source queries a cluster on either wire protocol. Its first query finds out which one. After that it is safe for concurrent use.
+type source struct {
+	cfg   nekton.Config // Join has the address that the user gave
+	label *string       // nil without -label
+
+	connected bool
+	client    *inspect.Client // nil on nekton's wire protocol
+	entry     string          // on memberlist's wire protocol, the node that answers and forwards queries
+}
+
+// Inspect implements report.Source.
+func (s *source) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	switch {
+	case !s.connected:
+		a, err := s.connect(ctx, q)
+		if s.client == nil || !supportsNoQueries(err) {
+			return a, err
+		}
+		if err := s.findEntry(ctx); err != nil {
+			return a, err
+		}
+		return s.queryMemberlist(ctx, s.entry, q)
+	case s.client == nil:
+		return s.cfg.Inspect(ctx, address, q)
+	case address == "":
+		address = s.entry
+	}
+	return s.queryMemberlist(ctx, address, q)
+}
+
+// connect sends the first query, on one wire protocol after the other. A node of hashicorp/memberlist logs an error for nekton's, and a
+// node of package nekton a warning for memberlist's, so -label decides which comes first.
+func (s *source) connect(ctx context.Context, q report.Question) (a report.Answer, err error) {
+	s.connected = true
+	first, second := s.tryNekton, s.tryMemberlist
+	if s.label != nil {
+		first, second = second, first
+	}
+	if a, err = first(ctx, q); !errors.Is(err, report.ErrOther) {
+		return a, err
+	}
+	if a, err = second(ctx, q); err == nil || supportsNoQueries(err) || errors.Is(err, nekton.ErrRefused) {
+		return a, err
+	}
+	return a, fmt.Errorf("nekton: %w", errNoNode)
+}
+
+func (s *source) tryNekton(ctx context.Context, q report.Question) (report.Answer, error) {
+	a, err := s.cfg.Inspect(ctx, "", q)
+	// A query that times out is followed by a plain ping. Without the cluster name, a paused node would log that as rejected traffic.
+	s.client, s.cfg.Cluster = nil, a.Settings["Cluster"]
+	return a, err
+}
+
+func (s *source) tryMemberlist(ctx context.Context, q report.Question) (report.Answer, error) {
+	cfg := seal.Config{Keyring: new(seal.Keyring), NoCompression: true}
+	if s.label != nil {
+		cfg.Label = *s.label
+	}
+	layer, err := seal.V1(cfg)
+	if err = errors.Join(err, cfg.Keyring.Replace(seal.Required, s.cfg.Keys...)); err != nil {
+		return report.Answer{}, err
+	}
+	s.client, s.entry = &inspect.Client{Dial: new(net.Dialer).DialContext, Layer: layer, Wire: wirev1.Wire{}}, s.cfg.Join[0]
+	return s.queryMemberlist(ctx, s.entry, q)
+}
+
+// queryMemberlist is nekton.Config.Inspect for memberlist's wire protocol.
+func (s *source) queryMemberlist(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
+	err = report.ErrNotDialed
+	if !q.Referred || inspect.FollowsReferral(address, nil, s.cfg.Join) {
+		a, err = s.client.Query(ctx, address, q)
+	}
+	return a, wrapQueryError(address, err)
+}
+
+// wrapQueryError gives an error of the client the form that nekton.Config.Inspect returns.
+func wrapQueryError(address string, err error) error {
+	var refused *engine.RefusedError
+	if errors.As(err, &refused) {
+		err = fmt.Errorf("%w: %s", nekton.ErrRefused, refused.Reason)
+	}
+	if err != nil {
+		return fmt.Errorf("nekton: inspect %s: %w", logs.Word(address), err)
+	}
+	return nil
+}
+
+// supportsNoQueries reports whether the error comes from a running node of memberlist, or of an older release of nekton.
+func supportsNoQueries(err error) bool {
+	return errors.Is(err, report.ErrWire) || errors.Is(err, report.ErrSilent)
+}
