@@ -70,7 +70,7 @@ func (j *journal) Write(b []byte) (int, error) {
 	switch {
 	case says("does not answer") && !j.crashed[name]:
 		j.Error(line)
-	case says("INFO"):
+	case says("INFO"), says("[DEBUG] memberlist: closing a connection"):
 		j.Log(line)
 	case says("have taken this node for left"), says("false report about this node") && says("state=left"): // it is back
 	case says("[WARN] memberlist: refused") && says("own wire"): // nodes of package gossip try that first
