@@ -139,11 +139,6 @@ func (g *group) do(words []string) (answer string, err error) {
 		change := map[string]func(string) (*serf.KeyResponse, error){"install": keys.InstallKey, "use": keys.UseKey, "remove": keys.RemoveKey}
 		r, err := change[words[0]](what)
 		return strconv.Itoa(r.NumResp), err
-	case "crash": // the last one
-		last := len(*g) - 1
-		gone := (*g)[last]
-		*g = (*g)[:last]
-		return "", gone.Shutdown()
 	case "leave":
 		return "", g.each(func(a *agent) error { return errors.Join(a.Leave(), a.Shutdown()) })
 	case "failed": // members that all agents have seen fail

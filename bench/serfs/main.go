@@ -1,10 +1,12 @@
-// Serfs runs agents of serf on memberlist and on nekton, and prints one table. It is the same program with
-// either, but for one line in go.mod. The agents live in some processes, on loopback.
+// Serfs runs serf agents on memberlist, on nekton with and without fast crash detection, and in a mixed cluster, and prints one table.
+// It is the same program on either library, apart from one line in go.mod. The agents run on loopback. Those that are killed or paused
+// have a process of their own, and the others share eight.
 package main
 
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -19,10 +21,13 @@ func main() {
 	if len(os.Args) == 4 && os.Args[1] == "agents" {
 		exit(agents(os.Args[2:]))
 	}
-	size := flag.Int("agents", 64, "number of agents, a multiple of 8")
+	size := flag.Int("agents", 64, "number of agents, a multiple of 8 and at least 24")
 	rest := flag.Duration("rest", 30*time.Second, "duration of the idle measurement")
-	hang := flag.Duration("hang", 3*time.Minute, "duration of the phase in which eight agents are paused repeatedly")
+	hang := flag.Duration("hang", time.Minute, "duration of the phase in which eight agents are paused repeatedly")
 	flag.Parse()
+	if *size < 3*groups || *size%groups != 0 {
+		exit(fmt.Errorf("-agents is %d, want a multiple of 8 and at least 24", *size))
+	}
 	exit(compare(*size, *rest, *hang))
 }
 
@@ -34,13 +39,21 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// figures are those of one library.
+// A variant is one column of the table.
+type variant struct {
+	name     string
+	programs [2]string // for the processes with even and with odd numbers
+	fast     bool
+}
+
+// figures are those of one variant.
 type figures struct {
-	joins        []float64 // how many seconds it takes until all know all, if all join through one
-	cpu, garbage float64   // at rest, per agent and second
-	events       []float64 // how many seconds it takes until all hear what a program says
-	deaths       []float64 // how many seconds it takes until all know of one
-	falsely      int       // agents that others have declared dead, although they never hung
+	variant
+	joins        []float64    // how many seconds it takes until all know all, if all join through one
+	cpu, garbage float64      // at rest, per agent and second
+	events       []float64    // how many seconds it takes until all hear what a program says
+	deaths       [2][]float64 // how many seconds it takes until all know of one, by the program of the killed process
+	falsely      int          // agents that others have declared dead, although they never hung
 }
 
 func compare(size int, rest, hang time.Duration) error {
@@ -53,24 +66,45 @@ func compare(size int, rest, hang time.Duration) error {
 	if err != nil {
 		return err
 	}
-	var f [2]figures
-	for i, program := range programs {
-		if f[i], err = measure(program, size, rest, hang); err != nil {
-			return fmt.Errorf("%s: %w", either.Libraries[i], err)
+	theirs, ours := programs[0], programs[1]
+	variants := []variant{
+		{"memberlist", [2]string{theirs, theirs}, false},
+		{"nekton", [2]string{ours, ours}, false},
+		{"nekton, fast crash detection", [2]string{ours, ours}, true},
+		{"half memberlist, half fast", programs, true},
+	}
+	f := make([]figures, len(variants))
+	for i, v := range variants {
+		fmt.Fprintln(os.Stderr, "measuring:", v.name)
+		if f[i], err = measure(v, size, rest, hang); err != nil {
+			return fmt.Errorf("%s: %w", v.name, err)
 		}
+		f[i].variant = v
 	}
-	fmt.Printf("| %d serf agents | memberlist | nekton |\n| --- | ---: | ---: |\n", size)
 	row := func(what string, of func(*figures) string) {
-		fmt.Printf("| %s | %s | %s |\n", what, of(&f[0]), of(&f[1]))
+		for i := range f {
+			what += " | " + of(&f[i])
+		}
+		fmt.Println("|", what, "|")
 	}
+	row(fmt.Sprint(size, " serf agents"), func(f *figures) string { return f.name })
+	row("---", func(*figures) string { return "---:" })
+	row("Agent killed, detected by all", (*figures).detection)
 	row("Convergence after a mass join, one seed", func(f *figures) string { return seconds(f.joins) })
 	row("Idle CPU time, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.cpu/f[0].cpu) })
 	row("Idle allocations, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.garbage/f[0].garbage) })
 	row("User event propagation to all agents", func(f *figures) string { return seconds(f.events) })
-	row("Detection latency, agent crash", func(f *figures) string { return seconds(f.deaths) })
 	row(fmt.Sprintf("Healthy agents declared failed while eight pause for 8 s of every 9, for %v", hang),
 		func(f *figures) string { return fmt.Sprint(f.falsely) })
 	return nil
+}
+
+// detection shows the detection latency. In a mixed cluster it depends on the library of the killed agent.
+func (f *figures) detection() string {
+	if f.programs[0] == f.programs[1] {
+		return seconds(slices.Concat(f.deaths[0], f.deaths[1]))
+	}
+	return fmt.Sprintf("%s agent: %s; %s agent: %s", either.Libraries[1], seconds(f.deaths[1]), either.Libraries[0], seconds(f.deaths[0]))
 }
 
 // seconds shows the median and the longest of some durations.
@@ -80,13 +114,13 @@ func seconds(all []float64) string {
 }
 
 const (
-	groups  = 8
-	joins   = 3
-	crashes = 5
-	hangs   = "hangs" // the names of agents that hang begin with this
+	groups = 8
+	joins  = 3
+	events = 15
+	hangs  = "hangs" // the names of agents that hang begin with this
 )
 
-func measure(program string, size int, rest, hang time.Duration) (f figures, err error) {
+func measure(v variant, size int, rest, hang time.Duration) (f figures, err error) {
 	var processes []*process
 	end := func() {
 		for _, p := range processes {
@@ -103,12 +137,12 @@ func measure(program string, size int, rest, hang time.Duration) (f figures, err
 	}
 	for range joins {
 		end()
-		for i := range 2 * groups { // the second half has one agent each, which will hang
-			prefix, agents := "group", size/groups-1
-			if i >= groups {
-				prefix, agents = hangs, 1
+		for i := range 3 * groups { // the second third will be paused, and the last third killed
+			prefix, agents := []string{"group", hangs, "victim"}[i/groups], 1
+			if i < groups {
+				agents = size/groups - 2
 			}
-			p, err := startProcess(program, fmt.Sprintf("%s%d-", prefix, i), agents)
+			p, err := startProcess(v.programs[i%2], fmt.Sprintf("%s%d-", prefix, i), agents, v.fast)
 			if err != nil {
 				return f, err
 			}
@@ -126,20 +160,24 @@ func measure(program string, size int, rest, hang time.Duration) (f figures, err
 	after, units := sum(do("used")), rest.Seconds()*float64(size)
 	f.cpu, f.garbage = (after[0]-before[0])/units, (after[1]-before[1])/units
 
-	for i := range crashes {
+	for i := range events {
 		began := time.Now()
 		if err == nil {
-			_, err = processes[i].do("event", i)
+			_, err = processes[i%groups].do("event", i)
 		}
 		do("heard", i)
 		f.events = append(f.events, time.Since(began).Seconds())
-		time.Sleep(time.Second)
-		began = time.Now()
-		if err == nil {
-			_, err = processes[i].do("crash")
-		}
-		do("alive", size-i-1)
-		f.deaths = append(f.deaths, time.Since(began).Seconds())
+		time.Sleep(2*time.Second + rand.N(time.Second)) // at another phase of the gossip interval
+	}
+
+	for killed := 1; killed <= groups; killed++ {
+		last := len(processes) - 1
+		victim, began := processes[last], time.Now()
+		processes = processes[:last]
+		victim.end()
+		do("alive", size-killed)
+		f.deaths[last%2] = append(f.deaths[last%2], time.Since(began).Seconds())
+		time.Sleep(3 * time.Second)
 	}
 
 	died := failed(do("failed"))

@@ -14,7 +14,7 @@ import (
 var quiet = flag.Duration("quiet", 3*time.Second, "how long nobody may suspect anybody")
 
 // Agents on memberlist and on nekton live through all that happens to a cluster. All processes have
-// to see what one of them does.
+// to see what one of them does. Two of the three on nekton use fast crash detection.
 func TestBothLibrariesAreOneCluster(t *testing.T) {
 	programs, err := either.Build(t.TempDir(), "serfs")
 	if err != nil {
@@ -22,7 +22,7 @@ func TestBothLibrariesAreOneCluster(t *testing.T) {
 	}
 	var processes []*process
 	for i, name := range []string{"m1-", "n1-", "m2-", "n2-", "m3-", "n3-"} {
-		p, err := startProcess(programs[i%2], name, 2)
+		p, err := startProcess(programs[i%2], name, 2, i >= 2)
 		if err != nil {
 			t.Fatal(err)
 		}

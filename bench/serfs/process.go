@@ -20,9 +20,10 @@ type process struct {
 	out    *bufio.Scanner
 }
 
-func startProcess(program, prefix string, agents int) (*process, error) {
+// startProcess starts agents. fast is the value of NEKTON_FAST_CRASH_DETECTION, which memberlist ignores.
+func startProcess(program, prefix string, agents int, fast bool) (*process, error) {
 	p := &process{Cmd: exec.Command(program, "agents", prefix, fmt.Sprint(agents)), prefix: prefix}
-	p.Stderr = os.Stderr
+	p.Stderr, p.Env = os.Stderr, append(os.Environ(), fmt.Sprint("NEKTON_FAST_CRASH_DETECTION=", fast))
 	in, err := p.StdinPipe()
 	if err != nil {
 		return nil, err
