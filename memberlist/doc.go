@@ -1,11 +1,17 @@
 // Package memberlist implements the API of hashicorp/memberlist on top of nekton. An application switches to it with
 // one directive in its go.mod, and no code changes:
 //
-//	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace v0.1.0
+//	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace latest
 //
 // Nodes use memberlist's wire protocol, so a running cluster can be migrated, or rolled back, one node at a time.
 // docs/memberlist.md lists the supported versions of serf, the improvements and the differences. New applications
 // should use package nekton.
+//
+// # Fast crash detection
+//
+// With the environment variable NEKTON_FAST_CRASH_DETECTION=1, nodes detect a crashed process in about 0.1 s. It is off
+// by default, because a quick restart then appears as a failure and a join. It stays off if the Config sets Transport,
+// DisableTcpPings or DisableTcpPingsForNode.
 //
 // # Delegates
 //

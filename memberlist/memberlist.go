@@ -50,7 +50,7 @@ type Memberlist struct {
 }
 
 // Create starts a node as a cluster of one. Peers can join it immediately; call [Memberlist.Join] to join an existing
-// cluster.
+// cluster. Create reads the environment variable NEKTON_FAST_CRASH_DETECTION: see the package documentation.
 func Create(conf *Config) (*Memberlist, error) { return create(conf, openSockets) }
 
 // An opener opens the default transport, and returns it with the advertised address.

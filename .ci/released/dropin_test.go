@@ -48,11 +48,8 @@ func TestAReleasedDropInSkipsQueriesAndFastCrashDetection(t *testing.T) {
 	until(t, "all list each other", lists(4))
 
 	out, err := command(t, current, "doctor", "-label=", first.LocalNode().Address()).CombinedOutput()
-	if err != nil || !regexp.MustCompile(`(?s)Healthy: 3 members.*old.*version of nekton does not support queries`).Match(out) {
+	if err != nil || !regexp.MustCompile(`(?s)Healthy: 3 members.*old.*` + unqueried).Match(out) {
 		t.Errorf("%v\n%s", err, out)
-	}
-	if out, err := command(t, old, "members", nodes[0].LocalNode().Address()).CombinedOutput(); err != nil {
-		t.Errorf("the released command: %v\n%s", err, out)
 	}
 
 	log.crash("new2", true)

@@ -63,3 +63,6 @@ func TestVotersChangeWhenTheLastReleasedNodeIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+// unqueried is what doctor says of a drop-in node of this release, whose acks cannot be told from memberlist's.
+const unqueried = "runs memberlist"

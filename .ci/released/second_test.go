@@ -79,3 +79,6 @@ func TestEachReleaseSeesTheChecksOfTheOther(t *testing.T) {
 		}
 	})
 }
+
+// unqueried is what doctor says of a drop-in node of this release.
+const unqueried = "version of nekton does not support queries"

@@ -1,7 +1,7 @@
 // Package metrics replaces armon/go-metrics with its successor, hashicorp/go-metrics, which the memberlist drop-in uses. An application
 // that still imports armon/go-metrics, directly or through serf, selects it in its go.mod:
 //
-//	replace github.com/armon/go-metrics => github.com/nekton-go/nekton/memberlist/armon v0.1.0
+//	replace github.com/armon/go-metrics => github.com/nekton-go/nekton/memberlist/armon latest
 //
 // Both import paths then have the same types and the same global sink. The API is that of armon/go-metrics v0.4.1.
 package metrics

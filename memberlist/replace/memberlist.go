@@ -1,6 +1,6 @@
 // Package memberlist is the drop-in replacement for hashicorp/memberlist. An application selects it in its go.mod:
 //
-//	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace v0.1.0
+//	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace latest
 //
 // It only re-exports [github.com/nekton-go/nekton/memberlist], which has the documentation. It has to be a separate
 // module, because it is built under the import path of the module that it replaces.
