@@ -86,6 +86,16 @@ func (ds *departures) noteUnmet(c *member.Claim) bool {
 	return true
 }
 
+// forgetUnmet drops a process from the unmet ones once it is known. After a join, they are all members of the cluster.
+func (ds *departures) forgetUnmet(name string) {
+	if life, ok := ds.unmet[name]; ok && ds.knowsLife(name, life) {
+		delete(ds.unmet, name)
+	}
+	if len(ds.unmet) == 0 {
+		ds.unmet = nil // a map never shrinks
+	}
+}
+
 // watch looks at a packet for signs that its sender knows of departures that we have missed.
 func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 	knowsMore := p.Print == ds.view.Fingerprint() // it lists no process that we have not met

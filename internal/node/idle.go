@@ -35,9 +35,9 @@ func (n *Node) keepsIdle() bool {
 }
 
 // neighbors returns up to count members that keep idle connections, the nearest first. step is 1 for successors on the ring, and -1 for
-// predecessors.
-func (n *Node) neighbors(step, count int) (near []member.Member) {
-	view := n.core.View()
+// predecessors. The result is stored in room, which the caller keeps on its stack: an idle node calls this once per period.
+func (n *Node) neighbors(room *[swim.MaxIdleStreams]member.Member, step, count int) []member.Member {
+	view, near := n.core.View(), room[:0]
 	for i := 1; i < min(view.Live(), farthest) && len(near) < count; i++ {
 		if m := view.At(i * step); n.Knows(m.Name, idleStreams) {
 			near = append(near, m)
@@ -73,7 +73,8 @@ func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 		return
 	}
 	n.idleDue = now + n.cfg.Protocol.ProbeInterval
-	near, budget := n.neighbors(1, n.successors()), 2
+	var room [swim.MaxIdleStreams]member.Member
+	near, budget := n.neighbors(&room, 1, n.successors()), 2
 	if n.idle[1].name == "" {
 		budget = 1
 	}
@@ -121,7 +122,8 @@ func (n *Node) acceptIdle(now time.Duration, ping, ack *swim.Frame) {
 	if place == 0 || ack.Kind != swim.FrameAck || !n.keepsIdle() {
 		return
 	}
-	near := n.neighbors(-1, swim.MaxIdleStreams)
+	var room [swim.MaxIdleStreams]member.Member
+	near := n.neighbors(&room, -1, swim.MaxIdleStreams)
 	if !isAmong(near, ping.From.Name) {
 		return
 	}
