@@ -47,6 +47,7 @@ func (n *Node) followCore(now time.Duration) {
 
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
+	n.commonIsValid = false
 	n.emitMissed(n.departures.supersede(now, &m))
 	n.departures.forgetUnmet(m.Name)
 	if c.Was == member.Unknown && !m.State.Live() {

@@ -90,6 +90,9 @@ type run struct {
 	heldEvents map[string][]Event // of the members that are arriving
 	sweepAt    time.Duration
 
+	common        Part // the features of all other live members: see AllKnow
+	commonIsValid bool
+
 	rng          *rand.Rand
 	wire         Wire
 	memberlist   bool     // wire is memberlist's protocol

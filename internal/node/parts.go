@@ -18,10 +18,11 @@ type Part uint64
 
 // Each feature is a bit, which is never reused.
 const (
-	idleStreams  Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
-	tellsVoters  Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
-	KeptRequests Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
-	farStreams   Part = 1 << 5 // it accepts idle connections from more than the two preceding members
+	idleStreams     Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
+	tellsVoters     Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
+	KeptRequests    Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
+	farStreams      Part = 1 << 5 // it accepts idle connections from more than the two preceding members
+	HidesLeaseHints Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 )
 
 // ours has the features of this version.
@@ -37,8 +38,28 @@ func (n *Node) parts() Part {
 
 // Knows reports whether a member has announced a feature. It is false until the member has answered a ping.
 func (n *Node) Knows(name string, part Part) bool {
-	k := n.known[name]
-	return part&^k.parts == 0 && n.open && k.life == n.core.View().Get(name).Stamp.Life
+	return n.open && part&^n.announcedBy(name).parts == 0
+}
+
+// AllKnow reports whether every other live member has announced a feature. It scans the members only after they have changed.
+func (n *Node) AllKnow(part Part) bool {
+	if !n.commonIsValid && n.open {
+		n.common, n.commonIsValid = ^Part(0), true
+		for m := range n.core.View().All() {
+			if m.State.Live() && m.Name != n.cfg.Name {
+				n.common &= n.announcedBy(m.Name).parts
+			}
+		}
+	}
+	return n.open && part&^n.common == 0
+}
+
+// announcedBy returns what a member's current process has announced.
+func (n *Node) announcedBy(name string) knowledge {
+	if k, ok := n.known[name]; ok && k.life == n.core.View().Get(name).Stamp.Life {
+		return k
+	}
+	return knowledge{}
 }
 
 // Release returns the version of nekton that a member runs, or "" if it has announced none.
@@ -46,10 +67,7 @@ func (n *Node) Release(name string) string {
 	if name == n.cfg.Name {
 		return n.cfg.Release
 	}
-	if k := n.known[name]; k.life == n.core.View().Get(name).Stamp.Life {
-		return k.release
-	}
-	return ""
+	return n.announcedBy(name).release
 }
 
 // knowledge is what one process of a member has announced.
@@ -158,11 +176,9 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 	if m.State == member.Unknown || a.isFull && a.life != swim.Mark(name, m.Stamp.Life) { // another process has the name by now
 		return
 	}
-	k := n.known[name]
-	if k.life != m.Stamp.Life {
-		k = knowledge{life: m.Stamp.Life}
-	}
-	k.parts = a.parts
+	k := n.announcedBy(name)
+	n.commonIsValid = n.commonIsValid && k.parts == a.parts
+	k.life, k.parts = m.Stamp.Life, a.parts
 	if a.release != "" && a.release != k.release {
 		k.release = a.release
 		n.emit(now, Event{Kind: Published, Name: name})
