@@ -1,6 +1,7 @@
 package bounds
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,6 +34,89 @@ func TestCountersStayFresh(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// churn lets each of the writers change a counter once per period, evenly spread over the period, until done is true.
+func churn(c *cluster, writers []int, period time.Duration, done func() bool) {
+	for i := 0; !done(); i++ {
+		c.publish(writers[i%len(writers)], "counter", strconv.Itoa(int(c.now())))
+		c.run(period / time.Duration(len(writers)))
+	}
+}
+
+// Each member changes a value once a second. That is far beyond the early rounds of gossip, and still each hop waits 10 ms at most.
+// The copies are inspected at each change.
+func TestValuesStayFreshUnderLoad(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		nodes   int
+		oldest  time.Duration // how long after a change a copy may still lack it
+		packets int           // per node and second
+	}{{16, 10 * time.Millisecond, 70}, {64, 50 * time.Millisecond, 220}, {300, 100 * time.Millisecond, 330}} {
+		if tt.nodes > 16 && !long() {
+			continue
+		}
+		c, sent := start(t, tt.nodes, setting{}), traffic{}
+		all, end := numbers(0, tt.nodes), c.now()+3*time.Second
+		churn(c, all, time.Second, func() bool { return c.now() >= end })
+		sent.watch(c)
+		stale, seconds := 0, 4
+		end += time.Duration(seconds) * time.Second
+		churn(c, all, time.Second, func() bool {
+			own := c.read(0, 0, "counter")
+			changed, _ := strconv.Atoi(own)
+			if c.now()-time.Duration(changed) > tt.oldest && slices.ContainsFunc(all, func(at int) bool { return c.read(at, 0, "counter") != own }) {
+				stale++
+			}
+			return c.now() >= end
+		})
+		packets := sent.packets / tt.nodes / seconds
+		t.Logf("%d nodes: %d packets per node and second, %d connections", tt.nodes, packets, sent.streams)
+		if stale > 0 || packets > tt.packets || sent.streams > tt.nodes/8 {
+			t.Errorf("copies were stale %d times; that or the traffic is more than %+v", stale, tt)
+		}
+	}
+}
+
+// With 50 ms of delay and 40 changes a second, fingerprints rarely match. That causes one push-pull per node in 30 s, and those
+// repair a change that gossip has lost.
+func TestChurnCausesFewPushPullsAndHidesNoDivergence(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds(1, 20) {
+		c, sent := start(t, 6, setting{seed: seed}), traffic{}
+		writers := numbers(1, 6)
+		during := func(d time.Duration, done func() bool) {
+			end := c.now() + d
+			churn(c, writers, time.Second/8, func() bool { return c.now() >= end || done() })
+		}
+		never := func() bool { return false }
+		c.do("delay 50ms")
+		during(3*time.Second, never)
+		sent.watch(c)
+		if during(10*time.Second, never); sent.streams > len(c.nodes) {
+			t.Errorf("seed %d: %d connections in 10 s", seed, sent.streams)
+		}
+		// Large packets are lost for a while, and with them all gossip of a change. An outage also causes suspicions.
+		for _, tt := range []struct{ outage, limit time.Duration }{{0, 31 * time.Second}, {3 * time.Second, 2 * time.Second}} {
+			value := tt.outage.String() + strings.Repeat(" ", 1000)
+			c.shrink(len(value))
+			c.publish(0, "once", value)
+			if tt.outage > 0 {
+				c.split([]int{0}, writers)
+			}
+			during(max(tt.outage, 2*time.Second), never)
+			c.heal()
+			c.do("delay 50ms")
+			repaired := func() bool {
+				return !slices.ContainsFunc(writers, func(at int) bool { return c.read(at, 0, "once") != value })
+			}
+			began := c.now()
+			during(tt.limit, repaired)
+			if t.Logf("seed %d: repaired after %v", seed, c.now()-began); !repaired() {
+				t.Errorf("seed %d: a lost change is still missing %v after an outage of %v", seed, tt.limit, tt.outage)
+			}
+		}
 	}
 }
 

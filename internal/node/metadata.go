@@ -29,6 +29,9 @@ func (n *Node) applyValues(now time.Duration, out values.Outcome) {
 	if out.Gossip {
 		n.core.News()
 	}
+	if out.Churn {
+		n.core.Churn()
+	}
 	if out.Renew {
 		n.core.Renew(now)
 	}
