@@ -55,7 +55,8 @@ func (n *Node) holdEvents(name string) {
 
 // endArrivals emits the events of the members that have arrived. It returns when to call it again.
 func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
-	arrived, next := n.values.EndArrivals(now, n.core.View())
+	resumed, _ := n.core.LastStall()
+	arrived, next := n.values.EndArrivals(now, resumed, n.core.View())
 	for _, a := range arrived {
 		events := n.heldEvents[a.Name]
 		delete(n.heldEvents, a.Name)

@@ -19,8 +19,7 @@ type Arrival struct {
 type arrival struct {
 	Arrival
 	since    time.Duration
-	replaces bool          // the previous process was listed as alive, so its leave message may still be in transit
-	overdue  time.Duration // when the wait was first seen to be over
+	replaces bool // the previous process was listed as alive, so its leave message may still be in transit
 }
 
 const (
@@ -47,15 +46,16 @@ func (r *Replicator) PredecessorLeft(name string) (isNew bool) {
 	return true
 }
 
-// EndArrivals returns the members that wait no longer, sorted by name, and when to call it again.
-func (r *Replicator) EndArrivals(now time.Duration, view member.View) (arrived []Arrival, next time.Duration) {
+// EndArrivals returns the members that wait no longer, sorted by name, and when to call it again. resumed is the end of this
+// process's latest stall.
+func (r *Replicator) EndArrivals(now, resumed time.Duration, view member.View) (arrived []Arrival, next time.Duration) {
 	next = member.Never
 	if r.arrivals == nil {
 		return nil, next
 	}
 	for name, a := range r.arrivals {
 		m := view.Get(name)
-		if end := r.arrivalDeadline(now, a, &m); now < end && m.State.Live() {
+		if end := r.arrivalDeadline(resumed, a, &m); now < end && m.State.Live() {
 			next = min(next, end)
 		} else {
 			arrived = append(arrived, a.Arrival)
@@ -69,18 +69,14 @@ func (r *Replicator) EndArrivals(now time.Duration, view member.View) (arrived [
 	return arrived, next
 }
 
-func (r *Replicator) arrivalDeadline(now time.Duration, a *arrival, m *member.Member) time.Duration {
+func (r *Replicator) arrivalDeadline(resumed time.Duration, a *arrival, m *member.Member) time.Duration {
 	lacks := r.store.Lacks(types.NodeId(m.Name))
 	switch {
 	case lacks && m.State == member.Suspect: // it does not answer now, and no other member may have its metadata
 		return member.Never
 	case lacks:
 		end := min(max(a.since, m.Since)+metadataTimeout, r.pull.slowAt()) // on a slow link, membership goes first
-		if now >= end {                                                    // after a stall, the metadata may be waiting in a socket
-			a.overdue = cmp.Or(a.overdue, now)
-			end = a.overdue + r.cfg.ProbeTimeout/5
-		}
-		return end
+		return max(end, resumed+r.cfg.ProbeTimeout/5)                      // after a stall, the metadata may be waiting in a socket
 	case a.replaces && !a.Left:
 		return a.since + leaveTimeout
 	}

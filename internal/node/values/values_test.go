@@ -111,7 +111,7 @@ func TestAMemberArrivesWithItsMetadataOrAfterATimeout(t *testing.T) {
 			if now == comes {
 				a.Receive(now, a.view, "b", b.ownDelta())
 			}
-			if arrived, _ := a.EndArrivals(now, a.view); len(arrived) > 0 {
+			if arrived, _ := a.EndArrivals(now, 0, a.view); len(arrived) > 0 {
 				break
 			}
 		}
@@ -160,5 +160,16 @@ func TestOnlyLaterChangesAreChurn(t *testing.T) {
 	b.store.Delete(time.Time{}, "k")
 	if out := a.Receive(0, a.view, "b", b.ownDelta()); !out.Gossip || !out.Churn {
 		t.Errorf("a later change: %+v", out)
+	}
+}
+
+func TestAnArrivalWaitsForItsMetadataAfterAStall(t *testing.T) {
+	a, b := newPeer(t, "a", 10), newPeer(t, "b", 10)
+	a.list(0, "b")
+	a.expect(0, a.view, &b.answer().From)
+	const resumed = time.Minute
+	arrived, next := a.EndArrivals(resumed, resumed, a.view)
+	if later, _ := a.EndArrivals(next, resumed, a.view); len(arrived) > 0 || len(later) != 1 || next > resumed+time.Second {
+		t.Errorf("%v arrive at once, and %v after %v", arrived, later, next-resumed)
 	}
 }
