@@ -20,7 +20,10 @@ type cluster struct {
 
 func name(i int) string { return fmt.Sprint("node-", i) }
 
-// newCluster starts one member, and then all others at once. It returns when all know all.
+// wave is how many members start at once. A seed of memberlist rejects more than 128 concurrent joins.
+const wave = 100
+
+// newCluster starts one member, and then all others in waves. It returns when all know all.
 func newCluster(t *testing.T, start kind, members int) *cluster {
 	c := &cluster{hosts: make([]*host, members), all: make([]peer, members)}
 	begin := func(i int, seed string) (addr string) {
@@ -39,10 +42,20 @@ func newCluster(t *testing.T, start kind, members int) *cluster {
 	var starting sync.WaitGroup
 	for i := range members - 1 {
 		starting.Go(func() { begin(i+1, seed) })
+		if (i+1)%wave == 0 {
+			starting.Wait()
+		}
 	}
 	if starting.Wait(); t.Failed() {
 		c.stop()
 		t.FailNow()
+	}
+	for _, m := range c.all[1:] {
+		if list, ok := m.(*theirs); ok && members > wave { // its own push-pulls would take minutes to fill the gaps
+			if _, err := list.Join([]string{seed}); err != nil {
+				t.Error(err)
+			}
+		}
 	}
 	c.joined = until(t, began, c.all, func(m peer) bool { return m.known() == members })
 	return c
