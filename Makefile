@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-quick lint ci random chaos mutants alone compat released lab picture pins release
+.PHONY: help demo test race fuzz micro bench bench-quick papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -54,6 +54,12 @@ bench: ## benchmark nekton against memberlist; under 10 minutes
 
 bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 	@cd bench && go run . -quick
+
+papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/papers.md; about 5 minutes of CPU
+	@go -C internal/papers run . -docs ../../docs
+
+papers-quick: ## run those experiments in tiny clusters, as a smoke test
+	@go -C internal/papers run . -quick
 
 lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"
