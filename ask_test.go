@@ -838,14 +838,14 @@ func TestAHandlerRunsConcurrentlyUpToItsLimit(t *testing.T) {
 
 func TestConfigHandlersServeTheFirstRequest(t *testing.T) {
 	virtual(t, 1, nil, func(c *cluster) {
-		done := make(chan error)
+		first, done := c.nodes[0], make(chan error)
 		go func() {
-			for e := range c.nodes[0].Events(c.Context()) {
+			for e := range first.Events(c.Context()) {
 				if e.Member.Name == "n1" {
 					break
 				}
 			}
-			_, err := c.nodes[0].Ask(c.Context(), "n1", "echo", nil)
+			_, err := first.Ask(c.Context(), "n1", "echo", nil)
 			done <- err
 		}()
 		c.start(func(c *nekton.Config) { c.Handlers = map[string]nekton.Handler{"echo": {Func: echo}} })
