@@ -27,6 +27,7 @@ func (n *Node) report(q report.Question) report.Answer {
 	if !q.NoValues {
 		inspect.AddValues(&a, n.encodedValues)
 	}
+	n.addLeases(&a)
 	return a
 }
 
