@@ -1,69 +1,100 @@
 package swim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/netip"
 	"time"
 
+	"github.com/nekton-go/nekton/swim/gossip"
 	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// Config holds the settings of a core. A duration or count of zero switches its feature off, unless
-// its comment says otherwise.
+// Config holds the settings of a [Core]. A duration or count of zero turns its feature off, unless its comment gives a default.
 type Config struct {
-	Self member.Claim // who we are: name, address, life, meta, versions
-	Rand *rand.Rand
-	Wire Wire
+	Self  member.Claim // this node: name, address, instance ID, Meta and Versions
+	Rand  *rand.Rand
+	Wire  Wire
+	Rules Rules // the protocol to run; zero: Nekton
 
-	Rules Rules // which protocol to run; zero: Nekton
+	ProbeInterval    time.Duration  // T′, the protocol period
+	ProbeTimeout     time.Duration  // how long to wait for an ack; zero: half of ProbeInterval
+	SuspicionMult    int            // α: the shortest suspicion timeout is α × max(1, log10 n) periods
+	ForgivenPause    time.Duration  // a fixed suspicion timeout for any cluster size; zero: SuspicionMult applies
+	IndirectProbes   int            // k, the number of relays of an indirect probe
+	GossipInterval   time.Duration  // between two gossip rounds; zero: updates are only piggybacked, as in the SWIM paper
+	GossipNodes      int            // the fanout of a gossip round
+	RetransmitMult   int            // λ: a member sends an update λ ⌈log10(n + 1)⌉ times
+	PushPullInterval time.Duration  // the longest delay between two push-pulls while lists differ; zero: 30 s
+	HealInterval     time.Duration  // between two attempts of the whole cluster to reconnect to failed members; zero: 6 s
+	TombstoneTTL     time.Duration  // how long dead and left members are remembered
+	MaxMembers       int            // the limit on live members; zero: 16,384
+	Budget           int            // the maximum size of a packet, in bytes
+	Networks         []netip.Prefix // where members may be; none: anywhere
 
-	ProbeInterval    time.Duration  // the protocol period; zero: members are never probed
-	ProbeTimeout     time.Duration  // how long a member may take to answer; zero: half the ProbeInterval
-	SuspicionMult    int            // how many periods a suspect has to refute
-	ForgivenPause    time.Duration  // how long it has instead, at any size of the cluster; zero: SuspicionMult counts
-	IndirectProbes   int            // k: how many others are asked to ping as well
-	GossipInterval   time.Duration  // between two rounds of gossip
-	GossipNodes      int            // how many members a round goes to
-	RetransmitMult   int            // λ: how often news is told
-	PushPullInterval time.Duration  // the longest pause between two comparisons of tables that differ; zero: 30 s
-	HealInterval     time.Duration  // all members together look for the lost once per interval; zero: 6 s
-	TombstoneTTL     time.Duration  // how long the dead are remembered
-	MaxMembers       int            // further members are not listed; zero: 16,384
-	Budget           int            // bytes of a packet
-	Networks         []netip.Prefix // where members may live; none: anywhere
+	// How the other members behave. The zero values suit nekton's wire protocol. On memberlist's, New sets them.
+	Confirmations  int  // K: the confirmations that shorten a suspicion to its minimum; zero: 3; negative: none
+	IgnoreRefusals bool // they do not report refused connections, so those are no evidence of a crash
+	BelieveDeaths  bool // they accept a dead update at once, so this node does as soon as its own probe fails
+	GossipAll      bool // they have no fingerprints, so gossip alone has to reach all of them
+	WholeTables    bool // a push-pull sends the whole list each way, names no cluster, and also runs periodically
 
-	// How other members behave. The zero values are for members of nekton on its own wire.
-	Confirmations  int  // how many others have to confirm a suspicion until it is as short as possible; zero: 3; negative: none
-	IgnoreRefusals bool // a refused connection proves nothing, since members do not tell each other of it
-	BelieveDeaths  bool // they believe a death at once. So do we, if the member does not answer us, either
-	GossipAll      bool // they do not notice what they have missed, so gossip has to bring everything to everybody
-	WholeTables    bool // a push-pull is one whole table each way, which does not name its cluster, and some come without a reason
-
-	// What programs on memberlist's wire may want:
+	// Options for applications on memberlist's wire protocol.
 	DetectCrashes bool // refused connections count as evidence, as on nekton's own wire protocol
-	Payloads      bool // acks carry what the program says, and all round trips are told
-	Talks         bool // the owner adds to each round of gossip, so that it is due although there is no news
-	ByesWait      bool // the departure of a member is told with the next round, so that it does not overtake what the member has said
-	Partners      int  // with how many members at a time tables are compared; zero: one
-	Moves         bool // Ready.Rivals also has the claims that other live members are at another address
+	Payloads      bool // acks carry application data, and Ready.Pings reports every round trip
+	Talks         bool // the caller adds to every gossip round, so rounds run even without updates
+	ByesWait      bool // a leave waits for the next regular round, so that it does not overtake the member's messages
+	Partners      int  // the number of peers of each push-pull; zero: one
+	Moves         bool // Ready.Rivals also reports updates that put other live members at another address
 }
 
 // Rules selects the protocol that a member runs. Its text forms are "swim", "lifeguard" and "nekton".
 type Rules = member.Rules
 
-// The values of Config.Rules.
+// The values of Config.Rules. The package documentation says how they differ.
 const (
 	Nekton    = member.Nekton
 	PlainSWIM = member.PlainSWIM
 	Lifeguard = member.Lifeguard
 )
 
-// A Wire says how many bytes each part of a packet takes.
+// A Wire gives the encoded sizes of a packet's parts, in bytes.
 type Wire interface {
-	// Memberlist is true on memberlist's wire. New then sets what Config says of the behaviour of other members.
+	// Memberlist reports whether this is memberlist's wire protocol.
 	Memberlist() bool
-	// PacketSize is the length of a packet without claims and pieces.
+	// PacketSize returns the size of a packet without updates and pieces.
 	PacketSize(p *Packet) int
-	// ClaimSize is what a claim adds to it.
+	// ClaimSize returns the size that an update adds.
 	ClaimSize(c *member.Claim) int
+}
+
+// New returns a member that knows no other member.
+func New(cfg Config) *Core {
+	c := &Core{dialect: cfg.adaptToWire(), wakeAt: member.Never}
+	cfg.ProbeTimeout = cmp.Or(cfg.ProbeTimeout, cfg.ProbeInterval/2)
+	cfg.HealInterval = cmp.Or(cfg.HealInterval, 6*time.Second)
+	cfg.MaxMembers = cmp.Or(cfg.MaxMembers, MaxRows/2)
+	cfg.IgnoreRefusals = cfg.IgnoreRefusals || cfg.Rules != Nekton
+	cfg.Confirmations = max(0, cmp.Or(cfg.Confirmations, 3))
+	if cfg.Rules == PlainSWIM {
+		cfg.Confirmations = 0
+	}
+	c.members = member.New(member.Config{
+		Rules: cfg.Rules, ProbeInterval: cfg.ProbeInterval, SuspicionMult: cfg.SuspicionMult, ForgivenPause: cfg.ForgivenPause,
+		Confirmations: cfg.Confirmations, BelieveRefusals: !cfg.IgnoreRefusals, BelieveDeaths: cfg.BelieveDeaths,
+		TombstoneTTL: cfg.TombstoneTTL, MaxMembers: cfg.MaxMembers, Networks: cfg.Networks,
+	}, cfg.Self)
+	c.probes = probe.New(probe.Config{
+		Rules: cfg.Rules, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, IndirectProbes: cfg.IndirectProbes,
+		DialSoon: !cfg.IgnoreRefusals, TellAll: cfg.Payloads,
+	}, cfg.Rand)
+	c.repairs = repair.New(repair.Config{
+		Rules: cfg.Rules, PushPullInterval: cfg.PushPullInterval, HealInterval: cfg.HealInterval, WholeTables: cfg.WholeTables,
+	}, cfg.Rand)
+	c.updates = gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes)
+	c.rounds = gossip.NewRounds(cfg.GossipInterval, cfg.GossipNodes, cfg.Rand)
+	c.cfg, c.view, c.rounds.Rules = cfg, c.members.View(), cfg.Rules
+	return c
 }

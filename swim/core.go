@@ -1,8 +1,7 @@
 package swim
 
 import (
-	"cmp"
-	"slices"
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/dialect"
@@ -12,161 +11,132 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// A Core is one member.
+// A Core is one member of a group. It connects SWIM's two components (§3): the failure detector's results change the membership list,
+// and the dissemination component spreads the changes.
+//
+//	Tick, Receive ──▶ probes ── verdict ──▶ suspect ──▶ members ── change ──▶ disseminate ──▶ updates ──▶ piggyback
+//	      Receive ── update ──────────────────────────▶
 type Core struct {
-	cfg       Config
-	members   *member.Table
-	view      member.View
-	probes    *probe.Prober
-	news      *gossip.Queue[string] // members whose latest claim is still to be gossiped
+	cfg     Config
+	members *member.Table
+	view    member.View // of members
+	probes  *probe.Prober
+	updates *gossip.Queue[string] // the names of the members whose entries are being disseminated
+
+	ready     Ready         // the output since the last call of Ready
+	wakeAt    time.Duration // the Ready.Next that the caller was given
+	appGossip bool          // the application has data to piggyback too
+
+	dialect   *dialect.Dialect   // nil on nekton's wire protocol (memberlist.go)
+	selection *dialect.Selection // nil: all members get gossip (memberlist.go)
 	rounds    *gossip.Rounds
 	repairs   *repair.Repairer
-	dialect   *dialect.Dialect
-	reach     reach
-	farewell  farewell
-	selection *dialect.Selection
-	unmet     []Unmet
 	foreign   foreign
+	isolation isolation
+	leave     leave
+	reach     reach
+	report    report
 	stalls    stalls
-
-	ready       Ready
-	counts      Stats
-	programNews bool // the program has something to gossip, too
-
-	lastAnswer  time.Duration // of anybody to a question of ours
-	cutOffSince time.Duration // if members.CutOff
 }
 
-// New makes a member that knows nobody else.
-func New(cfg Config) *Core {
-	between := cfg.speakMemberlist()
-	cfg.ProbeTimeout = cmp.Or(cfg.ProbeTimeout, cfg.ProbeInterval/2)
-	cfg.HealInterval = cmp.Or(cfg.HealInterval, 6*time.Second)
-	cfg.MaxMembers = cmp.Or(cfg.MaxMembers, MaxRows/2)
-	if cfg.Rules != Nekton {
-		cfg.IgnoreRefusals = true
-	}
-	if cfg.Rules == PlainSWIM {
-		cfg.Confirmations = -1
-	}
-	c := &Core{
-		cfg: cfg, dialect: between, stalls: stalls{wakeAt: member.Never},
-		members: member.New(member.Config{
-			Rules:         cfg.Rules,
-			ProbeInterval: cfg.ProbeInterval, SuspicionMult: cfg.SuspicionMult, ForgivenPause: cfg.ForgivenPause,
-			Confirmations:   max(0, cmp.Or(cfg.Confirmations, 3)),
-			BelieveRefusals: !cfg.IgnoreRefusals, BelieveDeaths: cfg.BelieveDeaths, TombstoneTTL: cfg.TombstoneTTL,
-			MaxMembers: cfg.MaxMembers, Networks: cfg.Networks,
-		}, cfg.Self),
-		probes: probe.New(probe.Config{
-			Rules:         cfg.Rules,
-			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, IndirectProbes: cfg.IndirectProbes,
-			DialSoon: !cfg.IgnoreRefusals, TellAll: cfg.Payloads,
-		}, cfg.Rand),
-		news:   gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes),
-		rounds: gossip.NewRounds(cfg.GossipInterval, cfg.GossipNodes, cfg.Rand),
-		repairs: repair.New(repair.Config{PushPullInterval: cfg.PushPullInterval, HealInterval: cfg.HealInterval,
-			WholeTables: cfg.WholeTables, Rules: cfg.Rules}, cfg.Rand),
-	}
-	c.view, c.rounds.Rules = c.members.View(), cfg.Rules
-	return c
-}
-
-// Ready moves what there is to do since the last call into r. more says that the application has
-// something to tell, so that rounds of gossip are due although the core has no news.
-func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
-	c.noteInput(now)
-	c.handleOutcome(now, c.probes.Meet(now, c.view)) // when all that has just come is in line
-	*r, c.ready = c.ready, Ready{
-		Packets: Reuse(r.Packets), Dials: Reuse(r.Dials), Changes: Reuse(r.Changes), Rivals: Reuse(r.Rivals), Pings: Reuse(r.Pings),
-	}
-	c.programNews = more
-	next := min(c.members.Next(), c.probes.Next())
-	if !c.hasLeft() {
-		next = min(next, c.repairs.Next())
-	}
-	if c.hasNews() {
-		next = min(next, c.rounds.Next())
-	}
-	if c.view.Others() > 0 && c.cfg.Rules == Nekton {
-		next = min(next, c.reach.next(c.cfg.ProbeInterval))
-	}
-	c.stalls.wakeAt = max(next, now)
-	r.Next = c.stalls.wakeAt
-}
-
-// Reuse returns an empty slice in the memory of s, unless that is more than is needed most of the time.
-func Reuse[T any](s []T) []T {
-	if cap(s) > 64 {
-		return nil
-	}
-	return s[:0]
-}
-
-// Tick does what is due. wall is the wall clock.
+// Tick runs the timers that are due. wall is the wall clock, as the time since an epoch that all members share.
 func (c *Core) Tick(now time.Duration, wall time.Duration) {
 	c.noteInput(now)
 	c.handleChanges(now, c.members.Expire(now)...)
 	c.handleOutcome(now, c.probes.Tick(now, wall, c.view))
-	c.seekReach(now)
-	c.gossipNews(now)
-	if !c.hasLeft() {
-		c.compareTables(now)
-		c.seekLost(now, wall)
+	c.checkReach(now)
+	c.gossipRound(now)
+	c.runAntiEntropy(now, wall)
+}
+
+// Receive handles a UDP packet, and removes from it what must not be trusted: updates and pieces that are meant for another instance,
+// and the payload of an unsolicited ack. Updates come first, so that the ack to a ping can already carry a refutation.
+func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
+	c.noteInput(now)
+	sender := c.checkPacket(now, from, p)
+	for i := range p.Claims {
+		c.receiveUpdate(now, &p.Claims[i])
+	}
+	c.tellMissedDeath(sender, p)
+	c.notePing(now, sender, p)
+
+	out := c.probes.Receive(now, sender, p.Probe, c.view)
+	c.checkAck(p, out.Answered)
+	c.handleOutcome(now, out)
+
+	c.answerPingInAck(now, sender, p)
+	c.checkReconnected(now, sender.Name)
+	c.compareFingerprint(now, sender.Name, p.Print)
+}
+
+// Ready moves the output since the last call into r, whose memory it reuses. more says that the application has data to disseminate,
+// so that gossip rounds are due even without membership updates.
+func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
+	c.noteInput(now)
+	c.handleOutcome(now, c.probes.Meet(now, c.view)) // here, so that all candidates of a batch of inputs are queued first
+	*r, c.ready = c.ready, r.emptied()
+	c.appGossip = more
+	c.wakeAt = max(now, min(c.members.Next(), c.probes.Next(), c.nextRound(), c.nextAntiEntropy(), c.nextReachCheck()))
+	r.Next = c.wakeAt
+}
+
+// handleOutcome carries out the prober's output.
+func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
+	for _, s := range out.Sends {
+		c.send(s.To, s.Msg)
+	}
+	c.dialPings(out)
+	answered, verdicts := out.Answered, out.Verdicts
+	out.Verdicts = nil // the calls below may start probes, which reuse out
+	if answered {
+		c.noteResponse(now)
+	}
+	for _, v := range verdicts {
+		handled := c.maybeHandleExtraVerdict(now, v) // reason.go: probes for admission, for a leave or for the application
+		if !handled && !v.Alive {
+			c.suspect(now, v)
+		}
+	}
+	out.Verdicts = Reuse(verdicts)
+}
+
+// suspect marks the target of a failed probe as suspect (SWIM §4.2). If it already is, this node confirms that (Lifeguard §IV-B).
+func (c *Core) suspect(now time.Duration, v probe.Verdict) {
+	c.detectIsolation(now, v.Start) // if no relay has responded either, the suspicion is not disseminated
+	m := c.view.Get(v.Member.Name)
+	if !m.State.Live() || m.Stamp.Life != v.Member.Stamp.Life {
+		return // it has failed, left or restarted in the meantime
+	}
+	c.noteHealth()
+	c.handleChanges(now, c.members.Apply(now, c.accusation(m.Claim, &v), member.Own))
+	c.addCrashEvidence(now, &v)
+}
+
+// accusation returns the update "Suspect(m), says this node", at the listed incarnation.
+func (c *Core) accusation(m member.Claim, v *probe.Verdict) member.Claim {
+	m.State, m.From = member.Suspect, c.cfg.Self.Name
+	return withRefusal(m, v)
+}
+
+// handleChanges acts on changes of the membership list.
+func (c *Core) handleChanges(now time.Duration, changes ...member.Change) {
+	for _, change := range changes {
+		c.recordChange(now, change)
+		c.disseminate(now, change)
+		c.verifyChange(now, change)
 	}
 }
 
-// hasLeft reports whether we have left, or lost our name to another process.
-func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
-
-// hasNews reports whether there is something to gossip, and a member that would believe it.
-func (c *Core) hasNews() bool {
-	return (c.programNews || c.cfg.Talks || c.news.Len() > 0) && !c.members.CutOff && c.view.Others() > 0
-}
-
-// gossipNews begins a round of gossip, if one is due.
-func (c *Core) gossipNews(now time.Duration) {
-	if !c.hasNews() {
+// recordChange passes a change to the caller, and to the parts that keep state about members.
+func (c *Core) recordChange(now time.Duration, change member.Change) {
+	c.reportChange(change)
+	switch m := change.Member; {
+	case !change.News:
 		return
+	case m.Name == c.cfg.Self.Name && change.Was > member.Alive:
+		c.probes.Refuted() // Lifeguard §IV-A
+	case !m.State.Live():
+		c.probes.Forget(m.Name)
 	}
-	if targets, due := c.rounds.Round(now, c.view); due {
-		for _, m := range c.chooseMembers(c.cfg.GossipNodes, targets...) {
-			c.sendPacket(probe.Peer{Name: m.Name, Addr: m.Addr}, probe.Message{})
-		}
-	}
-}
-
-// chooseMembers returns up to k members: the first of them, and then random ones. Suspects are left out, since they may not
-// pass on what they hear.
-func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
-	if k, first = c.selection.First(c.view, k, first); len(first) >= k {
-		return first
-	}
-	return append(first, c.view.Pick(c.cfg.Rand, k-len(first), func(m member.Member) bool {
-		return (m.State == member.Alive || c.cfg.Rules != Nekton) && c.selection.Allows(m.Name) &&
-			!slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
-	})...)
-}
-
-// compareTables begins a push-pull, if one is due.
-func (c *Core) compareTables(now time.Duration) {
-	regular := c.repairs.Regular(now)
-	if peer := c.repairs.Partner(now, c.view); peer.IsValid() {
-		for _, m := range c.chooseMembers(c.cfg.Partners, member.Member{Claim: member.Claim{Addr: peer}}) {
-			d := c.resync(m.Addr)
-			d.First.Bare = !regular
-			c.ready.Dials = append(c.ready.Dials, d)
-		}
-	}
-}
-
-// seekLost looks for members that we have lost, if it is time to.
-func (c *Core) seekLost(now, wall time.Duration) {
-	for _, place := range c.repairs.Seek(now, wall, c.view, c.members.CutOff) {
-		if m := c.view.Get(c.view.Whose(place)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(place) {
-			c.ready.Dials = append(c.ready.Dials, peek(m))
-		} else {
-			c.ready.Dials = append(c.ready.Dials, c.resync(place))
-		}
-	}
+	c.updateReach(now, change)
 }

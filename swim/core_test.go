@@ -14,8 +14,7 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// A process that was stopped gives its suspects the time in which it could not listen on top, even
-// if it reads a packet before its timer goes off.
+// After a stall, suspects get the lost time in addition, whether a packet or the timer comes first.
 func TestAnyInputDetectsAStall(t *testing.T) {
 	for _, packetFirst := range []bool{false, true} {
 		claim := func(name string, state member.State, last byte) member.Claim {
@@ -42,12 +41,12 @@ func TestAnyInputDetectsAStall(t *testing.T) {
 		}
 		core.Tick(now, now)
 		if got := core.View().Get("b").State; got != member.Suspect {
-			t.Errorf("after a minute without ears, and a packet first (%v), the suspect is %v", packetFirst, got)
+			t.Errorf("after a stall of a minute (packet first: %v), the suspect is %v", packetFirst, got)
 		}
 	}
 }
 
-// A member that has missed a death still tells others that the dead one is suspect. It hears the news from the first that knows it.
+// A member that has missed a death still gossips the suspicion. The first receiver that knows better tells it.
 func TestAMissedDeathIsReportedToTheSender(t *testing.T) {
 	claim := func(name string, state member.State, last byte) member.Claim {
 		return member.Claim{Name: name, State: state, From: "c", Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
@@ -84,14 +83,14 @@ func TestAMissedDeathIsReportedToTheSender(t *testing.T) {
 		core.Tick(now, now)
 		core.Ready(now, false, new(swim.Ready))
 	}
-	for incarnation := range uint32(2) { // c may also have heard b refute, and then b has died
+	for incarnation := range uint32(2) { // c may also have seen a refutation before b failed
 		if heard := says(now, member.Suspect, 1+incarnation); len(heard) == 0 || heard[0] != member.Dead {
-			t.Errorf("c still suspects b, which is %v, and hears %v", core.View().Get("b").State, heard)
+			t.Errorf("c still suspects b, which is %v, and is told %v", core.View().Get("b").State, heard)
 		}
 	}
 }
 
-// A member leaves, and its neighbours ask others about it. Their questions do not use up the news before it has gone round.
+// Acks must not use up the retransmissions of a leave before the first gossip round.
 func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
 	claim := func(i int) member.Claim {
 		return member.Claim{Name: string(rune('a' + i)), State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
@@ -110,7 +109,7 @@ func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
 		p.From, p.For = "c", swim.Mark("a", member.Life{Boot: 1})
 		core.Receive(now, claim(2).Addr, p)
 	}
-	for ; now < 10*time.Second; now += time.Second / 10 { // all know all
+	for ; now < 10*time.Second; now += time.Second / 10 { // until the joins have been disseminated
 		hears(&swim.Packet{Probe: probe.Message{Kind: probe.Ping, Name: "a"}})
 		core.Tick(now, now)
 		core.Ready(now, false, new(swim.Ready))
@@ -131,11 +130,11 @@ func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
 		}
 	}
 	if told < 3 {
-		t.Errorf("the first round has told %d members that one has left, and not three", told)
+		t.Errorf("the first round has sent the leave to %d members, want 3", told)
 	}
 }
 
-// Nobody waits once more for an answer that comes first after such a stop.
+// A response that is the first input after a stall ends its probe at once.
 func TestAResponseAfterAStallIsNotPostponed(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
@@ -150,11 +149,11 @@ func TestAResponseAfterAStallIsNotPostponed(t *testing.T) {
 	core.Ready(now, false, &r)
 	core.Tick(now, now)
 	if core.Ready(now, false, &r); len(r.Pings) != 1 || !r.Pings[0].Refused {
-		t.Errorf("b has refused our connection, and the verdicts are %v", r.Pings)
+		t.Errorf("b has refused the connection, and the results are %v", r.Pings)
 	}
 }
 
-// On memberlist's wire, somebody may have recorded the answer to another ping. It is no sign of life.
+// An ack with another sequence number may be a replay.
 func TestAReplayedAckIsRejected(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
@@ -163,25 +162,25 @@ func TestAReplayedAckIsRejected(t *testing.T) {
 	ping := &swim.Dial{To: netip.MustParseAddrPort("10.0.0.2:7946"), First: swim.Frame{Kind: swim.FramePing, Seq: 5}}
 	for seq, want := range map[uint32]bool{4: false, 5: true} {
 		if _, ok := core.Frame(0, ping, &swim.Frame{Kind: swim.FrameAck, Seq: seq}); ok != want {
-			t.Errorf("the answer to ping %d is taken for one to ping 5: %v", seq, ok)
+			t.Errorf("ack %d is accepted for ping 5: %v", seq, ok)
 		}
 	}
 }
 
-// Where packets are blocked, others ping us on streams, and list us all the same.
+// Where UDP is blocked, members that list this node ping it over TCP.
 func TestAPingOverTCPShowsReachability(t *testing.T) {
 	core := swim.New(swim.Config{
 		Self: member.Claim{Name: "a"}, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
 		MaxMembers: 10, HealInterval: time.Second,
 	})
 	core.Frame(100*time.Millisecond, nil, &swim.Frame{Kind: swim.FramePing, Name: "a"})
-	core.Frame(200*time.Millisecond, nil, &swim.Frame{Kind: swim.FramePing, Name: "who was here before"})
+	core.Frame(200*time.Millisecond, nil, &swim.Frame{Kind: swim.FramePing, Name: "a former member"})
 	if got := core.Pinged(); got != 100*time.Millisecond {
-		t.Errorf("we were pinged after %v, want 100ms", got)
+		t.Errorf("the last ping was at %v, want 100ms", got)
 	}
 }
 
-// A host that refuses our stream says nothing about a member that lives elsewhere.
+// A connection that is refused at another address is no evidence about the member.
 func TestOnlyARefusalAtTheMembersAddressCounts(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		return member.Claim{Name: name, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
@@ -203,8 +202,7 @@ func TestOnlyARefusalAtTheMembersAddressCounts(t *testing.T) {
 	}
 }
 
-// On memberlist's wire, a table does not say whose it is. If no member lives where it came from, nobody could ever take back that it
-// lacks us.
+// On memberlist's wire protocol, a list does not name its sender. If no member has its source address, it could never be corrected.
 func TestAnAnonymousListDoesNotShowUnreachability(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		return member.Claim{Name: name, State: member.Alive, Stamp: member.Stamp{Incarnation: 1},
@@ -221,7 +219,52 @@ func TestAnAnonymousListDoesNotShowUnreachability(t *testing.T) {
 			})
 		}
 		if core.Apart() != want {
-			t.Errorf("the tables of b and of 10.0.0.%d lack us, and we are apart: %v", second, !want)
+			t.Errorf("the lists of b and of 10.0.0.%d omit this node; Apart is %v", second, !want)
 		}
+	}
+}
+
+func TestAFailedAdmissionIsReported(t *testing.T) {
+	a, b, x := process("a", 1, 1), process("b", 1, 2), process("x", 1, 9)
+	core := coreWith(a, b)
+	core.Receive(0, b.Addr, &swim.Packet{From: "b", For: swim.Mark("a", a.Stamp.Life), Claims: []member.Claim{x.Claim}})
+	var r swim.Ready
+	for now := time.Duration(0); now < time.Second; now = r.Next {
+		core.Frame(now, &swim.Dial{To: b.Addr}, &swim.Frame{Kind: swim.FrameAck, From: b}) // so that a is not isolated
+		core.Tick(now, now)
+		core.Ready(now, false, &r)
+	}
+	if unmet := core.Unmet(); len(unmet) != 1 || unmet[0].Claim.Name != "x" || core.View().Get("x").State != member.Unknown {
+		t.Errorf("x has not responded; reported: %v", unmet)
+	}
+}
+
+func TestZeroLimitsHaveDefaults(t *testing.T) {
+	core := swim.New(swim.Config{Self: process("a", 1, 1).Claim, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New("")})
+	b := process("b", 1, 2)
+	core.Frame(0, &swim.Dial{To: b.Addr}, &swim.Frame{Kind: swim.FrameAck, From: b})
+	core.Tick(0, 0)
+	if next := core.Repairs().Next(); core.View().Live() != 2 || next <= 0 || next > 6*time.Second {
+		t.Errorf("%d members, next reconnect turn at %v; want 2, and at most 6s", core.View().Live(), next)
+	}
+}
+
+func TestStallsAreReported(t *testing.T) {
+	core := swim.New(swim.Config{
+		Self: process("a", 1, 1).Claim, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second,
+	})
+	var r swim.Ready
+	core.Tick(time.Hour, time.Hour)
+	core.Ready(time.Hour, false, &r)
+	if end, _ := core.LastStall(); end != 0 {
+		t.Errorf("the first input counts as a stall that ends at %v", end)
+	}
+	now := r.Next + 3*time.Second
+	core.Tick(now, now)
+	if end, length := core.LastStall(); end != now || length != now-time.Hour {
+		t.Errorf("got a stall of %v until %v, want %v until %v", length, end, now-time.Hour, now)
+	}
+	if soon, later := core.WorstDelay(now), core.WorstDelay(now+2*time.Minute); soon != 3*time.Second || later != 0 {
+		t.Errorf("the worst delay is %v, and two minutes later %v; want 3s and 0s", soon, later)
 	}
 }

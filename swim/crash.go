@@ -7,95 +7,121 @@ import (
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// When a process exits, its kernel closes its connections with FIN, and refuses new ones. A crash is therefore detected at once:
+// Extension: crash detection. When a process exits, its kernel closes its connections with FIN, and refuses new ones. The caller keeps
+// idle connections to its neighbors on the ring, so all members know of a crash in 0.1 s instead of a suspicion timeout:
 //
-//	b exits   0       its idle connections close, such as those from a and to c
-//	a, c      1 ms    ping b, and connect: refused. They ask another member, which is refused too
-//	a, c      5 ms    "b suspect, refused"
-//	all       10 ms   connect, and are refused. A live b would have time to refute
-//	a, c      0.1 s   "b dead", which all who were refused accept
+//	b exits   0       its idle connections close, such as those from a and to c      StreamEnded
+//	a, c      1 ms    ping b, and connect: refused. A relay is refused too           probe/crash.go
+//	a, c      5 ms    "b suspect, refused"                                           addCrashEvidence
+//	all       10 ms   connect, and are refused. A live b would have time to refute   checkRefusal
+//	a, c      0.1 s   "b dead", which all members that were refused accept           member/crash.go
 //
 // A firewall or a proxy in front of a live process can also refuse connections and end them. One rule tells the two apart:
 //
 //	A member has crashed if it has closed an idle connection with FIN, refuses new connections,
-//	and does not say that it has outlived that connection.
+//	and does not report that it has outlived that connection.
 //
 // A firewall resets connections, or leaves them alone. A proxy closes them, but the process behind it sees that too, and reports it with
 // a ping: see Outlived. That works even if the process can receive nothing. In every other case the suspicion timeout applies.
-//
-// The owner keeps the idle connections. The papers have none of this.
 
 const (
-	// MaxIdleStreams is to how many successors on the ring a member keeps an idle connection. A crash is detected at once if one of the
-	// ten neighbors survives. When half of 64 members crash together, that holds for all of them in 99 cases of 100.
+	// MaxIdleStreams is the number of successors on the ring to which a member keeps an idle connection. A crash is detected at once if one
+	// of the ten neighbors survives. When half of 64 members crash together, that holds for all of them in 99 cases of 100.
 	MaxIdleStreams = 5
 
 	// IdleStreams is the same in clusters of up to five members, and for peers that accept no more.
 	IdleStreams = 2
+
+	// refusalCheckers is about how many members connect to a crashed suspect where, with encryption, the others can trust their reports.
+	refusalCheckers = 30
 )
 
-// StreamStays says that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
-// has not answered over UDP yet is probed.
+// StreamStays reports that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
+// has not responded over UDP yet is probed.
 func (c *Core) StreamStays(now time.Duration, name string) {
 	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 && c.cfg.Rules == Nekton {
-		c.handleOutcome(now, c.probes.Ask(now, m, probe.Doubt))
+		c.probeFor(now, m, probe.Doubt)
 	}
 }
 
-// Outlived tells a member that we are still running, although the idle connection between us has ended or is about to. The message is
-// a ping with the sequence number of the one that opened the connection. The receiver then disregards that connection's FIN.
+// Outlived tells a member that this node is still running, although their idle connection has ended or is about to. The message is a
+// ping with the sequence number of the one that opened the connection. The receiver then disregards that connection's FIN.
 func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
 	c.noteInput(now)
 	if m := c.view.Get(name); m.State.Live() && !c.hasLeft() {
-		c.sendPacket(probe.Peer{Name: name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: seq, Name: name})
+		c.send(peerOf(m), probe.Message{Kind: probe.Ping, Seq: seq, Name: name})
 	}
 }
 
-// StreamEnded says that a member has closed its idle connection with FIN, and has not said that it has outlived it. It is probed.
+// StreamEnded reports that a member has closed its idle connection with FIN, and has not said that it has outlived it.
 func (c *Core) StreamEnded(now time.Duration, name string) {
 	c.noteInput(now)
-	if m := c.view.Get(name); m.State.Live() && !c.members.CutOff && !c.hasLeft() && c.cfg.Rules == Nekton {
-		c.handleOutcome(now, c.probes.Ask(now, m, probe.StreamEnded))
+	if m := c.view.Get(name); m.State.Live() && !c.CutOff() && !c.hasLeft() && c.cfg.Rules == Nekton {
+		c.probeFor(now, m, probe.StreamEnded)
 	}
 }
 
-// SetEncrypted says whether only members with a key are heard. Then we believe them whom a suspect has refused.
+// Refused reports that the connection of a dial was refused: the host is up, and nothing listens on the port.
+func (c *Core) Refused(now time.Duration, dial *Dial) {
+	c.noteInput(now)
+	if dial.First.Kind == FramePing {
+		if c.view.Get(dial.First.Name).Addr == dial.To { // one of its other addresses may belong to another host
+			c.noteRefusal(now, dial.First.Name)
+		}
+		c.handleOutcome(now, c.probes.Refused(now, dial.First.Seq))
+	}
+}
+
+// SetEncrypted says whether all senders hold a key. Their reports of refused connections are then trusted.
 func (c *Core) SetEncrypted(is bool) { c.members.Encrypted = is }
 
-// askers is how many members try whether a suspect refuses them, too, where the others can believe them.
-const askers = 30
-
-// tryRefuser tries whether a suspect that has refused others refuses us, and tells it that it is suspect: it has little time
-// to refute.
-func (c *Core) tryRefuser(now time.Duration, m member.Member) {
-	if c.probes.WasRefused(m) { // before it was suspect. By now its host may be gone
-		c.noteRefusal(now, m.Name)
-	}
-	if c.members.Encrypted && c.cfg.Rand.IntN(c.view.Live()) >= askers {
-		return
-	}
-	c.sendPacket(probe.Peer{Name: m.Name, Addr: m.Addr}, probe.Message{})
-	c.handleOutcome(now, c.probes.Ask(now, m, probe.Doubt))
+func withRefusal(accusation member.Claim, v *probe.Verdict) member.Claim {
+	accusation.Refused = v.Refused
+	return accusation
 }
 
-// noteRefusal notes that a member has refused a stream of ours. If others can believe that, and too few have said so, we tell them.
+// addCrashEvidence adds the findings of a failed probe to the target's suspicion.
+func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
+	if !v.Refused {
+		return
+	}
+	c.members.Refused(now, v.Member.Name)
+	if !c.cfg.IgnoreRefusals && now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval {
+		c.members.NoGossip(v.Member.Name)
+	}
+	if v.Crashed {
+		c.members.CrashedAt(now, v.Member.Name)
+	}
+}
+
+// checkRefusal connects to a suspect that has refused another member. It also sends the suspicion, since there is little time to refute.
+func (c *Core) checkRefusal(now time.Duration, m member.Member) {
+	if c.probes.WasRefused(m) { // before the suspicion arrived; by now the address may be gone
+		c.noteRefusal(now, m.Name)
+	}
+	chosen := !c.members.Encrypted || c.cfg.Rand.IntN(c.view.Live()) < refusalCheckers
+	if chosen {
+		c.send(peerOf(m), probe.Message{})
+		c.probeFor(now, m, probe.Doubt)
+	}
+}
+
+// noteRefusal records that a member has refused this node's connection. With encryption, that is disseminated as a confirmation.
 func (c *Core) noteRefusal(now time.Duration, name string) {
 	c.members.Refused(now, name)
 	if m := c.view.Get(name); c.members.Encrypted && m.State == member.Suspect {
-		claim := m.Claim
-		claim.From, claim.Refused = c.cfg.Self.Name, true
-		c.handleChanges(now, c.members.Apply(now, claim, member.Exchange))
+		m.From, m.Refused = c.cfg.Self.Name, true
+		c.handleChanges(now, c.members.Apply(now, m.Claim, member.Exchange))
 	}
 }
 
-// addRefusals adds to a claim about a suspect whom else it has refused, as far as there is room.
-func (c *Core) addRefusals(p *Packet, m *member.Member, reserved int) bool {
+// addRefusals adds to a packet with a suspicion one update for each other accuser that was refused, as far as there is room.
+func (c *Core) addRefusals(p *Packet, m *member.Member, reserved int) {
 	for i, accuser := range m.Suspicion.Accusers {
 		if m.Suspicion.Refusals>>i&1 == 1 && accuser != m.From {
-			claim := m.Claim
-			claim.From, claim.Refused = accuser, true
-			c.addClaim(p, &claim, reserved)
+			update := m.Claim
+			update.From, update.Refused = accuser, true
+			c.addUpdate(p, &update, reserved)
 		}
 	}
-	return true
 }

@@ -2,12 +2,12 @@ package swim
 
 import "time"
 
-// Again says that the last push-pull could not tell all values.
+// Again reports that the last push-pull could not transfer all metadata.
 //
-// Deprecated: it is a method of Repairs.
+// Deprecated: use Repairs().Again.
 func (c *Core) Again(now time.Duration) { c.repairs.Again(now) }
 
-// Heard is when somebody answered a question of ours last.
+// Heard returns when this node last received a response.
 //
-// Deprecated: it is LastAnswer now. What only arrives from others does not count here.
-func (c *Core) Heard() time.Duration { return c.lastAnswer }
+// Deprecated: use LastAnswer.
+func (c *Core) Heard() time.Duration { return c.LastAnswer() }

@@ -1,28 +1,78 @@
-// Package swim is the failure detector and membership protocol of SWIM, with the improvements of
-// Lifeguard, as a state machine without I/O. docs/protocol.md walks through it beside the papers.
+// Package swim implements SWIM (Das, Gupta, Motivala, DSN 2002) and Lifeguard (Dadgar, Phillips, Currey, 2018) as a state machine without
+// I/O. It is written to be read beside the papers. docs/protocol.md is the longer guide.
 //
-// A [Core] is one member. It takes an input, routes it to the part that knows, and acts on what
-// that returns:
+// # Reading order
 //
-//	            ┌── member ── who is there             judges claims    → changes
-//	input ── Core ── probe ── is it there              asks             → verdicts
-//	            ├── gossip ── what is news             counts           → what to tell whom
-//	            └── repair ── do our tables agree      compares         → whom to compare with
+// These files are the papers. They branch on no extension's state, and call each extension at most once per function.
 //
-// The parts know neither each other nor the Core. They look at the table of members through a
-// [member.View], which cannot change it.
+//	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
+//	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks
+//	member/table.go        SWIM §3                       the membership list
+//	core.go                SWIM §3, §4.2                 one member: a failed probe becomes a suspicion, a change becomes an update
+//	dissemination.go       SWIM §4.1                     piggybacking
+//	gossip/queue.go        SWIM §4.1                     which updates go first, and the retransmit limit
+//	member/precedence.go   SWIM §4.2                     which update overrides which; refutation
+//	member/suspicion.go    SWIM §4.2, Lifeguard §IV-B    the suspicion timeout, and confirmations
+//	probe/roundrobin.go    SWIM §4.3                     target selection
+//	probe/health.go        Lifeguard §IV-A               the local health multiplier
+//	buddy.go               Lifeguard §IV-C               the buddy system
+//
+// Types and plumbing are in config.go, message.go, packet.go, probe/message.go, member/member.go, member/view.go and member/rules.go.
+// Some exported names differ from the papers' terms: a Claim is a membership update, a Table is the membership list, a Life is an
+// instance ID, a Verdict is the result of a probe, and a stream is a TCP connection. Dead is the paper's "confirmed faulty".
+//
+// # Extensions
+//
+// [Config.Rules] selects [PlainSWIM], [Lifeguard] or [Nekton]. Each extension has one file, with its state in one struct and its benefit
+// in the first comment. Where it spans packages, the file has the same name in each. A field comment that ends in such a name marks the
+// extension that owns the field. Only nekton's rules run these:
+//
+//	schedule.go      all members share one probe schedule, so each is probed once per period
+//	retry.go         an overdue ping is repeated, also over TCP, before relays are asked
+//	roundtrip.go     timeouts follow the measured round-trip times
+//	detour.go        relays that can reach the target are searched for, and remembered
+//	crash.go         closed and refused connections reveal a process crash in 0.1 s
+//	recheck.go       dead updates and refutations are verified, and suspects are probed again
+//	newcomers.go     members that do not list a suspect are not expected to confirm
+//	isolation.go     a node that gets no responses accuses no member, and withdraws its conclusions
+//	stall.go         a pause of the local process postpones all timers
+//	reach.go         a node detects that its peers cannot reach it
+//	duplicates.go    received copies of an update count toward its retransmit limit
+//
+// These run under all rules, and are deviations from the papers:
+//
+//	admission.go     a member is listed only after it has acked a ping; that probe uses TCP too
+//	life.go          instance IDs tell a restart from a refutation
+//	leave.go         a leave is acknowledged
+//	rounds.go        dedicated gossip packets, unless GossipInterval is zero; early and along a graph only under nekton's rules
+//	together.go      all packets of a round carry the same application broadcasts
+//	fingerprint.go   a hash of the list is piggybacked on pings and acks
+//	repair.go        lists that differ are reconciled by a push-pull (rows.go); under the papers' rules only after PushPullInterval
+//	churn.go         continuous metadata changes do not cause continuous push-pulls
+//	reconnect.go     seeds and failed members are contacted, to join and to heal partitions
+//	frames.go        push-pulls and pings over TCP
+//	foreign.go       a process of another cluster at a member's address is rejected
+//	addrs.go         a member may have several addresses, and a node learns its own
+//	reason.go        the probes that these extensions start out of turn
+//	memberlist.go    memberlist's wire protocol
+//	report.go        counters and facts for diagnosis, with history.go
+//
+// # Other deviations
+//
+//   - Death is not final. A member that is declared dead is told so, refutes, and returns (member/precedence.go, buddy.go).
+//   - A dead update does not win at a lower incarnation, and an accuser cannot raise the incarnation (member/precedence.go).
+//   - A dead entry in a push-pull only starts a suspicion (member/recheck.go).
+//   - Only alive members are relays, and only their confirmations count. β is fixed at 6 (member/suspicion.go).
+//   - Logarithms are decimal, as in Lifeguard. An update is sent at least 2 × GossipNodes times, and a packet takes as many as fit.
+//   - The health score follows memberlist: its limit is 7, and a failed probe costs its missing nacks. Under nekton's rules it stretches
+//     the timeout, but not the period (probe/health.go).
 //
 // # Use
 //
-// The owner has the clock and the network. It calls one input at a time, and then [Core.Ready],
-// which says all that there is to do. The example has the whole loop, for two members, with the duties of the owner numbered.
+// A [Core] is one member. The caller owns the clock and the network. It passes one input at a time, and then calls [Core.Ready] for
+// everything that it must do. The example shows the whole loop. now is monotonic. The wall clock may jump: it only aligns the members'
+// schedules. A Core is not safe for concurrent use.
 //
-// now is monotonic and does not go backwards. The wall clock may jump; it only says whose turn it
-// is to be probed. A Core is not safe for concurrent use.
-//
-// # What it does not do
-//
-// It knows neither bytes nor sockets: a packet is a struct, and a [Wire] says how long it would be.
-// It does not read what members publish, but it notices when two of them hold different versions,
-// by a hash that the owner gives to [Core.Publish].
+// The package encodes nothing: a packet is a struct, and a [Wire] gives its size. It does not read the members' metadata either, but
+// detects different versions by the hash that is passed to [Core.Publish].
 package swim

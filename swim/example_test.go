@@ -10,14 +10,14 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// structs is a Wire for owners that hand over structs, and no bytes.
+// structs is a Wire for callers that pass structs instead of bytes.
 type structs struct{}
 
 func (structs) Memberlist() bool            { return false }
 func (structs) PacketSize(*swim.Packet) int { return 100 }
 func (structs) ClaimSize(*member.Claim) int { return 100 }
 
-// An owner runs one member. Its network is a map here: whoever is in it can be reached.
+// An owner runs one member. The network is a map of the members that can be reached.
 type owner struct {
 	core    *swim.Core
 	next    time.Duration // when to call Tick
@@ -31,19 +31,18 @@ func start(network map[netip.AddrPort]*owner, name, addr string, seeds ...netip.
 		Self: member.Claim{Name: name, Addr: o.addr, Stamp: member.Stamp{Life: member.Life{Boot: 1}}},
 		Rand: rand.New(rand.NewPCG(1, uint64(len(network)))), Wire: structs{},
 		ProbeInterval: time.Second, SuspicionMult: 4, IndirectProbes: 3, GossipInterval: 200 * time.Millisecond, GossipNodes: 3,
-		RetransmitMult: 4,
-		HealInterval:   6 * time.Second, TombstoneTTL: time.Hour, MaxMembers: 100, Budget: 1400,
+		RetransmitMult: 4, TombstoneTTL: time.Hour, Budget: 1400,
 	})
 	o.core.Join(0, seeds)
 	network[o.addr] = o
 	return o
 }
 
-// work does all that a core wants done. It is called after each input.
+// work carries out the output of a core. It is called after each input.
 func (o *owner) work(now time.Duration) {
 	var ready swim.Ready
 	o.core.Ready(now, false, &ready)
-	// 1. Say what has happened to members.
+	// 1. Report the changes of the membership list.
 	for _, change := range ready.Changes {
 		fmt.Printf("%s: %s is %s\n", o.core.View().Self().Name, change.Member.Name, change.Member.State)
 	}
@@ -54,7 +53,7 @@ func (o *owner) work(now time.Duration) {
 			to.work(now)
 		}
 	}
-	// 3. Open the streams, and carry the frames between both sides until one has no answer.
+	// 3. Open the connections, and pass frames back and forth until one side has no answer.
 	for _, dial := range ready.Dials {
 		to := o.network[dial.To]
 		if to == nil {

@@ -11,18 +11,22 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// Addresses are reused, and clusters need not have different names. A ping or a push-pull for a failed member may therefore reach a
-// process of another cluster, even one with the member's name. One membership update in either direction would merge the clusters, so
-// both ends of a connection check whom they are talking to before they merge anything:
+// Extension: foreign clusters. Addresses are reused, and clusters need not have different names, so a connection for a failed member may
+// reach a process of another cluster, even one with the member's name. One update in either direction would merge the clusters, so both
+// ends check their peer before they merge anything:
 //
 //   - The side that accepts ignores the updates of an unknown process, unless that process joins or addresses this very instance.
 //     It still answers, so that the dialer can decide. A dialer that is satisfied continues with FrameRest, which is merged.
-//   - The side that dials accepts an unknown process only after it has seen its member list: see isOurs.
+//   - The side that dials accepts an unknown process only after it has seen its member list: see isSameCluster.
 //
-// Packets need no such check, because their updates are bound to the receiver's instance: see Mark. The papers do not cover this.
+// Packets need no such check, because their updates are bound to the receiver's instance: see Mark.
+type foreign struct {
+	last       probe.Peer // the latest process of another cluster that was found
+	unreported bool
+}
 
-// staleSeed is how long after a member has gone its address may still be a seed only because DNS has not caught up.
-const staleSeed = time.Minute
+// staleSeedPeriod is how long after a member has gone its address may still be a seed only because DNS has not caught up.
+const staleSeedPeriod = time.Minute
 
 // isTrustedSeed reports whether any process is accepted at an address, because the application has asked to join it.
 func (c *Core) isTrustedSeed(addr netip.AddrPort) bool {
@@ -30,7 +34,7 @@ func (c *Core) isTrustedSeed(addr netip.AddrPort) bool {
 		return false
 	}
 	m := c.view.Get(c.view.Whose(addr))
-	return m.State == member.Unknown || !m.State.Live() && c.stalls.lastInput >= m.Since+staleSeed
+	return m.State == member.Unknown || !m.State.Live() && c.stalls.lastInput >= m.Since+staleSeedPeriod
 }
 
 // knows reports whether the member list has the process of a claim, in any state.
@@ -51,15 +55,15 @@ func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
 	case f.Kind == FrameAck:
 		return !dial.Verify
 	case f.Kind == FrameAnswer:
-		return !dial.Verify || c.isOurs(dial, f)
+		return !dial.Verify || c.isSameCluster(dial, f)
 	}
 	return true // the later frames of a push-pull that the dialer has accepted
 }
 
-// isOurs reports whether the unknown process that has answered a push-pull belongs to this cluster. It does if it shares a member
-// with us. A member that has restarted without seeds shares none. It is recognized by its name and address, provided that it is
+// isSameCluster reports whether the unknown process that has answered a push-pull belongs to this cluster. It does if it shares a member
+// with this node. A member that has restarted without seeds shares none. It is recognized by its name and address, provided that it is
 // alone or lists another member that has restarted in the same way.
-func (c *Core) isOurs(dial *Dial, answer *Frame) bool {
+func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	for bucket, sum := range dial.First.Sums {
 		if sum != 0 && len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) {
 			return true // equal buckets are left out of the answer
@@ -68,13 +72,13 @@ func (c *Core) isOurs(dial *Dial, answer *Frame) bool {
 	if slices.ContainsFunc(answer.Rows, func(r repair.Row) bool { return c.knows(&r.Claim) }) {
 		return true
 	}
-	if !c.hadAt(answer.From.Name, dial.To) && !c.repairs.IsSeed(dial.To) {
+	if !c.listsAt(answer.From.Name, dial.To) && !c.repairs.IsSeed(dial.To) {
 		return false
 	}
 	alone := true
 	for _, r := range answer.Rows {
 		if r.State.Live() && r.Name != answer.From.Name {
-			if c.hadAt(r.Name, r.Addr) {
+			if c.listsAt(r.Name, r.Addr) {
 				return true
 			}
 			alone = false
@@ -90,13 +94,13 @@ func peek(m member.Member) Dial {
 	return Dial{To: m.Addr, Name: m.Name, First: Frame{Kind: FrameOpen, Bare: true}, Verify: true}
 }
 
-// finishPeek starts a push-pull with the process that has answered a peek, if it belongs to this cluster. The rule is that of isOurs, but
-// without instance IDs a member is identified by its name and address.
+// finishPeek starts a push-pull with the process that has answered a peek, if it belongs to this cluster. The rule is that of
+// isSameCluster, but without instance IDs a member is identified by its name and address.
 func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
 	shares, alone := false, true
 	for _, r := range answer.Rows {
 		if r.Addr != dial.To || r.Name != answer.From.Name {
-			shares, alone = shares || c.hadAt(r.Name, r.Addr), alone && !r.State.Live()
+			shares, alone = shares || c.listsAt(r.Name, r.Addr), alone && !r.State.Live()
 		}
 	}
 	if !shares && !(alone && answer.From.Name == dial.Name) {
@@ -105,11 +109,11 @@ func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
 	}
 	d := c.PushPull(dial.To)
 	d.Name = cmp.Or(answer.From.Name, dial.Name)
-	c.ready.Dials = append(c.ready.Dials, d)
+	c.dial(d)
 }
 
-// hadAt reports whether the member list has a name at an address.
-func (c *Core) hadAt(name string, addr netip.AddrPort) bool {
+// listsAt reports whether the member list has a name at an address.
+func (c *Core) listsAt(name string, addr netip.AddrPort) bool {
 	m := c.view.Get(name)
 	return m.State != member.Unknown && (m.Addr == addr || m.Says() == addr)
 }
@@ -125,7 +129,7 @@ func (c *Core) answerUntrusted(now time.Duration, dial *Dial, f *Frame) (answer 
 		}
 	case FrameAck: // the fingerprints differ, so a push-pull follows and decides
 		c.handleOutcome(now, c.probes.Acked(now, f.Seq))
-		c.noteFingerprint(now, dial.First.Name, f.Print)
+		c.compareFingerprint(now, dial.First.Name, f.Print)
 	case FrameAnswer:
 		c.rejectForeign(now, f.From.Name, dial.To)
 	}
@@ -135,24 +139,18 @@ func (c *Core) answerUntrusted(now time.Duration, dial *Dial, f *Frame) (answer 
 // rejectForeign records that a process of another cluster has answered at a member's address. If it has the member's name, it also
 // acknowledges that member's pings, so no probe would ever fail. It cannot refute a suspicion, though.
 func (c *Core) rejectForeign(now time.Duration, name string, at netip.AddrPort) {
-	c.counts.Foreign++
-	if peer := (probe.Peer{Name: name, Addr: at}); peer != c.foreign.Peer {
-		c.foreign = foreign{Peer: peer, unreported: true}
+	c.report.stats.Foreign++
+	if peer := (probe.Peer{Name: name, Addr: at}); peer != c.foreign.last {
+		c.foreign = foreign{last: peer, unreported: true}
 	}
 	if m := c.view.Get(name); m.Addr == at && name != c.cfg.Self.Name {
-		c.suspectMember(now, probe.Verdict{Member: m})
+		c.suspect(now, probe.Verdict{Member: m})
 	}
-}
-
-// foreign is the process of another cluster that was found last.
-type foreign struct {
-	probe.Peer
-	unreported bool
 }
 
 // TakeForeign returns the process of another cluster that was last found at the address of a member, unless an earlier call has
 // returned it.
 func (c *Core) TakeForeign() (peer probe.Peer, ok bool) {
 	ok, c.foreign.unreported = c.foreign.unreported, false
-	return c.foreign.Peer, ok
+	return c.foreign.last, ok
 }

@@ -4,60 +4,58 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// A farewell is how far our departure has got. It rides on pings, and their acks say that it
-// was heard.
-type farewell struct {
-	asked  []string // the members that we have told
-	heard  int
-	open   int // how many of them have not answered yet
-	silent int // how many never answered, without those that refused
+// Extension: acknowledged leave. SWIM disseminates a leave like any update (§3.2), so a process that exits at once is usually reported as
+// failed. Here the leave is piggybacked on pings, whose acks say when the process can exit.
+type leave struct {
+	told    []string // the members that were pinged
+	acked   int
+	pending int
+	silent  int // members that have neither acked nor refused a connection
 }
 
-// enough is how many others have to hear that we go. They tell the rest.
-const enough = 3
+// leaveAcks is the number of members that must ack a leave. They disseminate it to the rest.
+const leaveAcks = 3
 
-// Leave tells the others that we go. Departed says when they know.
+func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
+
+// Leave starts a graceful leave. Departed reports its progress.
 func (c *Core) Leave(now time.Duration) {
-	if c.hasLeft() {
-		return
+	if !c.hasLeft() {
+		c.handleChanges(now, c.members.Leave(now))
+		c.announceLeave(now, 2*MaxIdleStreams)
 	}
-	c.handleChanges(now, c.members.Leave(now))
-	c.tellFarewell(now, 2*MaxIdleStreams)
 }
 
-// Departed reports how many members have heard that we go, and how many may be alive and have not.
-// done is true when enough have heard it, or when no answers are open.
+// Departed returns how many members have acked the leave, and how many may be alive and have not. done is true when enough have acked,
+// or no ping is outstanding.
 func (c *Core) Departed() (heard, missed int, done bool) {
-	f := &c.farewell
-	return f.heard, f.silent + f.open, c.hasLeft() && (f.heard >= enough || f.open == 0)
+	l := &c.leave
+	return l.acked, l.silent + l.pending, c.hasLeft() && (l.acked >= leaveAcks || l.pending == 0)
 }
 
-// tellFarewell tells some members that were not told yet. Our neighbours come first: their idle streams to us end soon, and they
-// would all ask why.
-func (c *Core) tellFarewell(now time.Duration, count int) {
-	f := &c.farewell
+// announceLeave pings up to count more members. The neighbors come first, since their idle connections are about to close.
+func (c *Core) announceLeave(now time.Duration, count int) {
+	l := &c.leave
 	for i := 0; i < c.view.Live() && count > 0; i++ {
-		if m := c.view.At(i - MaxIdleStreams); !slices.Contains(f.asked, m.Name) {
-			f.asked = append(f.asked, m.Name)
-			f.open++
-			count--
-			c.handleOutcome(now, c.probes.Ask(now, m, probe.Farewell))
+		if m := c.view.At(i - MaxIdleStreams); !slices.Contains(l.told, m.Name) {
+			l.told, l.pending, count = append(l.told, m.Name), l.pending+1, count-1
+			c.probeFor(now, m, probe.Farewell)
 		}
 	}
 }
 
-// heardFarewell notes whether a member has answered our farewell.
-func (c *Core) heardFarewell(now time.Duration, v probe.Verdict) {
-	c.farewell.open--
+func (c *Core) noteLeaveResult(now time.Duration, v probe.Verdict) {
+	c.leave.pending--
 	if !v.Alive && !v.Refused {
-		c.farewell.silent++
+		c.leave.silent++
 	}
 	if v.Alive {
-		c.farewell.heard++
-	} else if c.farewell.heard < enough {
-		c.tellFarewell(now, 1)
+		c.leave.acked++
+	} else if c.leave.acked < leaveAcks {
+		c.announceLeave(now, 1)
 	}
 }

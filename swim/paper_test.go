@@ -1,111 +1,196 @@
 package swim_test
 
 import (
+	"fmt"
+	"math"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton/sim"
 )
 
-// These are the claims of the papers, in their order, tested on whole clusters. Where nekton departs
-// from them, the test says how.
+// These tests check the claims of the papers, in their order, on simulated groups that run the papers' rules. Each fails without its
+// mechanism: see internal/mutants. The period is one second.
 
-// group starts members that know each other, and returns a function that runs further lines of
-// package sim.
-func group(t *testing.T, lines ...string) (c *sim.Cluster, do func(lines ...string)) {
+// A group is a simulated cluster whose members are called n0, n1 and so on.
+type group struct {
+	*sim.Cluster
+	t *testing.T
+}
+
+// newGroup starts members that know each other. They only piggyback, and run no anti-entropy, unless the settings say otherwise.
+func newGroup(t *testing.T, rules string, size int, settings ...string) group {
 	t.Helper()
-	c = sim.New(sim.LAN())
-	do = func(lines ...string) {
-		t.Helper()
-		for _, line := range lines {
-			if err := c.Do("%s", line); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	do(lines...)
-	do("expect agreed within 10s", "wait 10s")
-	return c, do
+	g := group{sim.New(sim.LAN()), t}
+	g.do("set Rules "+rules, "set GossipInterval 0s", "set PushPullInterval 10h")
+	g.do(settings...)
+	g.do(fmt.Sprintf("start n0..n%d", size-1), "expect agreed within 10s", "wait 10s")
+	return g
 }
 
-// SWIM §3.1: what a member sends does not depend on the size of the group. It is a ping and an ack per
-// protocol period.
-func TestTheLoadDoesNotGrowWithTheGroup(t *testing.T) {
-	for _, start := range []string{"start n0..n3", "start n0..n15", "start n0..n99"} {
-		c, do := group(t, start)
-		before, members := c.Traffic.Packets, 0
-		for range c.Node("n0").Members() {
-			members++
-		}
-		do("wait 100s")
-		if each := float64(c.Traffic.Packets-before) / float64(members) / 100; each < 1.9 || each > 2.1 {
-			t.Errorf("%s: a member sends %.2f packets per period, want 2", start, each)
+// do runs commands of package sim.
+func (g group) do(lines ...string) {
+	g.t.Helper()
+	for _, line := range lines {
+		err := g.Do("%s", line)
+		if err != nil {
+			g.t.Fatal(err)
 		}
 	}
 }
 
-// SWIM §3.1: a member that does not answer its prober is pinged by others. Here a and b never reach each
-// other, and nobody is suspected.
-func TestAMemberIsSavedByIndirectProbes(t *testing.T) {
-	c, do := group(t, "start a,b,c,d,e")
-	c.Watch(func(by string, e sim.Event) {
-		if e.Kind == sim.Suspected {
-			t.Errorf("%s: %v", by, e)
+// times collects when an event happens from now on. by and about restrict it to one observer and one member, unless they are empty.
+func (g group) times(kind sim.Kind, by, about string) *[]time.Duration {
+	times := new([]time.Duration)
+	g.Watch(func(observer string, e sim.Event) {
+		if e.Kind == kind && (by == "" || by == observer) && (about == "" || about == e.Name) {
+			*times = append(*times, g.Now())
 		}
 	})
-	do("split a from b", "wait 10m")
+	return times
 }
 
-// SWIM §4.1: news that only rides on pings and acks reaches everybody in O(log n) periods.
-func TestNewsRidesOnProbes(t *testing.T) {
-	for _, start := range []string{"start n0..n15", "start n0..n127"} {
-		_, do := group(t, "set GossipInterval 0s", start)
-		do("kill n7", "expect others hold n7 gone within 16s")
+// longestGap returns the longest time between two pings with the same key, from now on.
+func (g group) longestGap(key func(sim.Passage) string) *time.Duration {
+	longest, last := new(time.Duration), map[string]time.Duration{}
+	g.Passages(func(p sim.Passage) {
+		if kind, _, _ := strings.Cut(p.What, ","); kind == "ping" {
+			if at, ok := last[key(p)]; ok {
+				*longest = max(*longest, g.Now()-at)
+			}
+			last[key(p)] = g.Now()
+		}
+	})
+	return longest
+}
+
+// SWIM §3.1: a member sends one ping and on average one ack per period, in a group of any size.
+func TestTheLoadIsIndependentOfTheGroupSize(t *testing.T) {
+	for _, size := range []int{4, 16, 55} {
+		g := newGroup(t, "swim", size)
+		before := g.Traffic.Packets
+		g.do("wait 40s")
+		if load := float64(g.Traffic.Packets-before) / float64(size) / 40; load < 1.95 || load > 2.05 {
+			t.Errorf("each of %d members sends %.2f packets per period, want 2", size, load)
+		}
 	}
 }
 
-// SWIM §4.2: a member that is suspected by mistake has time to refute, and nobody declares it dead.
+// SWIM §3.1: two members that cannot reach each other do not suspect each other, because their indirect probes succeed.
+func TestIndirectProbesBridgeABrokenLink(t *testing.T) {
+	g := newGroup(t, "swim", 5)
+	suspicions := g.times(sim.Suspected, "", "")
+	g.do("partition n0 from n1", "wait 2m")
+	if len(*suspicions) > 0 {
+		t.Errorf("suspicions at %v, want none", *suspicions)
+	}
+}
+
+// SWIM §4.1: an update that is only piggybacked reaches all members within λ ln n periods, with the paper's λ = 3.
+func TestPiggybackedUpdatesSpreadInLogarithmicTime(t *testing.T) {
+	for _, size := range []int{16, 55} {
+		g := newGroup(t, "swim", size)
+		failed := g.times(sim.Failed, "", "n7")
+		g.do("poweroff n7", "expect others hold n7 dead within 3m")
+		if took := (*failed)[size-2] - (*failed)[0]; took.Seconds() > 3*math.Log(float64(size)) {
+			t.Errorf("the update takes %v to reach %d members", took, size)
+		}
+	}
+}
+
+// SWIM §4.2: a member that is suspected by mistake refutes, and is not declared dead.
 func TestASuspectRefutes(t *testing.T) {
-	_, do := group(t, "start n0..n15")
-	do("pause n3 for 3s", "expect n0 hold n3 suspect within 3s", "expect agreed within 4s", "expect no deaths")
-}
-
-// SWIM §4.3: the failure of a member is noticed within a bounded time by everybody. The paper shuffles a list
-// at each member, which takes up to 2n - 1 periods. Here all share one order, so that everybody is probed in
-// each period, and somebody notices within two.
-func TestAFailureIsNoticedWithinTwoPeriods(t *testing.T) {
-	c, do := group(t, "start n0..n31")
-	died, noticed := time.Duration(0), false
-	c.Watch(func(_ string, e sim.Event) {
-		if e.Kind == sim.Suspected && !noticed {
-			noticed = true
-			if took := c.Now() - died; took > 2*time.Second {
-				t.Errorf("%s was suspected after %v", e.Name, took)
-			}
-		}
-	})
-	for _, name := range []string{"n3", "n14", "n15", "n27"} {
-		died, noticed = c.Now(), false
-		do("poweroff "+name, "expect others hold "+name+" gone within 12s", "wait 3333ms")
+	g := newGroup(t, "swim", 8, "set SuspicionMult 20")
+	suspicions, failed := g.times(sim.Suspected, "", "n3"), g.times(sim.Failed, "", "")
+	g.do("pause n3 for 8s", "wait 40s", "expect agreed")
+	if len(*suspicions) == 0 || len(*failed) > 0 {
+		t.Errorf("%d suspicions and %d false positives, want some and none", len(*suspicions), len(*failed))
 	}
 }
 
-// Lifeguard §IV-A: a member that gets few answers is probably slow itself. It accuses others, but no healthy
-// member is declared dead.
-func TestWhoIsSlowHarmsNobody(t *testing.T) {
-	_, do := group(t, "start n0..n15")
-	do("lose 80% to n3", "lose 80% from n3", "wait 10m", "expect no deaths among n0..n2,n4..n15")
+// SWIM §4.3: two probes of one member by another are at most 2n - 1 periods apart. With random targets there is no such bound.
+func TestRoundRobinBoundsTheTimeBetweenProbes(t *testing.T) {
+	const size = 8
+	g := newGroup(t, "swim", size)
+	gap := g.longestGap(func(p sim.Passage) string { return p.From + " " + p.To })
+	g.do("wait 2m")
+	if *gap < size*time.Second || *gap > (2*size-1)*time.Second {
+		t.Errorf("the longest time between two probes is %v, want %d to %d periods", *gap, size, 2*size-1)
+	}
 }
 
-// Lifeguard §IV-B: a suspicion that three others confirm takes a sixth of the time.
-func TestConfirmationsMakeASuspicionShort(t *testing.T) {
-	_, do := group(t, "start n0..n31")
-	do("poweroff n3", "expect n0 hold n3 dead within 10s") // and not after 36 s
+// Lifeguard §IV-A: a member that gets no responses slows down, and so suspects fewer healthy members.
+func TestLocalHealthMakesASlowMemberAccuseLess(t *testing.T) {
+	accusations := func(rules string) int {
+		g := newGroup(t, rules, 24)
+		suspicions := g.times(sim.Suspected, "n3", "")
+		g.do("partition others to n3", "wait 20s")
+		return len(*suspicions)
+	}
+	if plain, lifeguard := accusations("swim"), accusations("lifeguard"); lifeguard == 0 || 3*lifeguard > plain {
+		t.Errorf("it suspects %d members with SWIM and %d with Lifeguard, want at most a third", plain, lifeguard)
+	}
 }
 
-// Lifeguard §IV-C: a suspect hears of the suspicion with the next ping, even if no gossip reaches
-// it.
-func TestASuspectHearsItWithAPing(t *testing.T) {
-	_, do := group(t, "set GossipInterval 0s", "start a,b,c")
-	do("pause b for 1500ms", "expect a hold b suspect within 2s", "expect a hold b alive within 2s")
+// Lifeguard §IV-A: if the target has really failed, the relays' nacks show that the prober is healthy, and it keeps its period.
+func TestNacksKeepAHealthyProberHealthy(t *testing.T) {
+	g := newGroup(t, "lifeguard", 8)
+	gap := g.longestGap(func(p sim.Passage) string { return p.From })
+	g.do("poweroff n3", "expect others hold n3 dead within 1m", "wait 10s")
+	if *gap != time.Second {
+		t.Errorf("a healthy member sent no ping for %v, want 1s", *gap)
+	}
+}
+
+// Lifeguard §IV-B: a real failure is confirmed, so its suspicion lasts hardly longer than the minimum of 4 × log10(16) = 4.8 s.
+func TestConfirmationsShortenASuspicion(t *testing.T) {
+	g := newGroup(t, "lifeguard", 16, "set GossipInterval 200ms")
+	suspected, failed := g.times(sim.Suspected, "", "n3"), g.times(sim.Failed, "", "n3")
+	g.do("poweroff n3", "expect others hold n3 dead within 1m")
+	if took := (*failed)[0] - (*suspected)[0]; took < 4800*time.Millisecond || took > 8*time.Second {
+		t.Errorf("the suspicion lasted %v, want 4.8s to 8s", took)
+	}
+}
+
+// Lifeguard §IV-B: the suspicions of a member that receives nothing are not confirmed, and last β = 6 times as long as with SWIM.
+func TestAnUnconfirmedSuspicionLastsLonger(t *testing.T) {
+	for rules, want := range map[string]time.Duration{"swim": 4 * time.Second, "lifeguard": 24 * time.Second} {
+		g := newGroup(t, rules, 8)
+		suspected, failed := g.times(sim.Suspected, "n3", ""), g.times(sim.Failed, "n3", "")
+		g.do("partition others to n3", "wait 30s")
+		if took := (*failed)[0] - (*suspected)[0]; took != want {
+			t.Errorf("%s: the first suspicion lasted %v, want %v", rules, took, want)
+		}
+	}
+}
+
+// Lifeguard §IV-C: a suspect that has missed all gossip about its suspicion learns of it from the next ping. With SWIM it never does.
+func TestAPingTellsASuspectOfItsSuspicion(t *testing.T) {
+	for rules, want := range map[string]string{"swim": "suspect", "lifeguard": "alive"} {
+		g := newGroup(t, rules, 8, "set SuspicionMult 60")
+		g.do("partition n3 from others for 25s", "wait 25s", "expect n0 hold n3 suspect", "wait 8s", "expect n0 hold n3 "+want)
+	}
+}
+
+// Deviation from SWIM §4.3: on nekton's shared schedule every member is probed in every period, so a failure is noticed within two.
+func TestTheSharedScheduleNoticesAFailureWithinTwoPeriods(t *testing.T) {
+	g := newGroup(t, "nekton", 32, "set GossipInterval 200ms")
+	for _, name := range []string{"n3", "n14", "n15", "n27"} {
+		failedAt, suspected := g.Now(), g.times(sim.Suspected, "", name)
+		g.do("poweroff "+name, "expect others hold "+name+" gone within 12s", "wait 3333ms")
+		if took := (*suspected)[0] - failedAt; took > 2*time.Second {
+			t.Errorf("%s was suspected after %v", name, took)
+		}
+	}
+}
+
+// Deviation from SWIM §3.1: at 20 % loss and k = 3, 7 % of the paper's probes fail. Two retries reduce that to about 1 %.
+func TestRetriesPreventSuspicionsUnderLoss(t *testing.T) {
+	g := newGroup(t, "nekton", 8, "set GossipInterval 200ms", "set NoIdleStreams on")
+	suspicions := g.times(sim.Suspected, "n0", "")
+	g.do("block streams", "lose 20%", "wait 100s")
+	if len(*suspicions) > 25 {
+		t.Errorf("%d of 800 probes have led to a suspicion", len(*suspicions))
+	}
 }

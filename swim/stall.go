@@ -2,23 +2,22 @@ package swim
 
 import "time"
 
-// stalls is the extension that compensates for pauses of the local process (GC, SIGSTOP, VM freeze). After a pause, all timers have
-// expired while the acks and refutations still wait in the socket. Without it, a paused node declares healthy members dead.
+// Extension: stalls. After a pause of the local process (GC, SIGSTOP, VM freeze), all timers have expired while the acks and refutations
+// still wait in the socket, so SWIM declares healthy members dead. Here the timers are postponed. This is the only stall detector.
 type stalls struct {
 	lastInput   time.Duration
-	wakeAt      time.Duration    // the Ready.Next that the caller was given
 	end, length time.Duration    // of the latest stall
 	minute      time.Duration    // the start of the minute of worst[0]
-	worst       [2]time.Duration // the largest delay behind wakeAt, in that minute and in the one before
+	worst       [2]time.Duration // the largest delay behind Ready.Next, in that minute and in the one before
 }
 
 // noteInput detects a stall, and postpones all probes and suspicions by its length. Each input calls it before it sets any timer.
 func (c *Core) noteInput(now time.Duration) {
 	s := &c.stalls
 	s.rotate(now)
-	s.worst[0] = max(s.worst[0], now-s.wakeAt)
-	if now-s.wakeAt > c.cfg.ProbeTimeout {
-		s.end, s.length, s.wakeAt = now, now-s.lastInput, now
+	s.worst[0] = max(s.worst[0], now-c.wakeAt)
+	if now-c.wakeAt > c.cfg.ProbeTimeout {
+		s.end, s.length, c.wakeAt = now, now-s.lastInput, now
 		c.reach.pinged = min(now, c.reach.pinged+s.length)
 		if c.cfg.Rules == Nekton {
 			c.members.Forgive(now, s.length)

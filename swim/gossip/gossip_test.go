@@ -25,7 +25,7 @@ func take(q *Queue[string], n, room int) (taken []string) {
 	return taken
 }
 
-// SWIM §4.1: the news that was sent least goes first, and each piece is sent λ log n times.
+// SWIM §4.1: the least-sent item goes first, and each item is sent λ log n times.
 func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
 	q := NewQueue[string](4, 3)
 	q.Add("old", true)
@@ -40,11 +40,11 @@ func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
 		take(q, 99, 2)
 	}
 	if q.Len() != 0 {
-		t.Errorf("after 4 × ⌈log10 100⌉ packets %d pieces are left", q.Len())
+		t.Errorf("after 4 × ⌈log10 100⌉ packets, %d items are left", q.Len())
 	}
 }
 
-// With Together, all packets of a round have the same news, oldest first. In a small group a round has fewer packets.
+// With Together, all packets of a round have the same items, oldest first. In a small group, a round has fewer packets.
 func TestAllPacketsOfARoundCarryTheSameItems(t *testing.T) {
 	for members, want := range map[int]string{2: "ab cd ea", 3: "ab ab cd cd ea", 9: "ab ab ab cd cd cd ea"} {
 		q := NewQueue[string](4, 3)
@@ -57,7 +57,7 @@ func TestAllPacketsOfARoundCarryTheSameItems(t *testing.T) {
 			packets = append(packets, strings.Join(take(q, members, 2), ""))
 		}
 		if got := strings.Join(packets, " "); got != want {
-			t.Errorf("among %d members: %s, and not %s", members, got, want)
+			t.Errorf("among %d members: got %s, want %s", members, got, want)
 		}
 	}
 }
@@ -72,11 +72,11 @@ func TestDuplicatesCountTowardTheLimit(t *testing.T) {
 	}
 	take(q, 9, 2)
 	if got := take(q, 9, 2); !slices.Equal(got, []string{"suspicion"}) {
-		t.Errorf("told again: %v", got)
+		t.Errorf("sent again: %v", got)
 	}
 }
 
-// Along the graph, news is with all n members after ⌈log_k n⌉ hops.
+// Along the graph, an update reaches all n members in ⌈log_k n⌉ hops.
 func TestTheGraphReachesAllMembers(t *testing.T) {
 	for _, n := range []int{2, 5, 27, 64, 100} {
 		var claims []member.Claim
@@ -106,8 +106,7 @@ func TestTheGraphReachesAllMembers(t *testing.T) {
 	}
 }
 
-// Under churn, a round comes at most a twentieth of the interval after a change, and no more often than that. Other news keeps its
-// average of one round per interval, and is not delayed by the extra rounds.
+// Under churn, rounds run at a twentieth of the interval. Other updates keep their average of one per interval, and are not delayed.
 func TestChurnHasFrequentRounds(t *testing.T) {
 	view := member.New(member.Config{MaxMembers: 1}, member.Claim{Name: "a"}).View()
 	count := func(news func(*Rounds)) (rounds int) {
@@ -120,11 +119,11 @@ func TestChurnHasFrequentRounds(t *testing.T) {
 			}
 		}
 		if r.Fresh(); r.Next() > now+300*time.Millisecond {
-			t.Errorf("other news waits for %v", r.Next()-now)
+			t.Errorf("other updates wait for %v", r.Next()-now)
 		}
 		return rounds
 	}
 	if churn, fresh := count((*Rounds).Churn), count((*Rounds).Fresh); churn < 1000 || churn > 1060 || fresh > 60 {
-		t.Errorf("in 10 s, churn has %d rounds and other news %d; want about 1000 and 55", churn, fresh)
+		t.Errorf("in 10 s, churn has %d rounds and other updates %d; want about 1000 and 55", churn, fresh)
 	}
 }

@@ -8,83 +8,83 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// Rounds decide when to tell the news, and whom.
+// Extension: gossip rounds. Piggybacking alone takes O(log n) protocol periods. As in memberlist, a member with queued updates also
+// sends dedicated packets to a few members per interval. Nekton's rules start the round for a new update at once, and send it along a
+// graph that reaches all members in log n hops, which takes milliseconds.
+
+// Rounds schedules gossip rounds, and chooses their first targets.
 type Rounds struct {
-	Rules member.Rules // other than Nekton: no round is early, and all targets are random
+	Rules member.Rules // unless Nekton, no round is early, and all targets are random
 
 	interval time.Duration
-	nodes    int
+	fanout   int
 	rng      *rand.Rand
-	next     time.Duration // not before this time
-	fresh    bool          // there is news that no round has told
-	last     time.Duration // when the latest round began
-	churn    bool          // some of the fresh news is a metadata change: see Churn
-	leftOver bool          // there is some for which the last round had no room
+	last     time.Duration // the start of the latest round
+	next     time.Duration // when the next regular round is due
+	fresh    bool          // there is an update that no round has carried
+	churn    bool          // one of them is a metadata change
+	leftOver bool          // the last round had no room for one
 }
 
-// NewRounds makes rounds to as many members as nodes says, at most one per interval on average. If
-// interval is zero, there are none.
+const (
+	maxEarlyRounds = 5  // how many rounds may run ahead of the average for new updates
+	hurryFactor    = 20 // how many rounds run per interval under a backlog or churn
+)
+
+// NewRounds returns a schedule with a fanout of nodes, and on average at most one round per interval. If interval is zero, there are none.
 func NewRounds(interval time.Duration, nodes int, rng *rand.Rand) *Rounds {
-	return &Rounds{interval: interval, nodes: nodes, rng: rng}
+	return &Rounds{interval: interval, fanout: nodes, rng: rng}
 }
 
-// Fresh says that there is something that was not told yet.
+// Fresh reports a new update, for which a round may run early.
 func (r *Rounds) Fresh() { r.fresh = r.Rules == member.Nekton }
 
-// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, it waits only
-// interval/hurry after the previous round. That bounds both the delay per hop and the packet rate.
+// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, it waits only a twentieth of
+// the interval after the previous round. That bounds both the delay per hop and the packet rate.
 func (r *Rounds) Churn() {
 	r.Fresh()
 	r.churn = r.fresh
 }
 
-// LeftOver says that something was not told yet for lack of room. The next round goes to the same members as for fresh news, but
-// no earlier for that.
+// LeftOver reports that a new update did not fit. The next round follows the graph, but is not early.
 func (r *Rounds) LeftOver() { r.leftOver = true }
 
-// Hurry says that the last round had no room for all that is new. The next one comes soon, or at once if more is new.
+// Hurry reports a backlog. The next round runs within a twentieth of the interval.
 func (r *Rounds) Hurry(now time.Duration) {
 	if r.interval > 0 {
-		r.next = min(r.next, now+r.interval/hurry)
+		r.next = min(r.next, now+r.interval/hurryFactor)
 	}
 }
 
-// hurry is how many rounds there are per interval while one has no room for all that is new.
-const hurry = 20
-
-// burst is how many rounds may come early for what was not told yet. Later ones wait for longer.
-const burst = 5
-
-// Next is when the next round may be: at once if there were few lately.
+// Next returns the earliest time of the next round.
 func (r *Rounds) Next() time.Duration {
 	if r.churn && r.interval > 0 {
-		return min(r.budgeted(), r.last+r.interval/hurry)
+		return min(r.budgeted(), r.last+r.interval/hurryFactor)
 	}
 	return r.budgeted()
 }
 
-// budgeted is when the average of one round per interval allows the next one.
+// budgeted returns when the average of one round per interval allows the next one.
 func (r *Rounds) budgeted() time.Duration {
 	switch {
 	case r.interval <= 0:
 		return member.Never
 	case r.fresh:
-		return r.next - burst*r.interval
+		return r.next - maxEarlyRounds*r.interval
 	}
 	return r.next
 }
 
-// Due reports whether a round is due, for what was not told yet.
+// Due reports whether a round for a new update is due.
 func (r *Rounds) Due(now time.Duration) bool { return r.fresh && now >= r.Next() }
 
-// Round reports whether a round is due, and begins it. New news goes to targets, along a graph that reaches
-// everybody soon. What is told again goes to random members, and so does everything while there are several
-// suspects: the graph has no way round links that are broken.
+// Round starts a round if one is due, and returns the targets on the graph. The caller adds random members up to the fanout. There are
+// no such targets for retransmissions, or while several members are suspect, since the graph cannot route around broken links.
 func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Member, due bool) {
 	if now < r.Next() {
 		return nil, false
 	}
-	if now >= r.budgeted() { // an extra round for churn does not delay other news
+	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
 	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && view.Suspects() < 2 {
@@ -94,20 +94,16 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 	return targets, true
 }
 
-// successors are the next on a graph that all members see in the same way, since they see
-// the same ring of n members: from place i to places k·i, k·i + 1, … k·i + k - 1, modulo n.
-// Each member has k successors and k predecessors, and news is everywhere after ⌈log_k n⌉
-// hops (Imase and Itoh 1981; for n = k^m it is the graph of de Bruijn).
+// successors returns this node's alive successors in a graph on the shared ring of n members: position i sends to the positions k·i to
+// k·i + k - 1, modulo n, where k is the fanout. Its diameter is ⌈log_k n⌉ (Imase and Itoh 1981; for n = k^m it is the de Bruijn graph).
 func (r *Rounds) successors(view member.View) (targets []member.Member) {
-	i, k := view.Position(), r.nodes
+	i, k := view.Position(), r.fanout
 	targets = make([]member.Member, 0, min(k, view.Live()))
-	for next := range k {
-		places := k*i + next - i
-		if places%view.Live() == 0 {
-			continue // that is us
-		}
-		m := view.At(places)
-		if m.State == member.Alive && !slices.ContainsFunc(targets, func(o member.Member) bool { return o.Name == m.Name }) {
+	for j := range k {
+		distance := k*i + j - i
+		m := view.At(distance)
+		isNew := distance%view.Live() != 0 && !slices.ContainsFunc(targets, func(o member.Member) bool { return o.Name == m.Name })
+		if isNew && m.State == member.Alive {
 			targets = append(targets, m)
 		}
 	}

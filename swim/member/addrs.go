@@ -28,29 +28,13 @@ const (
 	maxNames    = 1 << 14
 )
 
-// Says returns the advertised address, which is the one that is passed on to other members.
-func (c *Claim) Says() netip.AddrPort {
-	if c.Named != nil {
-		return *c.Named
-	}
-	return c.Addr
-}
-
-// At returns the same update for a member that is reached at addr. The advertised address stays.
-func (c Claim) At(addr netip.AddrPort) Claim {
-	advertised := c.Says()
-	c.Addr, c.Named = addr, nil
-	if advertised != addr {
-		c.Named = new(netip.AddrPort) // allocates only in this rare case
-		*c.Named = advertised
-	}
-	return c
-}
-
 // sameAddr compares addresses without their zones, which are local to each host.
 func sameAddr(a, b netip.AddrPort) bool {
 	return a.Port() == b.Port() && a.Addr().WithZone("") == b.Addr().WithZone("")
 }
+
+// isElsewhere reports whether an update about this node has another address.
+func (t *Table) isElsewhere(c *Claim) bool { return c.Addr.IsValid() && !sameAddr(c.Addr, t.self.Addr) }
 
 // Spoke records the source address of traffic under a name. Port 0 stands for the advertised port.
 func (t *Table) Spoke(name string, from netip.AddrPort) {

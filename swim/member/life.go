@@ -1,7 +1,6 @@
 package member
 
 import (
-	"bytes"
 	"cmp"
 	"math/rand/v2"
 	"time"
@@ -63,15 +62,6 @@ func (t *Table) applyToOtherLife(c Claim, trust Trust) Change {
 		return Change{Member: Member{Claim: c}, Meet: true} // see resolveDuplicate
 	}
 	return Change{}
-}
-
-func (t *Table) isElsewhere(c *Claim) bool { return c.Addr.IsValid() && !sameAddr(c.Addr, t.self.Addr) }
-
-// describesSelf reports whether an alive update with this node's instance ID can be its own. Without instance IDs, an earlier run may
-// have had the same incarnation, and differs only in its address or Meta.
-func (t *Table) describesSelf(c *Claim) bool {
-	earlierRun := c.Stamp == t.self.Stamp && c.Stamp.Life == (Life{}) && !bytes.Equal(c.Meta, t.self.Meta)
-	return !t.isElsewhere(c) && !earlierRun
 }
 
 // resolveDuplicate acts on the probe of a later instance with this node's name. If that instance is running, it keeps the name.

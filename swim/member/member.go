@@ -43,6 +43,25 @@ type Claim struct {
 	Long     bool // an IPv4 address is encoded in 16 bytes
 }
 
+// Says returns the advertised address, which is the one that is passed on to other members.
+func (c *Claim) Says() netip.AddrPort {
+	if c.Named != nil {
+		return *c.Named
+	}
+	return c.Addr
+}
+
+// At returns the same update for a member that is reached at addr. The advertised address stays.
+func (c Claim) At(addr netip.AddrPort) Claim {
+	advertised := c.Says()
+	c.Addr, c.Named = addr, nil
+	if advertised != addr {
+		named := advertised // a copy, so that only this rare case allocates
+		c.Named = &named
+	}
+	return c
+}
+
 // describedBy returns c with the address and the metadata of another update.
 func (c Claim) describedBy(o *Claim) Claim {
 	c.Addr, c.Named, c.Meta, c.Versions, c.Long = o.Addr, o.Named, o.Meta, o.Versions, o.Long

@@ -6,7 +6,7 @@ import (
 )
 
 // Extension: newcomers. A member that joins after another has failed never lists the failed one, so it neither probes it nor confirms
-// its suspicion. Relying on such members would delay detection up to six times whenever a container is replaced.
+// its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
 	latest   time.Duration   // when a member was last added
 	earliest []time.Duration // a cache: when the first K of the alive members were added; nil: not computed

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"bytes"
 	"math"
 	"time"
 )
@@ -33,7 +34,7 @@ func supersedes(s State, i uint32, held State, j uint32) bool {
 }
 
 // Apply applies a membership update (SWIM §4.2), and returns its effect.
-func (t *Table) Apply(now time.Duration, c Claim, trust Trust) (change Change) {
+func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
 	switch m := t.members[c.Name]; {
 	case m == t.self:
 		return t.applyToSelf(c, trust)
@@ -64,7 +65,7 @@ func (t *Table) applyAlive(now time.Duration, m *Member, c Claim, trust Trust) C
 }
 
 // applyFailure applies a suspect, dead or left update about the listed instance of a member.
-func (t *Table) applyFailure(now time.Duration, m *Member, c Claim, trust Trust) (change Change) {
+func (t *Table) applyFailure(now time.Duration, m *Member, c Claim, trust Trust) Change {
 	// Deviation: an accuser cannot raise the incarnation. A leave can, if an instance ID shows that it is the member's own.
 	if c.State != Left || c.Stamp.Life == (Life{}) {
 		c.Stamp.Incarnation = min(c.Stamp.Incarnation, m.Stamp.Incarnation)
@@ -99,11 +100,18 @@ func (t *Table) applyToSelf(c Claim, trust Trust) Change {
 	return t.refute(c)
 }
 
+// describesSelf reports whether an alive update can be this node's own. On a wire protocol without instance IDs, an earlier run may have
+// had the same incarnation, and differs only in its address or Meta.
+func (t *Table) describesSelf(c *Claim) bool {
+	earlierRun := c.Stamp == t.self.Stamp && c.Stamp.Life == (Life{}) && !bytes.Equal(c.Meta, t.self.Meta)
+	return !earlierRun && !t.isElsewhere(c)
+}
+
 // refute raises this node's incarnation above that of a wrong update, and announces alive with the new one (SWIM §4.2).
 func (t *Table) refute(c Claim) Change {
 	own := &t.self.Stamp
 	if c.Stamp.Incarnation < math.MaxUint32 {
-		own.Incarnation = c.Stamp.Incarnation // higher than ours if it is forged, or from before a restart without instance IDs
+		own.Incarnation = c.Stamp.Incarnation // higher than the own one if it is forged, or from before a restart without instance IDs
 	}
 	own.Incarnation = max(1, own.Incarnation+1)
 	t.updateFingerprint(t.self)

@@ -37,24 +37,24 @@ func TestAMemberIsListedAfterItResponds(t *testing.T) {
 	tab := table()
 	change := tab.Apply(0, claim("new", Alive, 1), Gossip)
 	if !change.Meet || tab.View().Live() != 1 {
-		t.Fatalf("heard of by gossip: %+v, %d members", change, tab.View().Live())
+		t.Fatalf("after a gossiped alive update: %+v, %d members", change, tab.View().Live())
 	}
 	if tab.Met(0, change.Member.Claim, false); tab.View().Live() != 1 {
-		t.Error("it is listed, though nobody answered")
+		t.Error("it is listed without having responded")
 	}
 	if tab.Met(0, change.Member.Claim, true); tab.View().Live() != 2 {
-		t.Error("it has answered, and is not listed")
+		t.Error("it has responded, and is not listed")
 	}
 }
 
-// The news that a member has come may be slower than its goodbye. Others may have met it, and have to hear that it is gone.
+// A leave can overtake the join. Other members may list the member, and need the leave.
 func TestTheLeaveOfAnUnlistedMemberIsForwarded(t *testing.T) {
 	tab := table()
 	if change := tab.Apply(0, claim("new", Left, 1), Gossip); !change.News || change.Member.State != Left {
-		t.Errorf("who hears of a goodbye tells nobody: %+v", change)
+		t.Errorf("the leave is not disseminated: %+v", change)
 	}
 	if change := tab.Apply(0, claim("new", Alive, 1), Gossip); change.Meet || change.News {
-		t.Errorf("then the old news that it has come: %+v", change)
+		t.Errorf("the late join has an effect: %+v", change)
 	}
 }
 
@@ -65,26 +65,26 @@ func TestUnusableNamesAndAddressesAreRejected(t *testing.T) {
 		c := claim("x", Alive, 1)
 		c.Addr = netip.MustParseAddrPort(addr)
 		if tab.Apply(0, c, Gossip).Meet {
-			t.Errorf("a member at %s would be asked", addr)
+			t.Errorf("a member at %s would be probed", addr)
 		}
 	}
 	all, pod := claim("x", Alive, 1), claim("x", Alive, 1)
 	all.Addr, pod.Addr = netip.MustParseAddrPort("255.255.255.255:7946"), netip.MustParseAddrPort("240.0.0.1:7946")
 	if tab.Apply(0, all, Exchange).Meet || !tab.Apply(0, pod, Exchange).Meet {
-		t.Error("a stream brings a member at the address of all hosts, or none at one that clouds give to pods")
+		t.Error("a push-pull admits the broadcast address, or rejects a reserved one")
 	}
 	unsure := New(Config{MaxMembers: 9}, Claim{Name: "self", Addr: netip.MustParseAddrPort("0.0.0.0:7946")})
 	local := claim("x", Alive, 1)
 	if local.Addr = netip.MustParseAddrPort("127.0.0.1:6379"); unsure.Apply(0, local, Gossip).Meet || !unsure.Apply(0, local, Exchange).Meet {
-		t.Error("who does not know its own address takes one of this host from a packet, or none from a stream")
+		t.Error("a node without an address accepts loopback from a packet, or rejects it from a push-pull")
 	}
 	for _, name := range []string{"x\r\nSET pwned yes", "x\u202e", "x\u2028", "x\x9b"} {
 		if tab.Apply(0, claim(name, Alive, 1), Gossip).Meet {
-			t.Errorf("%q would be asked for, and is not printable", name)
+			t.Errorf("the unprintable name %q would be probed", name)
 		}
 	}
 	if !tab.Apply(0, claim("Zoë's 電腦", Alive, 1), Gossip).Meet {
-		t.Error("a printable name is refused")
+		t.Error("a printable name is rejected")
 	}
 }
 
@@ -98,29 +98,28 @@ func TestOnlyTheMemberRaisesItsIncarnation(t *testing.T) {
 	other.Stamp.Generation = 9
 	tab = table("m", "a", "b")
 	if tab.Apply(0, other, Gossip); tab.View().Get("m").State != Alive {
-		t.Error("an accusation of a life that nobody has claimed was believed")
+		t.Error("an accusation of an unknown instance is accepted")
 	}
 }
 
-// The highest life counts, even if a former one still answers. A goodbye is final for its life, even if
-// an older claim comes later.
+// The latest instance counts, even if an earlier one still responds. A leave is final, even if an older update follows it.
 func TestOldUpdatesDoNotReturn(t *testing.T) {
 	tab := table("m", "a", "b")
 	next := claim("m", Alive, 1)
 	next.Stamp.Generation++
 	tab.Apply(0, next, Own)
 	if tab.Apply(0, claim("m", Alive, 9), Own); tab.View().Get("m").Stamp != next.Stamp {
-		t.Errorf("a former life took its place: %+v", tab.View().Get("m").Stamp)
+		t.Errorf("an earlier instance has replaced it: %+v", tab.View().Get("m").Stamp)
 	}
 	next.State, next.Stamp.Incarnation = Left, 3
 	tab.Apply(0, next, Gossip)
 	next.State, next.Stamp.Incarnation = Alive, 2
 	if change := tab.Apply(0, next, Own); change.News || change.Meet {
-		t.Errorf("who has left came back by an older refutation: %+v", change)
+		t.Errorf("an older refutation has undone the leave: %+v", change)
 	}
 }
 
-// Whatever somebody says about a life of ours, our next run can outlive it.
+// Whichever instance ID is forged for this node, its next run can outlive it.
 func TestARestartOutlivesAForgedInstanceID(t *testing.T) {
 	lie := claim("self", Alive, 1)
 	lie.Stamp.Boot = math.MaxUint64 - 1<<16
@@ -128,11 +127,11 @@ func TestARestartOutlivesAForgedInstanceID(t *testing.T) {
 		own := claim("self", Alive, 1)
 		own.Stamp.Boot = (1700000000 + day*86400) * 1000 << 8
 		tab := New(Config{MaxMembers: 9}, own)
-		tab.Apply(0, lie, Exchange) // what others hold of the run before
+		tab.Apply(0, lie, Exchange) // the other members' entry for the previous run
 		if got := tab.View().Self().Stamp.Boot; day > 0 && got <= lie.Stamp.Boot {
-			t.Fatalf("run %d has boot %d, and others hold %d", day, got, lie.Stamp.Boot)
+			t.Fatalf("run %d has boot %d, and the others list %d", day, got, lie.Stamp.Boot)
 		}
-		lie.Stamp.Boot = own.Stamp.Boot + maxClockLead // the worst that this run takes
+		lie.Stamp.Boot = own.Stamp.Boot + maxClockLead // the highest that this run accepts
 		tab.Apply(0, lie, Exchange)
 		lie.Stamp = tab.View().Self().Stamp
 	}
@@ -142,27 +141,27 @@ func TestWrongUpdatesAboutSelfAreRefuted(t *testing.T) {
 	tab := table("m")
 	change := tab.Apply(0, claim("self", Suspect, 2), Gossip)
 	if !change.News || change.Member.Stamp.Incarnation != 3 {
-		t.Errorf("accused at incarnation 2, we say %+v", change)
+		t.Errorf("suspected at incarnation 2, it announces %+v", change)
 	}
 	former := claim("self", Alive, 7)
 	former.Stamp.Boot = 9
 	if change = tab.Apply(0, former, Exchange); change.Member.Stamp.Boot < 10 {
-		t.Errorf("a former run of ours with a later boot leaves us at boot %d", change.Member.Stamp.Boot)
+		t.Errorf("after an earlier run with a later boot, the boot is %d", change.Member.Stamp.Boot)
 	}
 	elsewhere := former
 	elsewhere.Stamp.Boot, elsewhere.Addr = 20, at(99)
 	if change = tab.Apply(0, elsewhere, Gossip); !reflect.DeepEqual(change, Change{}) {
-		t.Errorf("a packet says that our name lives elsewhere, and we do something: %+v", change)
+		t.Errorf("a packet about this name at another address has an effect: %+v", change)
 	}
 	if change = tab.Apply(0, elsewhere, Exchange); !change.Meet {
-		t.Fatalf("our name lives elsewhere, and we do not ask: %+v", change)
+		t.Fatalf("this name is at another address, which is not probed: %+v", change)
 	}
 	if change = tab.Met(0, change.Member.Claim, true); !change.Replaced {
-		t.Errorf("it answers, and we go on: %+v", change)
+		t.Errorf("the later instance responds, and this one continues: %+v", change)
 	}
 }
 
-// The formula of Lifeguard §IV-B, with the values of its figure: 4 × log10 100 × 1 s = 8 s.
+// The formula of Lifeguard §IV-B. Among 100 members, the minimum is 4 × log10 100 × 1 s = 8 s.
 func TestSuspicionTimeout(t *testing.T) {
 	cfg := Config{ProbeInterval: time.Second, SuspicionMult: 4}
 	for _, c := range []struct {
@@ -177,7 +176,7 @@ func TestSuspicionTimeout(t *testing.T) {
 		}
 	}
 	if cfg.SuspicionMult = math.MaxInt; cfg.SuspicionTimeout(9, 0, 3) < 365*24*time.Hour || time.Hour+cfg.SuspicionTimeout(9, 0, 3) < 0 {
-		t.Errorf("a suspicion that never ends ends after %v", cfg.SuspicionTimeout(9, 0, 3))
+		t.Errorf("the largest SuspicionMult gives a timeout of %v", cfg.SuspicionTimeout(9, 0, 3))
 	}
 }
 
@@ -201,17 +200,17 @@ func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 		t.Error("a suspect has confirmed a suspicion")
 	}
 	if suspect("a", "d"); len(tab.members["a"].Suspicion.Accusers) != 2 {
-		t.Error("a live member has not")
+		t.Error("an alive member's confirmation is not counted")
 	}
 	if got, want := tab.deadline(tab.members["a"]), 4*time.Second; got != want {
-		t.Errorf("confirmed by all who can, it ends after %v, want %v", got, want)
+		t.Errorf("with all possible confirmations it ends after %v, want %v", got, want)
 	}
 
 	tab = table("a")
 	tab.Apply(time.Second, claim("newcomer", Alive, 2), Own)
 	suspect("a", "self")
 	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 0 {
-		t.Errorf("somebody has come since we heard the suspect: %d confirmations are expected, want 0", got)
+		t.Errorf("a member has joined since the suspect's last message: %d confirmations are expected, want 0", got)
 	}
 	tab.Heard(2*time.Second, "a")
 	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 1 {
@@ -219,7 +218,7 @@ func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 	}
 }
 
-// A member refutes, and dies. Whoever has missed the refutation holds it dead, and cannot confirm a suspicion of its last incarnation.
+// A member refutes, and then fails. Members that have missed the refutation list it as dead, and can confirm only with that.
 func TestAnOutdatedDeadUpdateConfirms(t *testing.T) {
 	tab := table("a", "b", "c", "d")
 	tab.Apply(0, claim("a", Alive, 3), Own)
@@ -233,12 +232,11 @@ func TestAnOutdatedDeadUpdateConfirms(t *testing.T) {
 		tab.Apply(time.Second, dead, Gossip)
 	}
 	if short := tab.deadline(tab.members["a"]); tab.members["a"].State != Suspect || short-time.Second > (long-time.Second)/3 {
-		t.Errorf("three others hold it dead, and it has time until %v, and not %v", short, long)
+		t.Errorf("after three dead updates the deadline is %v; without them, %v", short, long)
 	}
 }
 
-// The suspect may not have heard of our suspicion, and a way to it may be found later. Whoever has only heard that it is
-// suspect does not ask it all the time.
+// An accuser probes its suspect in each period. Members that have only received the suspicion do not.
 func TestAnAccuserProbesItsSuspectInEachPeriod(t *testing.T) {
 	tab := table("a", "b", "c", "d")
 	suspect := func(now time.Duration, name, from string, trust Trust) {
@@ -255,13 +253,11 @@ func TestAnAccuserProbesItsSuspectInEachPeriod(t *testing.T) {
 		if changes := tab.Expire(now); len(changes) != 1 || !changes[0].Check || changes[0].Member.Name != "a" {
 			t.Fatalf("after %v: %+v", now, changes)
 		}
-		suspect(now, "a", "c", Gossip) // this makes it shorter, and not short
+		suspect(now, "a", "c", Gossip) // one confirmation leaves more than five periods
 	}
 }
 
-// Whatever happens, ring, suspects and buried are just the members of those states, and the ring
-// is sorted.
-// A suspicion may be over before its suspect can be asked once more, and has to wait for that.
+// Next never names a time at which Expire does nothing, even if a suspicion ends before its recheck.
 func TestExpireHasWorkAtNext(t *testing.T) {
 	for _, mult := range []int{-1, 0, 1, 4} {
 		tb := table("b", "c", "d")
@@ -277,6 +273,7 @@ func TestExpireHasWorkAtNext(t *testing.T) {
 	}
 }
 
+// After any sequence of inputs, ring, suspects and tombstones hold exactly the members in those states, and the ring is sorted.
 func TestListsFollowTheStates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	tab, now := table(), time.Duration(0)
@@ -306,7 +303,7 @@ func TestListsFollowTheStates(t *testing.T) {
 	}
 }
 
-// A table that remembers 100 dead forgets the oldest when one more dies.
+// With MaxMembers 100, the 101st tombstone evicts the first.
 func TestTheOldestTombstoneIsEvicted(t *testing.T) {
 	tab := table()
 	for i := range 101 {
@@ -326,7 +323,7 @@ func btoi(b bool) int {
 	return 0
 }
 
-// A suspect that has refused a connection gets the time of a stall on top, too.
+// The time of a refusal is postponed by a stall too.
 func TestAStallPostponesTheDeadlineOfARefusingSuspect(t *testing.T) {
 	tab := table("m", "a", "b")
 	tab.Apply(0, claim("m", Suspect, 2), Own)
@@ -337,7 +334,7 @@ func TestAStallPostponesTheDeadlineOfARefusingSuspect(t *testing.T) {
 	}
 }
 
-// A node that listens everywhere learns its address from streams, and again when others do not find it there.
+// A node that listens on all interfaces learns its address from connections, and again when it becomes unreachable there.
 func TestTheOwnAddressIsLearnedFromConnections(t *testing.T) {
 	self := claim("self", Alive, 1)
 	self.Addr = netip.MustParseAddrPort("0.0.0.0:7946")
@@ -353,12 +350,12 @@ func TestTheOwnAddressIsLearnedFromConnections(t *testing.T) {
 		{"10.0.0.2", true, "10.0.0.2"},
 	} {
 		if tab.Move(0, netip.MustParseAddr(step.to), step.wrong); tab.View().Self().Addr.Addr().String() != step.want {
-			t.Errorf("after %+v we are at %v", step, tab.View().Self().Addr)
+			t.Errorf("after %+v the address is %v", step, tab.View().Self().Addr)
 		}
 	}
 }
 
-// Nothing changes after we have left, even when we are forgotten.
+// A node that has left changes nothing, even after its own tombstone has expired.
 func TestNoUpdateAfterLeaving(t *testing.T) {
 	tab := table("a")
 	tab.Leave(0)
@@ -368,7 +365,7 @@ func TestNoUpdateAfterLeaving(t *testing.T) {
 	}
 }
 
-// Who hears nobody tells nobody whom it declares dead. Others hear it later, of those who still do not answer.
+// An isolated node withholds its dead updates. It sends them later, for the members that still do not respond.
 func TestAWithheldDeathIsDisseminatedAfterIsolation(t *testing.T) {
 	tab := table("b", "c")
 	tab.Distrust(time.Second)
@@ -379,7 +376,7 @@ func TestAWithheldDeathIsDisseminatedAfterIsolation(t *testing.T) {
 		there := change.Member.Name == "b"
 		if got := tab.Met(time.Minute, change.Member.Claim, there); !got.News || got.Member.State.Live() != there || !there &&
 			got.Member.From != "self" {
-			t.Errorf("%s, which answers: %v: %+v", change.Member.Name, there, got)
+			t.Errorf("%s, which responds: %v: %+v", change.Member.Name, there, got)
 		}
 	}
 	if len(tab.ring) != 2 || len(tab.tombstones) != 1 {

@@ -9,8 +9,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A member is asked at another address only while it does not answer where it usually does, and moves there only if
-// neither it nor anybody else says that it is still where it was. So nobody can draw away what is sent to it.
+// A member moves to another address only if neither it nor a relay shows that it still responds at its current one.
 func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)
@@ -18,7 +17,7 @@ func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 	}
 	elsewhere := claim("b", 66).Addr
 	for _, c := range []struct {
-		who   string // answers in the last stage, besides the process that lives elsewhere
+		who   string // acks in the indirect stage, besides the process at the other address
 		moves int    // in which probe it moves; 0: never
 	}{{"b", 0}, {"c", 2}, {"", 1}} {
 		table := member.New(member.Config{MaxMembers: 10}, claim("a", 1))
@@ -41,7 +40,7 @@ func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 				for _, s := range append([]Send(nil), out.Sends...) {
 					if s.To.Addr == elsewhere {
 						if s.Msg.Life != claim("b", 2).Stamp.Life {
-							t.Errorf("any process may answer elsewhere: %+v", s.Msg)
+							t.Errorf("any instance may respond at the other address: %+v", s.Msg)
 						}
 						verdicts = append(verdicts, p.Receive(now, Peer{"b", elsewhere}, Message{Kind: Ack, Seq: s.Msg.Seq}, view).Verdicts...)
 						if c.who != "" {
@@ -61,13 +60,12 @@ func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 			}
 		}
 		if moved != c.moves {
-			t.Errorf("if %q answers as well, b moves in probe %d, want %d", c.who, moved, c.moves)
+			t.Errorf("if %q acks too, b moves in probe %d, want %d", c.who, moved, c.moves)
 		}
 	}
 }
 
-// Others have an answer of a member that may also be elsewhere. We go on listening for a while, and believe them then. If we have
-// declared it dead meanwhile, their answer is older than that.
+// After a relayed ack, a probe keeps looking for a direct path. If the target is declared dead meanwhile, that ack is outdated.
 func TestARelayedAckDoesNotOutlastADeath(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)

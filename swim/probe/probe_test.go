@@ -14,7 +14,7 @@ func newProber(relays int) *Prober {
 	return New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: relays}, rand.New(rand.NewPCG(1, 2)))
 }
 
-// views are those of n members that all know each other.
+// views returns the views of n members that all list each other.
 func views(n int) (all []member.View) {
 	claims := make([]member.Claim, n)
 	for i := range claims {
@@ -31,8 +31,7 @@ func views(n int) (all []member.View) {
 	return all
 }
 
-// SWIM §4.3 asks for a bound on the time until a member is probed. Members that agree do better:
-// in each period everybody is probed once, and in n - 1 periods by everybody.
+// On the shared schedule, each member is probed once per period, and by every other member within n - 1 periods.
 func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 	for _, n := range []int{2, 3, 8, 31} {
 		pairs := map[[2]string]int{}
@@ -57,7 +56,7 @@ func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 	}
 }
 
-// All have come at the same moment, and stop being new at the same moment. No turn is lost then.
+// Members that join together stop being newcomers together. No probe is skipped at that moment.
 func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
 		pings := make([]int, 15) // in each period
@@ -78,7 +77,7 @@ func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
 	}
 }
 
-// Members of all releases take turns together, so a release must not choose other turns. docs/wire-v2.md has them.
+// All releases share the schedule, so it must not change. docs/wire-v2.md specifies it.
 func TestTheScheduleIsFrozen(t *testing.T) {
 	var got []string
 	for period := range int64(7) {
@@ -91,7 +90,7 @@ func TestTheScheduleIsFrozen(t *testing.T) {
 	}
 }
 
-// A probe has three stages (SWIM §3.1): it asks, asks others, and gives a verdict.
+// A probe sends pings, then ping-reqs, and then fails (SWIM §3.1).
 func TestAProbeIsDirectThenIndirectThenFails(t *testing.T) {
 	view := views(8)[0]
 	p := newProber(3)
@@ -127,20 +126,20 @@ func (p *Prober) nextProbe() time.Duration {
 	return next
 }
 
-// An ack counts if it answers a question that is open, and only once.
+// An ack counts if it belongs to an outstanding ping, and only once.
 func TestOnlyAnOutstandingPingCanBeAcked(t *testing.T) {
 	view := views(4)[0]
 	p := newProber(0)
 	seq := p.Ask(0, view.Get("n1"), Doubt).Sends[0].Msg.Seq
 	ack := func(seq uint32) bool { return p.Receive(0, Peer{}, Message{Kind: Ack, Seq: seq}, view).Answered }
 	if ack(seq + 1) {
-		t.Error("an ack with a number that we did not send counts")
+		t.Error("an ack with an unknown sequence number counts")
 	}
 	if !ack(seq) {
-		t.Error("an answer does not count")
+		t.Error("a valid ack does not count")
 	}
 	if ack(seq) {
-		t.Error("an ack that is repeated counts again")
+		t.Error("a repeated ack counts again")
 	}
 }
 
@@ -183,19 +182,18 @@ func TestWhenTheHealthScoreMoves(t *testing.T) {
 	}
 }
 
-// Addresses are used again. A new process at the address of a dead member does not answer in its name.
+// Addresses are reused. A new process at the address of a dead member must not ack in its name.
 func TestAPingForAnotherNameIsNotAcked(t *testing.T) {
 	view := views(3)[0]
 	p := newProber(0)
 	for name, answers := range map[string]int{"n0": 1, "": 1, "n7": 0} {
 		if out := p.Receive(0, Peer{Name: "n1"}, Message{Kind: Ping, Name: name}, view); len(out.Sends) != answers {
-			t.Errorf("a ping for %q gets %d answers", name, len(out.Sends))
+			t.Errorf("a ping for %q gets %d acks", name, len(out.Sends))
 		}
 	}
 }
 
-// We believe a packet that says that a member has left, and do not ask the member. So it may be
-// invented, and a relay must not ping it.
+// A leave is accepted without a probe, so the member may be invented, and a relay must not ping it.
 func TestARelayPingsOnlyAdmittedMembers(t *testing.T) {
 	at := netip.MustParseAddrPort("10.66.0.1:22")
 	table := member.New(member.Config{MaxMembers: 9}, member.Claim{Name: "self", Addr: netip.MustParseAddrPort("10.0.0.1:7946")})
@@ -203,11 +201,11 @@ func TestARelayPingsOnlyAdmittedMembers(t *testing.T) {
 	p := New(Config{ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, DialSoon: true}, rand.New(rand.NewPCG(1, 2)))
 	out := p.Receive(0, Peer{Name: "q"}, Message{Kind: PingReq, Name: "x", Addr: at}, table.View())
 	if len(out.Dials) != 0 || len(out.Sends) != 1 || out.Sends[0].Msg.Kind != Nack {
-		t.Errorf("we are asked to ping a stranger, and do %+v", out)
+		t.Errorf("a ping-req for a member that was never admitted causes %+v", out)
 	}
 }
 
-// An asker in bad health listens for seconds. By then a member that has answered the relay may be dead.
+// An unhealthy prober waits for seconds. By then, a target that has acked to the relay may be dead.
 func TestARelayDropsAVeryLateAck(t *testing.T) {
 	view := views(3)[0]
 	for after, passes := range map[time.Duration]bool{200 * time.Millisecond: true, 800 * time.Millisecond: true,
@@ -219,13 +217,12 @@ func TestARelayDropsAVeryLateAck(t *testing.T) {
 			p.Tick(now, now, view)
 		}
 		if out := p.Receive(after, Peer{Name: "n2"}, Message{Kind: Ack, Seq: ping.Seq}, view); len(out.Sends) == 1 != passes {
-			t.Errorf("an answer after %v is passed on: %v", after, !passes)
+			t.Errorf("an ack after %v is forwarded: %v", after, !passes)
 		}
 	}
 }
 
-// A member that comes back is probed for two reasons at once. Its answer speaks for the life that
-// it claims, not for the one that we hold dead.
+// A returning member is probed for two reasons at once. Its ack counts for the alive update, not for the dead entry.
 func TestAnAdmissionProbeIsNotMergedWithARecheck(t *testing.T) {
 	view := views(2)[0]
 	p := newProber(0)
@@ -237,12 +234,11 @@ func TestAnAdmissionProbeIsNotMergedWithARecheck(t *testing.T) {
 	p.Ask(0, dead, Doubt)
 	out := p.Receive(0, Peer{}, Message{Kind: Ack, Seq: seq}, view)
 	if len(out.Verdicts) != 1 || !out.Verdicts[0].Alive || out.Verdicts[0].Member.State != member.Alive {
-		t.Errorf("an answer to a claim of life says %+v", out.Verdicts)
+		t.Errorf("the ack to an admission probe yields %+v", out.Verdicts)
 	}
 }
 
-// An attacker that has seen all pings so far cannot answer the next one, and so cannot keep a dead
-// member alive.
+// An observer of all earlier pings cannot guess the next sequence number, and so cannot keep a dead member alive.
 func TestSequenceNumbersAreUnpredictable(t *testing.T) {
 	p := New(Config{ProbeTimeout: time.Second}, rand.New(rand.NewPCG(1, 2)))
 	near, last := 0, uint32(0)

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// repeats plays a minute among eight members, and returns how many pings were repeated in its second half. answer says how long the
-// ack of a ping takes; zero: it is lost.
+// repeats runs eight members for a minute, and counts the retries in the second half. answer gives the delay of an ack; zero: lost.
 func repeats(answer func(to string, first bool) time.Duration) (p *Prober, count int) {
 	view, acks := views(8)[0], map[time.Duration][]Send{}
 	p = newProber(0)
@@ -48,6 +47,6 @@ func TestALostPingIsNotTakenForALateOne(t *testing.T) {
 		return time.Millisecond
 	})
 	if got := p.RoundTrip("n3"); got > time.Millisecond || count == 0 {
-		t.Errorf("a round trip of 1 ms is held to be %v, after %d repeated pings", got, count)
+		t.Errorf("a round trip of 1 ms is measured as %v, after %d retries", got, count)
 	}
 }

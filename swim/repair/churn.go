@@ -2,8 +2,8 @@ package repair
 
 import "time"
 
-// churn limits push-pulls while metadata changes continuously. Fingerprints then differ even if nothing was lost, because some
-// change is always in flight. They still cause one push-pull per PushPullInterval, which repairs a real divergence.
+// Extension: churn. While metadata changes continuously, fingerprints differ even if nothing was lost, because some change is always in
+// flight. They then cause only one push-pull per PushPullInterval, which repairs a real divergence.
 //
 // The limit does not apply to a known gap (see Missing), after a push-pull that failed, or after a change of membership.
 type churn struct {

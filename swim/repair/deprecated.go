@@ -7,7 +7,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// Agree reports whether a whole table on memberlist's wire has the same live members as ours.
+// Agree reports whether a whole list on memberlist's wire protocol has the same live members as the view.
 //
 // Deprecated: compare fingerprints, see [member.View.Fingerprint].
 func Agree(view member.View, rows []Row) bool {

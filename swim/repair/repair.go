@@ -5,191 +5,141 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// Config holds the settings of a repairer.
+// Config holds the settings of a [Repairer].
 type Config struct {
-	Rules            member.Rules
-	PushPullInterval time.Duration // longest pause between two push-pulls while tables differ
-	HealInterval     time.Duration // all members together look for the lost once per interval
-	WholeTables      bool          // they are also compared without a reason: fingerprints may be missing, and values travel with tables
+	Rules            member.Rules  // unless Nekton, lists have to differ for a whole PushPullInterval
+	PushPullInterval time.Duration // the longest delay between two push-pulls while lists differ; zero: 30 s
+	HealInterval     time.Duration // between two reconnect attempts of the whole cluster
+	WholeTables      bool          // push-pulls also run periodically, because fingerprints may be missing
 
 	// Deprecated: it is the same as WholeTables.
 	Memberlist bool
 }
 
 const (
-	shortestPause = 400 * time.Millisecond // before tables that differ are compared: news is still on its way
-	longestPause  = 30 * time.Second       // if no other one is set
-	unanswered    = time.Second            // before they are compared with another member, if one does not answer, or cannot help
-	firstTry      = 250 * time.Millisecond // between two tries of a member that knows nobody
-	slowestTry    = time.Second
-	atOnce        = 6 // places that it tries at a time
+	minDelay        = 400 * time.Millisecond // before a push-pull, since gossip usually removes the difference first
+	unansweredDelay = time.Second            // before another peer is tried, if one does not respond or cannot help
 )
 
-// A Repairer decides when to compare tables, and with whom.
+// A Repairer decides when to run a push-pull, and with whom.
 type Repairer struct {
-	cfg    Config
-	rng    *rand.Rand
-	seeds  []netip.AddrPort
-	peer   netip.AddrPort // the member whose fingerprint differed; zero: any
-	last   netip.AddrPort // the previous partner
-	theirs uint64         // that fingerprint
-	next   time.Duration  // when to compare with it
-	pause  time.Duration
-	began  time.Duration // when we last began to compare; zero: that was answered
-	always time.Duration // when to compare with somebody, whether or not fingerprints differ
-	heal   time.Duration // our next turn to look for the lost
-	tries  time.Duration // the pause between two of them, while we know nobody
-	seed   int           // the one that we tried last
-	churn  churn
+	cfg       Config
+	rng       *rand.Rand
+	maxDelay  time.Duration
+	peer      netip.AddrPort // the member whose fingerprint has differed; zero: any
+	theirs    uint64         // that fingerprint
+	next      time.Duration  // when to run the push-pull with it
+	delay     time.Duration  // before the next one; it doubles while push-pulls bring nothing
+	lastPeer  netip.AddrPort
+	started   time.Duration // of the last push-pull; zero: it was answered
+	regularAt time.Duration // the next periodic push-pull
+
+	churn     churn
+	reconnect reconnect
 }
 
-// New makes a repairer.
+// New returns a repairer.
 func New(cfg Config, rng *rand.Rand) *Repairer {
 	cfg.WholeTables = cfg.WholeTables || cfg.Memberlist
-	r := &Repairer{cfg: cfg, rng: rng, next: member.Never, always: member.Never, pause: shortestPause, tries: firstTry,
-		seed: rng.IntN(1 << 16)}
+	r := &Repairer{cfg: cfg, rng: rng, next: member.Never, regularAt: member.Never, delay: minDelay}
+	r.maxDelay = cmp.Or(cfg.PushPullInterval, 30*time.Second)
+	r.reconnect = reconnect{backoff: minBackoff, seed: rng.IntN(1 << 16)}
 	if cfg.WholeTables && cfg.PushPullInterval > 0 {
-		r.always = cfg.PushPullInterval + time.Duration(rng.Int64N(int64(cfg.PushPullInterval))) // not soon: a join has compared tables
+		r.regularAt = cfg.PushPullInterval + time.Duration(rng.Int64N(int64(cfg.PushPullInterval))) // the join has just synchronized
 	}
 	return r
 }
 
-// Seeds gives the addresses where others may be. If they are new, we look there at once.
-func (r *Repairer) Seeds(now time.Duration, seeds []netip.AddrPort) {
-	if !slices.Equal(seeds, r.seeds) {
-		r.seeds, r.heal, r.tries = seeds, now, firstTry
-	}
-}
-
-// Seen takes in the fingerprint of another member. If it differs from ours, we compare tables
-// after a pause, since mostly news is still on its way. While that teaches us nothing, the pause doubles. A
-// fingerprint of a third member that equals ours does not end this.
+// Seen compares a member's fingerprint with this node's, and schedules a push-pull if they differ. An equal fingerprint cancels it only
+// if it comes from the same member.
 func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uint64) {
 	if ours == theirs {
 		if peer == r.peer || !r.peer.IsValid() {
-			r.next, r.pause = member.Never, shortestPause
+			r.next, r.delay = member.Never, minDelay
 		}
 		return
 	}
-	again := peer == r.last && r.peer.IsValid() && r.peer != peer // a difference that persists must not keep other members waiting
-	if r.next == member.Never || r.theirs > 0 && !again {         // else we know who has what we lack
+	repeats := peer == r.lastPeer && r.peer.IsValid() && r.peer != peer // a difference that persists must not keep other members waiting
+	if r.next == member.Never || r.theirs > 0 && !repeats {             // theirs is zero if Missing has named the peer
 		r.peer, r.theirs = peer, theirs
 	}
-	if r.next == member.Never {
-		r.next = now + r.pause
-		if r.cfg.Rules != member.Nekton {
-			r.next = now + cmp.Or(r.cfg.PushPullInterval, longestPause)
-		}
+	if r.next == member.Never && r.cfg.Rules != member.Nekton {
+		r.next = now + r.maxDelay
+	} else if r.next == member.Never {
+		r.next = now + r.delay
 	}
 }
 
-// Again says that the last push-pull could not tell all, so that the next one comes at once.
-func (r *Repairer) Again(now time.Duration) { r.next, r.pause = now, shortestPause }
+// Again reports that the last push-pull could not transfer everything, so that the next one starts at once.
+func (r *Repairer) Again(now time.Duration) { r.next, r.delay = now, minDelay }
 
-// Missing says that a member has something that we lack, and that gossip does not bring. We need not wait for another
-// fingerprint, or for gossip.
+// Missing reports that a member has data that this node lacks and that gossip does not carry, so that there is no reason to wait.
 func (r *Repairer) Missing(now time.Duration, peer netip.AddrPort) {
 	r.peer, r.theirs = peer, 0
-	if r.began > 0 {
-		now = max(now, r.began+unanswered)
+	if r.started > 0 {
+		now = max(now, r.started+unansweredDelay)
 	}
 	r.next = min(r.next, now)
 }
 
-// Asked says that a push-pull goes on for longer, and that it is soon enough to compare again then.
-func (r *Repairer) Asked(until time.Duration) { r.next, r.began = until, 0 }
+// Asked reports that a push-pull is still transferring data, and postpones the next one.
+func (r *Repairer) Asked(until time.Duration) { r.next, r.started = until, 0 }
 
-// Compared says that a push-pull of ours was answered, and whether we have learned something. Fingerprints that we saw
-// before it no longer count. If we still lack something, next is a member that has it, and otherwise not valid.
+// Compared reports that this node's push-pull was answered, and whether it has brought anything. If next is valid, that member has data
+// that is still missing. Earlier fingerprints no longer count.
 func (r *Repairer) Compared(now time.Duration, learned bool, next netip.AddrPort) {
 	switch {
 	case learned:
-		r.next, r.pause = now, shortestPause
+		r.next, r.delay = now, minDelay
 	case next.IsValid():
-		r.next, r.pause = now+unanswered, shortestPause
+		r.next, r.delay = now+unansweredDelay, minDelay
 	default:
-		r.pause = r.longer()
+		r.backOff()
 	}
-	if r.peer, r.theirs, r.began = next, 0, 0; !next.IsValid() {
+	r.peer, r.theirs, r.started = next, 0, 0
+	if !next.IsValid() {
 		r.next = member.Never
 	}
 }
 
-// longer is the pause after one that was too short.
-func (r *Repairer) longer() time.Duration {
-	return min(2*r.pause, max(cmp.Or(r.cfg.PushPullInterval, longestPause), shortestPause))
-}
+func (r *Repairer) backOff() { r.delay = min(2*r.delay, max(r.maxDelay, minDelay)) }
 
-// IsSeed reports whether the program has named an address.
-func (r *Repairer) IsSeed(addr netip.AddrPort) bool { return slices.Contains(r.seeds, addr) }
+// Regular reports whether a periodic push-pull is due.
+func (r *Repairer) Regular(now time.Duration) bool { return now >= r.regularAt }
 
-// Regular reports whether it is time for a push-pull that comes whether or not fingerprints differ.
-func (r *Repairer) Regular(now time.Duration) bool { return now >= r.always }
-
-// Partner returns the address to open a push-pull with. It is not valid if it is too early for one.
+// Partner starts the push-pull that is due, and returns its peer. The address is invalid if none is due.
 func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.AddrPort) {
 	switch {
-	case r.Regular(now): // seldom in large clusters, as memberlist does it
-		r.always = now + r.cfg.PushPullInterval*time.Duration(1+max(0, bits.Len(uint(view.Live()-1))-5))
+	case r.Regular(now): // less often above 32 members, as in memberlist
+		r.regularAt = now + r.cfg.PushPullInterval*time.Duration(1+max(0, bits.Len(uint(view.Live()-1))-5))
 	case now < r.next:
 		return peer
-	case view.Fingerprint() == r.theirs: // the news has come
-		r.next, r.pause, r.peer = member.Never, shortestPause, netip.AddrPort{}
+	case view.Fingerprint() == r.theirs: // gossip has removed the difference
+		r.next, r.delay, r.peer = member.Never, minDelay, netip.AddrPort{}
 		return peer
-	case r.theirs > 0 && r.began == 0 && r.churn.explains(now): // only fingerprints differ, and the last push-pull was answered
-		r.next, r.churn.recent = now+shortestPause, false
+	case r.theirs > 0 && r.started == 0 && r.churn.explains(now): // only fingerprints differ, and the last push-pull was answered
+		r.next, r.churn.recent = now+minDelay, false
 		return peer
-	case r.cfg.WholeTables: // where nobody calls Compared
-		peer, r.peer, r.next = r.peer, peer, now+r.pause
-		r.pause = r.longer()
+	case r.cfg.WholeTables: // Compared is not called there
+		peer, r.peer, r.next = r.peer, netip.AddrPort{}, now+r.delay
+		r.backOff()
 	default:
-		peer, r.peer, r.next = r.peer, peer, now+max(r.pause, unanswered)
-		r.began, r.churn = now, churn{until: now + cmp.Or(r.cfg.PushPullInterval, longestPause)}
+		peer, r.peer, r.next = r.peer, netip.AddrPort{}, now+max(r.delay, unansweredDelay)
+		r.started, r.churn = now, churn{until: now + r.maxDelay}
 	}
 	if !peer.IsValid() {
 		for _, m := range view.Pick(r.rng, 1, func(member.Member) bool { return true }) {
 			peer = m.Addr
 		}
 	}
-	r.last = peer
+	r.lastPeer = peer
 	return peer
 }
 
-// Next is when Partner or Seek have something to do.
-func (r *Repairer) Next() time.Duration { return min(r.next, r.heal, r.always) }
-
-// Seek returns where to look for members that we have lost, if it is time to look. All live members take turns by the wall clock, one
-// per HealInterval. A member that knows nobody looks in several places at a time: that is also how a new one joins.
-func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (places []netip.AddrPort) {
-	if now < r.heal {
-		return nil
-	}
-	alone = alone || view.Live() == 1
-	if alone {
-		r.heal, r.tries = now+r.tries, min(2*r.tries, slowestTry)
-	} else {
-		interval := r.cfg.HealInterval
-		clock := wall + time.Duration(view.Fingerprint()%uint64(interval)) // so that the sides of a cut do not look at the same time
-		r.heal, r.tries = now+interval-clock%interval, firstTry
-		if int(clock/interval)%view.Live() != view.Position() {
-			return nil
-		}
-	}
-	guesses := r.guesses(view)
-	count := len(guesses)
-	if alone && count > 0 {
-		count = atOnce
-	}
-	for i := range count {
-		if place := guesses[i%len(guesses)](); !slices.Contains(places, place) {
-			places = append(places, place)
-		}
-	}
-	return places
-}
+// Next returns when Partner or Seek has work to do.
+func (r *Repairer) Next() time.Duration { return min(r.next, r.reconnect.next, r.regularAt) }

@@ -23,7 +23,7 @@ func table(names ...string) *member.Table {
 	return t
 }
 
-// Two tables that differ exchange what one of them lacks, and not much more.
+// After exchanging the buckets that differ, two lists have the same fingerprint.
 func TestAPushPullReconcilesTwoLists(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 50 {
@@ -46,12 +46,11 @@ func TestAPushPullReconcilesTwoLists(t *testing.T) {
 	}
 	a := table("a", "b")
 	if got := Differ(Sums(a.View()), Sums(table("b", "a").View())); len(got) > 0 {
-		t.Errorf("equal tables differ in buckets %v", got)
+		t.Errorf("equal lists differ in buckets %v", got)
 	}
 }
 
-// We do not look for lost members at addresses where a member lives, even if it is a seed or a
-// former member has died there.
+// An address with a live member needs no reconnect, even if it is a seed or another member has failed there.
 func TestReconnectsSkipAddressesOfLiveMembers(t *testing.T) {
 	tab := table("a", "live", "dead", "gone away")
 	for _, name := range []string{"dead", "gone away"} {
@@ -62,13 +61,12 @@ func TestReconnectsSkipAddressesOfLiveMembers(t *testing.T) {
 	r := New(Config{}, rand.New(rand.NewPCG(1, 2)))
 	r.Seeds(0, []netip.AddrPort{tab.View().Get("live").Addr})
 	want := tab.View().Get("gone away").Addr // the others have names of equal length, and so one address
-	if seeds, dead := r.lost(tab.View()); len(seeds) > 0 || len(dead) != 1 || dead[0].Addr != want {
-		t.Errorf("it looks at %v and %v, and nobody lives at %v", seeds, dead, want)
+	if seeds, dead := r.vacant(tab.View()); len(seeds) > 0 || len(dead) != 1 || dead[0].Addr != want {
+		t.Errorf("it tries %v and %v, want only %v", seeds, dead, want)
 	}
 }
 
-// On memberlist's wire, fingerprints may be missing, which end the comparisons of tables that differ. The first interval
-// has none, as with memberlist, because a node that joins has just compared tables.
+// On memberlist's wire protocol, push-pulls run periodically. As in memberlist, the first interval has none, since it follows the join.
 func TestRegularPushPullsComeOncePerInterval(t *testing.T) {
 	const interval = 30 * time.Second
 	tab, count := table("a", "b"), 0
@@ -77,16 +75,16 @@ func TestRegularPushPullsComeOncePerInterval(t *testing.T) {
 		r.Seek(now, now, tab.View(), false)
 		if r.Partner(now, tab.View()).IsValid() {
 			if count++; now < interval {
-				t.Errorf("a comparison after %v", now)
+				t.Errorf("a push-pull after %v", now)
 			}
 		}
 	}
 	if count != 10 {
-		t.Errorf("%d comparisons in 10 intervals", count)
+		t.Errorf("%d push-pulls in 10 intervals", count)
 	}
 }
 
-// While clocks and tables agree, one member looks for the lost in each interval. Each has its turn.
+// While clocks and lists agree, one member per interval tries to reconnect, and all take turns.
 func TestMembersTakeTurnsToReconnect(t *testing.T) {
 	const interval, ahead = 6 * time.Second, 1_700_000_000*time.Second + 12_345
 	names := []string{"a", "bb", "ccc", "dddd", "eeeee"}
@@ -102,17 +100,17 @@ func TestMembersTakeTurnsToReconnect(t *testing.T) {
 			}
 		}
 		if turns != 20 && turns != 21 {
-			t.Errorf("%s looked in %d of 100 intervals", name, turns)
+			t.Errorf("%s has tried in %d of 100 intervals", name, turns)
 		}
 	}
 	for at := interval; at < 99*interval; at += interval {
 		if looked[at] != 1 {
-			t.Errorf("after %v, %d members look", at, looked[at])
+			t.Errorf("after %v, %d members try", at, looked[at])
 		}
 	}
 }
 
-// The other side of a cut is found soon, whether it died last or others have died since. Nobody is left out for ever.
+// The other side of a partition is found soon, whether or not other members have failed since. Every address is tried eventually.
 func TestTheOtherSideOfAPartitionIsTriedFirst(t *testing.T) {
 	const dead = 300
 	for name, otherSide := range map[string]int{"it died last": dead - 4, "others have died since": dead / 2} {
@@ -132,7 +130,7 @@ func TestTheOtherSideOfAPartitionIsTriedFirst(t *testing.T) {
 		for now := time.Duration(0); len(tried) < dead; now = r.Next() {
 			places := r.Seek(now, now, tab.View(), false)
 			if len(places) > 2 {
-				t.Fatalf("%d places at a time", len(places))
+				t.Fatalf("%d addresses in one turn", len(places))
 			}
 			hit := false
 			for _, p := range places {

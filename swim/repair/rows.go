@@ -6,19 +6,19 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A Row is what we know about a member, as it travels on a stream.
+// A Row is an entry of the membership list in a push-pull.
 type Row struct {
 	member.Claim
-	Values []byte // a digest of what the sender holds of its values; made and read by the application
+	Values []byte // a digest of the member's metadata at the sender, opaque to this package
 }
 
-// Buckets is how many there are: see member.Buckets.
+// Buckets is [member.Buckets].
 const Buckets = member.Buckets
 
-// Sums is the fingerprint of a table by buckets: see member.View.Sums.
+// Sums returns the fingerprint of each bucket: see [member.View.Sums].
 func Sums(view member.View) []uint64 { return view.Sums() }
 
-// Differ lists the buckets whose sums are not equal; all, if there are none on the other side.
+// Differ returns the buckets whose fingerprints differ, or all if the peer has sent none.
 func Differ(ours, theirs []uint64) (buckets []uint8) {
 	for b := range ours {
 		if len(theirs) != len(ours) || theirs[b] != ours[b] {
@@ -28,7 +28,7 @@ func Differ(ours, theirs []uint64) (buckets []uint8) {
 	return buckets
 }
 
-// Rows lists the members in some buckets, also the dead.
+// Rows returns the entries of some buckets, including tombstones.
 func Rows(view member.View, buckets []uint8) (rows []Row) {
 	if len(buckets) == 0 {
 		return nil
@@ -40,10 +40,10 @@ func Rows(view member.View, buckets []uint8) (rows []Row) {
 	return rows
 }
 
-// All lists all members.
+// All returns all entries.
 func All(view member.View) []Row { return Rows(view, Differ(make([]uint64, Buckets), nil)) }
 
-// Better lists the rows of some buckets in which we know more of a member than the other side.
+// Better returns the entries of some buckets that the peer lacks, or that are newer than the peer's.
 func Better(view member.View, buckets []uint8, theirs []Row) (rows []Row) {
 	if len(buckets) == 0 {
 		return nil
@@ -53,18 +53,17 @@ func Better(view member.View, buckets []uint8, theirs []Row) (rows []Row) {
 		known[theirs[i].Name] = &theirs[i]
 	}
 	for m := range view.In(buckets) {
-		if their := known[m.Name]; their == nil || newer(m.Claim, their.Claim) {
+		if their := known[m.Name]; their == nil || isNewer(m.Claim, their.Claim) {
 			rows = append(rows, Row{Claim: m.Claim})
 		}
 	}
 	return rows
 }
 
-// Apart lists the names of those who are alive in the table of another member, if we are not. rows are those of the buckets
-// in which that table differs from ours.
+// Apart returns the live members of a peer's list if this node is not among them. rows are the entries of the buckets that differ.
 func Apart(view member.View, buckets []uint8, rows []Row) (names []string) {
 	self := view.Self()
-	if len(buckets) == 0 && len(rows) > 0 { // it was cut off, and lists only itself
+	if len(buckets) == 0 && len(rows) > 0 { // the peer sends only its own entry
 		return []string{rows[0].Name}
 	}
 	if !slices.Contains(buckets, uint8(self.Bucket())) {
@@ -85,8 +84,8 @@ func Apart(view member.View, buckets []uint8, rows []Row) (names []string) {
 	return names
 }
 
-// newer reports whether a claim says more than another one.
-func newer(a, b member.Claim) bool {
+// isNewer reports whether an entry is worth sending to a peer that has b. The peer decides whether it supersedes b.
+func isNewer(a, b member.Claim) bool {
 	if order := a.Stamp.Life.Compare(b.Stamp.Life); order != 0 {
 		return order > 0
 	}

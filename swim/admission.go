@@ -1,0 +1,74 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+// Extension: admission, which member/admission.go and probe/admission.go explain. This part decides what candidates are sent.
+
+const (
+	// greetingRoom is how many bytes the caller may add to a packet for a candidate: enough to say that this node has metadata.
+	greetingRoom = 64
+
+	// massStartUpdates is the queue length from which joins are no longer gossiped. Each joining node contacts all members sooner itself.
+	massStartUpdates = 64
+)
+
+func (c *Core) isPartOfMassStart(change member.Change) bool {
+	return change.Was == member.Unknown && change.Member.State == member.Alive && c.updates.Len() >= massStartUpdates && !c.cfg.GossipAll
+}
+
+// addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members.
+func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
+	switch life := p.Probe.Life; {
+	case p.Probe.Greets && life != (member.Life{}) && life != peer.Stamp.Life:
+		p.For = Mark(p.To.Name, life)
+		c.addOwnUpdate(p)
+		p.Room = min(p.Room, greetingRoom)
+		return false
+	case peer.State == member.Unknown || c.CutOff() && peer.State.Live(): // an isolated node still tells the dead, so that they refute
+		p.Room = 0
+		return false
+	}
+	p.For = Mark(peer.Name, peer.Stamp.Life)
+	return true
+}
+
+// answerPingInAck acks the ping that a candidate has combined with its ack. The candidate is listed by now.
+func (c *Core) answerPingInAck(now time.Duration, sender probe.Peer, p *Packet) {
+	if p.Probe.Ask != 0 {
+		c.handleOutcome(now, c.probes.Receive(now, sender, probe.Message{Kind: probe.Ping, Seq: p.Probe.Ask, Life: p.Probe.Life}, c.view))
+	}
+}
+
+// handleAdmission is handleChanges for a change that comes from a push-pull or from an admission probe with a reason.
+func (c *Core) handleAdmission(now time.Duration, change member.Change, why probe.Reason) {
+	switch {
+	case change.Meet:
+		c.probeFor(now, change.Member, why)
+	case why == probe.Learn: // this node is joining, so what it learns is new to no other member
+		c.recordChange(now, change)
+		c.verifyChange(now, change)
+	default:
+		c.handleChanges(now, change)
+	}
+}
+
+// introduceJoiners prepares the list for a joining node. It is shuffled, so that nodes that join together start with different members,
+// and it includes the other candidates.
+func (c *Core) introduceJoiners(f *Frame) {
+	c.cfg.Rand.Shuffle(len(f.Rows), func(i, j int) { f.Rows[i], f.Rows[j] = f.Rows[j], f.Rows[i] })
+	for _, candidate := range c.probes.Joining() {
+		f.Rows = append(f.Rows, repair.Row{Claim: candidate})
+	}
+}
+
+// Meeting reports whether any announced member has yet to respond to its admission probe.
+func (c *Core) Meeting() bool { return c.probes.Meeting() }
+
+// Renew gives this node a new instance ID, so that updates about the current one no longer apply to it.
+func (c *Core) Renew(now time.Duration) { c.handleChanges(now, c.members.Renew()) }

@@ -1,0 +1,31 @@
+package swim
+
+import (
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// The buddy system (Lifeguard §IV-C). In SWIM, a suspect learns of its suspicion only if gossip happens to bring it before the retransmit
+// limit is reached. Here every packet to a suspect carries the suspicion, so the ack can carry the refutation.
+
+// buddy returns the member whose accusation a packet has to carry: the receiver, or for a ping-req the target, which the relay then tells.
+func buddy(to probe.Peer, msg probe.Message) string {
+	if msg.Kind == probe.PingReq {
+		return msg.Name
+	}
+	return to.Name
+}
+
+// addAccusation adds a member's entry to a packet unless it is alive, and then returns its name. This does not count toward the
+// retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
+func (c *Core) addAccusation(p *Packet, name string) (included string) {
+	m := c.view.Get(name)
+	if m.State <= member.Alive || m.State == member.Suspect && c.cfg.Rules == PlainSWIM {
+		return ""
+	}
+	if !c.isWithheldDeath(&m) {
+		c.signAccusation(p, &m)
+		c.addUpdate(p, &m.Claim, 0)
+	}
+	return name
+}

@@ -1,0 +1,140 @@
+package swim
+
+import (
+	"cmp"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+// Extension: TCP. The papers use only UDP. Connections carry the push-pulls of anti-entropy, and pings where UDP may be blocked.
+
+func (c *Core) dial(d Dial) { c.ready.Dials = append(c.ready.Dials, d) }
+
+func (c *Core) ownRow() repair.Row { return repair.Row{Claim: c.view.Self().Claim} }
+
+// dialPings opens the connections that the prober wants. As with the buddy system, each ping carries any accusation of its target.
+func (c *Core) dialPings(out *probe.Outcome) {
+	for _, d := range out.Dials {
+		ping := Frame{Kind: FramePing, From: c.ownRow(), Seq: d.Seq, Print: c.view.Fingerprint(), Name: d.To.Name, Life: d.Life}
+		if m := c.view.Get(d.To.Name); m.State > member.Alive && !c.CutOff() {
+			ping.Rows = []repair.Row{{Claim: m.Claim}}
+		}
+		c.dial(Dial{To: d.To.Addr, Name: d.To.Name, First: ping, Verify: d.Life == member.Life{}})
+	}
+}
+
+func (c *Core) ackFrame(ping *Frame) Frame {
+	return Frame{Kind: FrameAck, From: c.ownRow(), Seq: ping.Seq, Print: c.view.Fingerprint()}
+}
+
+// Frame handles a frame of a TCP connection. dial is nil if the peer has opened the connection. The answer is to be sent unless its Kind
+// is zero. ok is false if the frame was not merged, because it is out of place or its sender is not trusted.
+func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok bool) {
+	c.noteInput(now)
+	c.completeFrame(dial, f)
+	switch {
+	case f.Kind.isRequest() != (dial == nil), f.Kind == FrameAck && f.Seq != dial.First.Seq: // such an ack may be a replay
+		return answer, false
+	case c.cfg.WholeTables && f.Kind == FrameAnswer && dial.Verify:
+		c.finishPeek(now, dial, f)
+		return answer, false
+	case !c.isTrusted(dial, f):
+		return c.answerUntrusted(now, dial, f)
+	}
+	sender, at := f.From.Name, netip.AddrPort{} // at is where the sender has responded
+	if dial != nil {
+		sender, at = cmp.Or(sender, dial.First.Name), dial.To
+		c.Spoke(f.From.Name, at)
+		c.noteResponse(now)
+	} else {
+		c.checkReconnected(now, sender)
+	}
+	switch f.Kind {
+	case FrameOpen:
+		answer = c.Answer(f)
+		c.mergeFrame(now, f, at)
+	case FrameAnswer:
+		c.checkListed(now, dial, f)
+		if c.cfg.WholeTables {
+			c.mergeWholeList(now, dial, f)
+			return answer, true
+		}
+		answer = c.restFrame(dial, f)
+		c.mergeFrame(now, f, at)
+	case FramePing:
+		c.mergeFrame(now, f, at)
+		if c.view.Answers(sender, f.Name, f.Life) {
+			c.reach.notePing(now, sender)
+			answer = c.ackFrame(f)
+		}
+	case FrameAck:
+		c.mergeFrame(now, f, at)
+		c.handleOutcome(now, c.probes.Acked(now, f.Seq))
+		if c.cfg.WholeTables { // the frame has no fingerprint, and the member may not list this node
+			c.repairs.Seen(now, dial.To, c.view.Fingerprint(), 0)
+		}
+	case FrameRest, FrameState:
+		c.mergeFrame(now, f, at)
+	}
+	c.compareFingerprint(now, sender, f.Print)
+	return answer, true
+}
+
+// Answer returns the response to the first frame of a push-pull.
+func (c *Core) Answer(open *Frame) Frame {
+	answer := Frame{Kind: FrameAnswer, From: c.ownRow(), Join: open.Join, Bare: open.Bare}
+	if !c.CutOff() {
+		answer.Buckets = repair.Differ(repair.Sums(c.view), open.Sums)
+		answer.Rows = repair.Rows(c.view, answer.Buckets)
+		if open.Join {
+			c.introduceJoiners(&answer)
+		}
+	}
+	return answer
+}
+
+// restFrame returns the third frame of a push-pull: the entries that are newer here than in the peer's answer.
+func (c *Core) restFrame(dial *Dial, answer *Frame) Frame {
+	rest := Frame{Kind: FrameRest, From: c.ownRow()}
+	compared := len(dial.First.Sums) > 0 // not if this node was joining or isolated
+	if !dial.First.Join && (!compared || len(answer.Buckets) == 0) {
+		rest.Rows = []repair.Row{rest.From} // the peer may not list this node, and then waits for this frame: see isTrusted
+	} else if compared {
+		rest.Rows = repair.Better(c.view, answer.Buckets, answer.Rows)
+	}
+	return rest
+}
+
+// mergeWholeList ends a push-pull on memberlist's wire protocol.
+func (c *Core) mergeWholeList(now time.Duration, dial *Dial, f *Frame) {
+	sender := c.view.Get(f.From.Name)
+	c.mergeFrame(now, f, dial.To)
+	if sender.State == member.Dead {
+		c.probeFor(now, sender, probe.Doubt) // each side has read that it is dead; a ping and its ack carry both refutations
+	}
+	c.repairs.Seen(now, dial.To, c.view.Fingerprint(), f.Print) // they become equal when the new candidates are admitted
+}
+
+// mergeFrame applies the updates of a frame. The sender is admitted at once if it has responded at its advertised or listed address.
+func (c *Core) mergeFrame(now time.Duration, f *Frame, at netip.AddrPort) {
+	why, trust := probe.Meet, member.Exchange
+	if f.Kind == FrameOpen && f.Join {
+		why = probe.Join
+	} else if f.Kind == FrameAnswer && c.view.Live() == 1 && !c.cfg.WholeTables {
+		why = probe.Learn
+	}
+	if m := c.view.Get(f.From.Name); f.From.Addr == at || at.IsValid() && m.Addr == at && m.Stamp.Life == f.From.Stamp.Life {
+		trust, f.From.Claim = member.Own, f.From.At(at)
+	}
+	if f.From.Name != "" {
+		c.members.Heard(now, f.From.Name)
+		c.handleAdmission(now, c.apply(now, &f.From.Claim, trust), why)
+	}
+	for i := range f.Rows {
+		c.handleAdmission(now, c.apply(now, &f.Rows[i].Claim, member.Exchange), why)
+	}
+}

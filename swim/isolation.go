@@ -1,0 +1,68 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// Extension: isolation. If neither the target of a probe nor any relay responds, the likeliest fault is this node's own network. In SWIM
+// it would declare all members dead one by one, and spread that when its network returns. Here it suspects all members at once, tells no
+// other member, and withdraws its conclusions at the first response.
+//
+// Only a response to an outstanding request counts, so a node that can receive but not send is isolated too.
+type isolation struct {
+	lastResponse time.Duration
+	since        time.Duration // valid while members.CutOff is set
+}
+
+// survivorSample is the number of members that a newly isolated node pings, in case the target and the relays have crashed together.
+const survivorSample = 64
+
+// CutOff reports whether this node is isolated: no member responds to it.
+func (c *Core) CutOff() bool { return c.members.CutOff }
+
+// LastAnswer returns when this node last received a response to one of its requests.
+func (c *Core) LastAnswer() time.Duration { return c.isolation.lastResponse }
+
+// detectIsolation begins the isolation if no member has responded since the start of a failed probe.
+func (c *Core) detectIsolation(now, probeStart time.Duration) {
+	if c.cfg.Rules != Nekton || c.isolation.lastResponse >= probeStart || c.CutOff() || c.view.Others() == 0 {
+		return
+	}
+	c.isolation.since = now
+	c.handleChanges(now, c.members.Distrust(now)...)
+	for _, m := range c.view.Pick(c.cfg.Rand, survivorSample, func(member.Member) bool { return true }) {
+		c.send(peerOf(m), probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name}) // an ack leads to checkReconnected
+	}
+}
+
+// checkReconnected probes a member whose traffic arrives during an isolation. Only its ack shows that the reverse path works too.
+func (c *Core) checkReconnected(now time.Duration, name string) {
+	if c.CutOff() && name != c.cfg.Self.Name && c.view.Get(name).State.Live() {
+		c.probeFor(now, c.view.Get(name), probe.Doubt)
+	}
+}
+
+// noteResponse records a response, which ends an isolation.
+func (c *Core) noteResponse(now time.Duration) {
+	c.isolation.lastResponse = now
+	if !c.CutOff() {
+		return
+	}
+	for _, change := range c.members.TakeBack(now, c.isolation.since) {
+		if !change.Meet && !change.Check {
+			c.ready.Changes = append(c.ready.Changes, change) // the caller has seen the suspicion, although no other member has
+		}
+		c.handleChanges(now, change)
+	}
+}
+
+// isWithheld reports whether a change about a member must not be disseminated. An isolated node speaks only for itself.
+func (c *Core) isWithheld(name string) bool { return c.CutOff() && name != c.cfg.Self.Name }
+
+// isWithheldDeath reports whether only this node has declared a member dead, while it was isolated. The member need not refute that.
+func (c *Core) isWithheldDeath(m *member.Member) bool {
+	return m.State == member.Dead && m.From == "" && !c.cfg.BelieveDeaths
+}

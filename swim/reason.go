@@ -1,0 +1,52 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// Extension: probes out of turn, which probe/reason.go lists. This part starts them, and routes their results.
+
+// verifyChange contacts a member if a change of its entry needs its own response.
+func (c *Core) verifyChange(now time.Duration, change member.Change) {
+	switch m := change.Member; {
+	case change.Meet:
+		c.probeFor(now, m, probe.Meet)
+	case change.Check && m.Refused:
+		c.checkRefusal(now, m)
+	case change.Check:
+		c.probeFor(now, m, probe.Doubt)
+	case m.State == member.Left && change.Was.Live() && m.Name != c.cfg.Self.Name:
+		c.send(peerOf(m), probe.Message{}) // if the leave was forged, the member refutes it
+	}
+}
+
+func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
+	c.handleOutcome(now, c.probes.Ask(now, m, why))
+}
+
+// maybeHandleExtraVerdict handles the result of a probe, unless it is a failure that makes the target suspect.
+func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool {
+	c.AlsoAt(v.Member.Name, v.OtherAddrs)
+	switch {
+	case v.Why.IsStranger():
+		c.reportAdmission(now, v.Member.Claim, v.Alive)
+		c.handleAdmission(now, c.members.Met(now, v.Member.Claim, v.Alive), v.Why)
+	case v.Why == probe.Farewell:
+		c.noteLeaveResult(now, v)
+	case v.Moved:
+		c.useOtherAddr(v.Member.Claim)
+	case v.Why == probe.Command || v.Alive && c.cfg.Payloads:
+		c.ready.Pings = append(c.ready.Pings, v)
+	default:
+		return false
+	}
+	return true
+}
+
+// Ping probes an address for the application. The result appears in Ready.Pings.
+func (c *Core) Ping(now time.Duration, to probe.Peer) {
+	c.probeFor(now, member.Member{Claim: member.Claim{Name: to.Name, Addr: to.Addr}}, probe.Command)
+}

@@ -1,0 +1,81 @@
+package swim
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+// Extension: anti-entropy, which package repair explains. This part starts the push-pulls, and frames.go carries them out.
+
+// Join sets the seed addresses. They are tried while this node is alone, and later whenever no live member is there.
+func (c *Core) Join(now time.Duration, seeds []netip.AddrPort) { c.repairs.Seeds(now, seeds) }
+
+// Publish sets the hash of a member's metadata, so that fingerprints differ where metadata does.
+func (c *Core) Publish(name string, values uint64) { c.members.Publish(name, values) }
+
+// Repairs returns the scheduler of push-pulls, so that the caller can report what they have done for its metadata.
+func (c *Core) Repairs() *repair.Repairer { return c.repairs }
+
+// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs.
+func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
+	if m := c.view.Get(name); theirs != 0 && name != c.cfg.Self.Name && m.State.Live() {
+		c.repairs.Seen(now, m.Addr, c.view.Fingerprint(), theirs)
+		if theirs == c.view.Fingerprint() {
+			c.reach.dropWitness(name)
+		}
+	}
+}
+
+func (c *Core) nextAntiEntropy() time.Duration {
+	if c.hasLeft() {
+		return member.Never
+	}
+	return c.repairs.Next()
+}
+
+// runAntiEntropy starts the push-pulls that are due: with live members, and with addresses at which failed ones may have returned.
+func (c *Core) runAntiEntropy(now, wall time.Duration) {
+	if c.hasLeft() {
+		return
+	}
+	regular := c.repairs.Regular(now)
+	peer := c.repairs.Partner(now, c.view)
+	if peer.IsValid() {
+		for _, m := range c.chooseMembers(c.cfg.Partners, member.Member{Claim: member.Claim{Addr: peer}}) {
+			d := c.verifiedPushPull(m.Addr)
+			d.First.Bare = !regular
+			c.dial(d)
+		}
+	}
+	for _, addr := range c.repairs.Seek(now, wall, c.view, c.CutOff()) {
+		if m := c.view.Get(c.view.Whose(addr)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(addr) {
+			c.dial(peek(m))
+		} else {
+			c.dial(c.verifiedPushPull(addr))
+		}
+	}
+}
+
+// PushPull returns a push-pull with the process at an address. If a member has or had that address, the process has to belong to this
+// cluster: see foreign.go.
+func (c *Core) PushPull(with netip.AddrPort) Dial { return c.pushPull(with, c.view.Whose(with) != "") }
+
+// verifiedPushPull is PushPull for an address that the core has chosen itself, from its seeds or its list.
+func (c *Core) verifiedPushPull(with netip.AddrPort) Dial { return c.pushPull(with, true) }
+
+func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
+	f := Frame{Kind: FrameOpen, From: c.ownRow(), Join: c.view.Live() == 1}
+	switch {
+	case f.Join || c.CutOff(): // the list of an isolated node would accuse all members
+	case c.cfg.WholeTables:
+		f.Rows = repair.All(c.view)
+	default:
+		f.Sums = repair.Sums(c.view)
+	}
+	verify = verify && !c.cfg.WholeTables && !c.isTrustedSeed(with) // memberlist has no instance IDs: see peek
+	f.Join = f.Join && !verify
+	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f, Verify: verify}
+}

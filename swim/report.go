@@ -1,0 +1,94 @@
+package swim
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: reports. It tells the caller what has happened, for events, metrics and diagnosis. The protocol does not read its state.
+type report struct {
+	stats Stats
+	unmet []Unmet
+}
+
+// Stats counts events since New.
+type Stats struct {
+	Answers     int           // first pings that were acked
+	AnswerTime  time.Duration // the sum of their round-trip times
+	FalseAlarms int           // suspicions that were refuted
+	Full        int           // updates about new members that were ignored because of MaxMembers
+	Foreign     int           // push-pulls that a process of another cluster has answered at a member's address
+
+	// AnswerTimes is a histogram of the round trips in Answers. Element i counts those of at most 125 µs × 2^i that are in no earlier
+	// element, and the last counts all longer ones.
+	AnswerTimes [18]uint64
+}
+
+// Stats returns the counters.
+func (c *Core) Stats() Stats {
+	s := c.report.stats
+	s.Answers, s.AnswerTime = c.probes.Answers()
+	s.AnswerTimes = c.probes.AnswerTimes()
+	return s
+}
+
+// View returns a read-only view of the membership list.
+func (c *Core) View() member.View { return c.view }
+
+// Health returns the local health score. Zero is healthy.
+func (c *Core) Health() int { return c.probes.Health() }
+
+// noteHealth has the list record the current score with this node's next accusation.
+func (c *Core) noteHealth() { c.members.Health = c.probes.Health() }
+
+// RoundTrip returns the smoothed round-trip time to a member, or zero if it has never been measured.
+func (c *Core) RoundTrip(name string) time.Duration { return c.probes.RoundTrip(name) }
+
+func (c *Core) reportChange(change member.Change) {
+	m := change.Member
+	if change.Full {
+		c.report.stats.Full++
+	}
+	if change.News && m.Name != c.cfg.Self.Name && m.State == member.Alive && change.Was == member.Suspect {
+		c.report.stats.FalseAlarms++
+	}
+	if released := change.Was == member.Dead && m.State == member.Dead; change.News && !released || change.Replaced {
+		c.repairs.MembersChanged()
+		c.ready.Changes = append(c.ready.Changes, change)
+	}
+}
+
+// Changes yields the changes since the last call of Changes or Ready, including those that the loop body causes. Ready omits them.
+func (c *Core) Changes() iter.Seq[member.Change] {
+	return func(yield func(member.Change) bool) {
+		for i := 0; i < len(c.ready.Changes); i++ {
+			if !yield(c.ready.Changes[i]) {
+				c.ready.Changes = c.ready.Changes[i+1:]
+				return
+			}
+		}
+		c.ready.Changes = Reuse(c.ready.Changes)
+	}
+}
+
+// An Unmet is a member that has been announced, but does not respond at the announced address.
+type Unmet struct {
+	Claim member.Claim
+	At    time.Duration // when its latest admission probe failed
+}
+
+const maxUnmet = 8
+
+// Unmet returns the latest failed admissions, oldest first.
+func (c *Core) Unmet() []Unmet { return c.report.unmet }
+
+func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, responded bool) {
+	unmet := slices.DeleteFunc(slices.Clone(c.report.unmet), func(u Unmet) bool { return u.Claim.Name == candidate.Name })
+	if !responded && !c.CutOff() {
+		unmet = append(unmet[max(0, len(unmet)+1-maxUnmet):], Unmet{candidate, now})
+	}
+	c.report.unmet = unmet
+}

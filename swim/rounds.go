@@ -1,0 +1,101 @@
+package swim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// Extension: gossip rounds, which gossip/rounds.go explains. This part sends them.
+
+// nextRound returns when to send the next round: never while there is nothing to send, or no member that would trust it.
+func (c *Core) nextRound() time.Duration {
+	if !c.appGossip && !c.cfg.Talks && c.updates.Len() == 0 || c.CutOff() || c.view.Others() == 0 {
+		return member.Never
+	}
+	return c.rounds.Next()
+}
+
+func (c *Core) gossipRound(now time.Duration) {
+	if now >= c.nextRound() {
+		first, _ := c.rounds.Round(now, c.view)
+		for _, m := range c.chooseMembers(c.cfg.GossipNodes, first...) {
+			c.send(peerOf(m), probe.Message{})
+		}
+	}
+}
+
+// chooseMembers returns first, filled up to k with random members. Nekton's rules skip suspects, which might not forward anything.
+func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
+	k, first = c.selection.First(c.view, k, first)
+	if len(first) >= k {
+		return first
+	}
+	return append(first, c.view.Pick(c.cfg.Rand, k-len(first), func(m member.Member) bool {
+		return (isAlive(m) || c.cfg.Rules != Nekton) && c.selection.Allows(m.Name) &&
+			!slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
+	})...)
+}
+
+// expedite sends a newly queued change sooner than the next regular round would.
+func (c *Core) expedite(now time.Duration, change member.Change) {
+	m := change.Member
+	if m.State != member.Left || !c.cfg.Talks && !c.cfg.ByesWait {
+		c.rounds.Fresh()
+	}
+	if m.State == member.Dead && m.Refused {
+		c.rounds.Hurry(now) // the suspicion has just used up the early rounds
+	}
+	if m.State == member.Suspect && m.From == c.cfg.Self.Name && c.cfg.Rules == Nekton {
+		// The round may go to newcomers, which do not list the suspect and would not forward the suspicion.
+		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard }) {
+			c.send(peerOf(o), probe.Message{})
+		}
+	}
+}
+
+// maybeDeferUpdates limits a probe message to this node's own update, and reports whether it did. Probes often go to the same few
+// members, so they must not use up the retransmissions just before a round. Nor must the greetings of a mass start.
+func (c *Core) maybeDeferUpdates(p *Packet) bool {
+	deferred := p.Probe.Greets || p.Probe.Kind != 0 && (c.cfg.GossipAll || c.rounds.Due(c.stalls.lastInput))
+	if p.Probe.Greets || deferred && c.updates.Has(c.cfg.Self.Name) {
+		c.addOwnUpdate(p)
+	}
+	return deferred
+}
+
+func (c *Core) countDuplicate(name string) {
+	if c.cfg.Rules == Nekton && !c.cfg.GossipAll {
+		c.updates.Heard(name)
+	}
+}
+
+// News reports that the application has new data to disseminate.
+func (c *Core) News() { c.rounds.Fresh() }
+
+// Churn is News for a change of metadata, which may recur at any rate. While it does, gossip rounds come more often, and push-pulls less.
+func (c *Core) Churn() {
+	c.rounds.Churn()
+	c.repairs.Churn()
+}
+
+// LeftOver reports that a packet had no room for new data of the application.
+func (c *Core) LeftOver() { c.rounds.LeftOver() }
+
+// Hurry reports that the application has a backlog, and returns when to call Tick for the next round.
+func (c *Core) Hurry(now time.Duration) time.Duration {
+	c.rounds.Hurry(now)
+	c.wakeAt = min(c.wakeAt, max(now, c.rounds.Next()))
+	return c.wakeAt
+}
+
+// Repeat disseminates a member's entry again, because the caller has something to attach to it.
+func (c *Core) Repeat(name string) {
+	c.updates.Add(name, false)
+	c.rounds.Fresh()
+}
+
+// Told reports whether the latest update about a member has reached its retransmit limit.
+func (c *Core) Told(name string) bool { return !c.updates.Has(name) || c.view.Others() == 0 }
