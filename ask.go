@@ -218,7 +218,8 @@ func (e *AnswerError) Is(target error) bool { return target == ErrMaybeHandled &
 
 // answer serves a request of another member. The engine calls it.
 func (n *Node) answer(from string, text []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), transport.DefaultStreamTimeout) // the caller waits no longer
+	// The caller must time out first. Otherwise it would see a broken connection instead of a timeout.
+	ctx, cancel := context.WithTimeout(context.Background(), transport.DefaultStreamTimeout+time.Second)
 	defer cancel()
 	r, err := n.wait(ctx, from, text)
 	if err != nil {

@@ -732,6 +732,21 @@ func TestABrokenConnectionRepeatsNoRequestAndSuspectsNoMember(t *testing.T) {
 	})
 }
 
+func TestAHandlerThatHangsCausesATimeout(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		var group sync.WaitGroup
+		never := make(chan struct{})
+		defer close(never)
+		c.nodes[1].Handle("hang", func(nekton.Message) ([]byte, error) { <-never; return nil, nil })
+		flood(c, &group, c.nodes[0], "n1", "hang", 50, func(err error) {
+			if !errors.Is(err, context.DeadlineExceeded) {
+				c.Error(err)
+			}
+		})
+		group.Wait()
+	})
+}
+
 func TestErrMaybeHandledSaysWhetherTheHandlerRan(t *testing.T) {
 	virtual(t, 4, nil, func(c *cluster) {
 		for _, n := range c.nodes {
