@@ -79,7 +79,8 @@ func (n *Node) lookUpSeed(ctx context.Context, addr string) ([]netip.AddrPort, e
 	outside := func(at netip.AddrPort) bool { return !member.Within(n.config.Networks, at.Addr()) }
 	if i := slices.IndexFunc(addrs, outside); i >= 0 {
 		first := addrs[i]
-		if addrs = slices.DeleteFunc(addrs, outside); len(addrs) == 0 {
+		addrs = slices.DeleteFunc(addrs, outside)
+		if len(addrs) == 0 {
 			return nil, fmt.Errorf("%v is not in Config.Networks", first)
 		}
 	}

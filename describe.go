@@ -20,7 +20,8 @@ func (n *Node) report(q report.Question) report.Answer {
 	for i := range a.Members {
 		m, _ := n.Member(a.Members[i].Name)
 		b, _ := m.values.Get(checkKey)
-		if a.Members[i].Check, _ = stringPrefix(b); q.Stranger && a.Members[i].Check != "" {
+		a.Members[i].Check, _ = stringPrefix(b)
+		if q.Stranger && a.Members[i].Check != "" {
 			a.Members[i].Check = "only members and their hosts may read why"
 		}
 	}

@@ -59,7 +59,8 @@ func (h Handler) validate() error {
 func (c *Config) validateHandlers() (errs []error) {
 	for _, topic := range slices.Sorted(maps.Keys(c.Handlers)) {
 		_, err := pack(topic, nil, MaxMessage)
-		if err = cmp.Or(err, c.Handlers[topic].validate()); err != nil {
+		err = cmp.Or(err, c.Handlers[topic].validate())
+		if err != nil {
 			errs = append(errs, fmt.Errorf("Handlers[%.256q]: %w", topic, err))
 		}
 	}

@@ -47,7 +47,8 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 	if err != nil {
 		return a, err
 	}
-	if err = c.Wire.ParseFrame(b, &answer); err != nil && !errors.Is(err, wirev2.ErrCluster) {
+	err = c.Wire.ParseFrame(b, &answer)
+	if err != nil && !errors.Is(err, wirev2.ErrCluster) {
 		return a, err
 	}
 	if isFromMemberlist(c.Wire, &answer) {
@@ -76,7 +77,8 @@ func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	framing := c.Layer.Stream(new(seal.Buffers), conn, transport.Limits{}, true)
-	if err = framing.Write(frame); err == nil {
+	err = framing.Write(frame)
+	if err == nil {
 		frame, err = framing.Next()
 	}
 	var rejected *seal.RejectedError

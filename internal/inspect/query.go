@@ -27,7 +27,8 @@ func answerIn(state []byte) (a report.Answer, err error) {
 	if !ok {
 		return a, report.ErrSilent
 	}
-	if err = checkAnswerSize(b); err == nil {
+	err = checkAnswerSize(b)
+	if err == nil {
 		err = json.Unmarshal(b, &a)
 	}
 	return a, err
