@@ -40,6 +40,8 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 			if m, ok := unpack(e.Name, e.Text); ok {
 				n.hand(m)
 			}
+		case node.Skipped:
+			n.noteSkipped(e.Name, e.Count)
 		case node.Conflict:
 			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
 			if n.pace.Due(message) {

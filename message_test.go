@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,7 +78,7 @@ func TestABroadcastReachesAll(t *testing.T) {
 	})
 }
 
-// All members handle the broadcasts of one sender in the order of sending, though gossip brings them in any order. Those that
+// All members handle the broadcasts of one sender in the order of sending, though repairs bring them in any order. Those that
 // a member sends just before it leaves arrive, too.
 func TestBroadcastsAreHandledInOrder(t *testing.T) {
 	for _, lose := range []float64{0, 0.2} {
@@ -131,25 +132,119 @@ func TestBroadcastsAreHandledInOrder(t *testing.T) {
 	}
 }
 
-// Nobody handles a message twice, also if for minutes there are more of them than gossip can repeat.
-func TestAFloodRepeatsNoBroadcast(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
-		var got [2]atomic.Int64
-		for i, n := range c.nodes {
-			n.Handle("topic", func(nekton.Message) ([]byte, error) { got[i].Add(1); return nil, nil })
+// countBroadcasts returns for each node the numbers that it has handled, which are safe to read after synctest.Wait.
+func (c *cluster) countBroadcasts(nodes ...*nekton.Node) []*[]uint32 {
+	var all []*[]uint32
+	for _, n := range nodes {
+		got := new([]uint32)
+		n.Handle("count", func(m nekton.Message) ([]byte, error) {
+			*got = append(*got, binary.BigEndian.Uint32(m.Body))
+			return nil, nil
+		})
+		all = append(all, got)
+	}
+	return all
+}
+
+// broadcastNumbers sends the numbers of a range in messages of 1 kB, and returns them.
+func (c *cluster) broadcastNumbers(n *nekton.Node, from, to uint32, pause time.Duration) (sent []uint32) {
+	for i := from; i < to; i++ {
+		if err := n.Broadcast("count", append(binary.BigEndian.AppendUint32(nil, i), make([]byte, 996)...)); err != nil {
+			c.Fatal(err)
 		}
-		const seconds, each = 100, 40
-		for range seconds {
-			for range each {
-				if err := c.nodes[0].Broadcast("topic", make([]byte, nekton.MaxBroadcast)); err != nil {
-					c.Fatal(err)
+		sent = append(sent, i)
+		time.Sleep(pause)
+	}
+	return sent
+}
+
+func TestBroadcastsAreCompleteOrderedAndCheapUnderLoad(t *testing.T) {
+	type load struct {
+		members, perSecond int
+		span               time.Duration
+		loss               float64
+		crash              bool // of every eighth member, halfway through
+	}
+	loads := []load{{8, 2, 5 * time.Second, 0, false}, {8, 1000, time.Second / 2, 0, true}, {8, 100, 2 * time.Second, 0.2, false}}
+	if os.Getenv("NEKTON_LONG") != "" {
+		loads = append(loads, load{8, 1000, 40 * time.Second, 0, false}, load{8, 100, 40 * time.Second, 0.2, false},
+			load{64, 1000, 3 * time.Second, 0, true}, load{64, 100, 10 * time.Second, 0.2, false})
+	}
+	for _, l := range loads {
+		t.Run(fmt.Sprintf("%+v", l), func(t *testing.T) {
+			virtual(t, l.members, nil, func(c *cluster) {
+				time.Sleep(10 * time.Second)
+				bytesSent := func() (sum uint64) {
+					for _, n := range c.nodes {
+						sum += n.Stats().BytesSent
+					}
+					return sum
 				}
+				got, before := c.countBroadcasts(c.nodes...), bytesSent()
+				half, pause := uint32(l.span.Seconds()*float64(l.perSecond)/2), time.Second/time.Duration(l.perSecond)
+				c.Lose(l.loss)
+				sent := c.broadcastNumbers(c.nodes[0], 0, half, pause)
+				for i := 1; i < l.members && l.crash; i += 8 {
+					c.nodes[i].Kill()
+				}
+				sent = append(sent, c.broadcastNumbers(c.nodes[0], half, 2*half, pause)...)
+				time.Sleep(3 * time.Second)
+				synctest.Wait()
+				delivered := 0
+				for i := 1; i < l.members; i++ {
+					delivered += 1000 * len(*got[i])
+					if killed := l.crash && i%8 == 1; !killed && !slices.Equal(*got[i], sent) {
+						c.Errorf("n%d has handled %d of %d messages; in order: %v", i, len(*got[i]), len(sent), slices.IsSorted(*got[i]))
+					}
+				}
+				cost := float64(bytesSent()-before) / float64(delivered)
+				c.Logf("%.2f bytes sent per byte delivered", cost)
+				if cost > 4 {
+					c.Errorf("%.2f bytes were sent per byte delivered, want at most 4", cost)
+				}
+			})
+		})
+	}
+}
+
+// A partition only delays broadcasts while they are retained. After a longer one, the member counts those that it has missed, although
+// the sender has sent nothing since.
+func TestAPartitionedMemberCatchesUpOrCountsTheGap(t *testing.T) {
+	for lasts, lost := range map[time.Duration]uint64{15 * time.Second: 0, time.Minute: 10} {
+		virtual(t, 3, nil, func(c *cluster) {
+			got := c.countBroadcasts(c.nodes[2])[0]
+			sent := c.broadcastNumbers(c.nodes[0], 0, 5, time.Second)
+			c.Split([]string{"n0", "n1"}, []string{"n2"})
+			sent = append(sent, c.broadcastNumbers(c.nodes[0], 5, 15, time.Millisecond)...)
+			time.Sleep(lasts)
+			c.Split()
+			time.Sleep(15 * time.Second)
+			synctest.Wait()
+			if counted := c.nodes[2].Stats().MessagesLost; !slices.Equal(*got, sent[:15-lost]) || counted != lost ||
+				c.log.count("skipped broadcasts") != int(min(lost, 1)) {
+				c.Errorf("after a partition of %v, the member has handled %v, and counted %d as lost", lasts, *got, counted)
 			}
-			time.Sleep(time.Second)
-		}
-		time.Sleep(2 * time.Minute)
-		if own, other := got[0].Load(), got[1].Load(); own != 0 || other != seconds*each {
-			c.Errorf("of %d messages, the sender has handled %d and the other member %d", seconds*each, own, other)
+		})
+	}
+}
+
+// All members still retain the message that has made a process restart. Its successor handles only later ones.
+func TestARestartedProcessHandlesNoEarlierBroadcast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, helper := nektontest.NewCluster(t, startQuietly, "a", "b", "c"), &cluster{T: t}
+		c.WaitAgreed()
+		time.Sleep(time.Second)
+		helper.broadcastNumbers(c.Running()["a"], 0, 49, 20*time.Millisecond)
+		helper.broadcastNumbers(c.Running()["a"], 49, 50, 0)
+		synctest.Wait() // the restart takes no virtual time, so clocks alone cannot tell that this message is older
+		c.Crash("c")
+		got := helper.countBroadcasts(c.Start("c"))[0]
+		c.WaitAgreed()
+		sent := helper.broadcastNumbers(c.Running()["a"], 50, 55, 0)
+		time.Sleep(5 * time.Second)
+		synctest.Wait()
+		if lost := c.Running()["c"].Stats().MessagesLost; !slices.Equal(*got, sent) || lost > 0 {
+			t.Errorf("the new process has handled %v, and counted %d as lost; want %v", *got, lost, sent)
 		}
 	})
 }
@@ -167,7 +262,8 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 		{size: 2, messages: 10, within: time.Second},
 		{size: 10, messages: 10, lose: 0.2, within: time.Second},
 		{size: 10, messages: 60, within: time.Second},
-		{size: 3, messages: 300, within: time.Second, tooMany: true},
+		{size: 3, messages: 300, within: time.Second},
+		{size: 2, messages: 4000, within: time.Second, tooMany: true},
 	} {
 		t.Run(fmt.Sprintf("%d among %d", test.messages, test.size), func(t *testing.T) {
 			virtual(t, test.size, nil, func(c *cluster) {
@@ -429,25 +525,7 @@ func TestMessagesThatWaitTakeLimitedMemory(t *testing.T) {
 	})
 }
 
-// Broadcasts that are sent in a burst arrive within seconds, as others do.
-func TestABurstOfBroadcastsArrivesSoon(t *testing.T) {
-	virtual(t, 8, nil, func(c *cluster) {
-		got := make(chan bool, 1000)
-		c.nodes[5].Handle("topic", func(nekton.Message) ([]byte, error) { got <- true; return nil, nil })
-		for range 300 {
-			if err := c.nodes[0].Broadcast("topic", make([]byte, 1000)); err != nil {
-				c.Fatal(err)
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		time.Sleep(2 * time.Second)
-		if len(got) != 300 {
-			c.Errorf("%d of 300 have arrived after two seconds", len(got))
-		}
-	})
-}
-
-// At 50 kB a second, copies of messages from before the join are still in the gossip queues, and reach the new node in any order.
+// Messages from before the join are still retained, and the new node has to find where its own begin.
 func TestANodeThatJoinsDuringBroadcastsHandlesThemInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, startQuietly, "a", "b", "c", "d", "e")

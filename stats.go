@@ -37,7 +37,8 @@ type Stats struct {
 	RoundTrips Histogram
 	// Asks counts the application's requests.
 	Asks AskStats
-	// MessagesLost counts the incoming broadcasts and requests that were dropped because a handler's queue was full.
+	// MessagesLost counts the incoming broadcasts and requests that were dropped because a handler's queue was full, and the
+	// broadcasts that were skipped because no member had them any more.
 	MessagesLost uint64
 	// KeyUses counts this process's encryptions with the current primary key.
 	KeyUses uint64

@@ -32,6 +32,8 @@ const (
 	broadcastOnce    invariant = "broadcast-once"
 	broadcastOrder   invariant = "broadcast-order"
 	broadcastArrives invariant = "broadcast-arrives"
+	broadcastFresh   invariant = "broadcast-fresh"
+	broadcastCounted invariant = "broadcast-counted"
 	askOnce          invariant = "ask-once"
 	askIsolated      invariant = "ask-isolated"
 	minorityNoQuorum invariant = "minority-no-quorum"
@@ -48,7 +50,8 @@ const (
 func invariants() []invariant {
 	return []invariant{
 		callsSucceed, joins, readyAfterCheck, membersConverge, noFalsePositive, clustersApart, eventOrder, valuesMonotonic, valuesConverge,
-		sameOwners, broadcastOnce, broadcastOrder, broadcastArrives, askOnce, askIsolated, minorityNoQuorum, oneVoterList, quorumReturns,
+		sameOwners, broadcastOnce, broadcastOrder, broadcastArrives, broadcastFresh, broadcastCounted,
+		askOnce, askIsolated, minorityNoQuorum, oneVoterList, quorumReturns,
 		oneHolder, tokensGrow, leaseKept, leaseTakeover, doctorQuorum, doctorHealthy,
 	}
 }
@@ -171,6 +174,7 @@ func (w *world) checkRecovery() {
 	for _, p := range running {
 		w.check(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))
 		p.locked(func() { w.checkConverged(p) })
+		w.checkBroadcastsCounted(p)
 	}
 	p := running[len(running)-1]
 	if w.has(doctor) {

@@ -11,7 +11,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// The invariants of Broadcast and Ask. All methods but checkRequests need the world's lock.
+// The invariants of Broadcast and Ask. All methods but checkRequests and checkBroadcastsCounted need the world's lock.
 
 type broadcast struct {
 	index     int
@@ -29,19 +29,35 @@ func (w *world) noteBroadcast(from *process) int {
 	return b.index
 }
 
-// checkBroadcast: a process handles a broadcast at most once, never its own, and on a healthy network in the order of sending.
+// checkBroadcast: a process handles a broadcast at most once, never its own, never one from before its start, and in the
+// order of sending.
 func (w *world) checkBroadcast(p *process, m nekton.Message) {
 	b := w.broadcasts[decodeIndex(m.Body)]
 	w.check(broadcastOnce, !p.handled[b] && b.from != p && m.From == b.from.machine.name,
 		"%s handles broadcast %d of %s from %s; it had before: %v", p, b.index, b.from, m.From, p.handled[b])
 	p.handled[b] = true
 	latest := p.latest[b.from]
-	if latest != nil && w.lastFault < b.at-settling {
+	w.check(broadcastFresh, b.at >= p.began-3*w.links.latency, "%s handles broadcast %d of %s, from %v before its start", p, b.index, b.from,
+		p.began-b.at)
+	if latest != nil {
 		w.check(broadcastOrder, latest.index < b.index, "%s handles broadcast %d of %s after %d", p, b.index, b.from, latest.index)
 	}
 	if latest == nil || latest.index < b.index {
 		p.latest[b.from] = b
 	}
+}
+
+// checkBroadcastsCounted: after the faults have ended, a process has handled every broadcast that a running sender sent while both
+// were members, or has counted a gap.
+func (w *world) checkBroadcastsCounted(p *process) {
+	lost := p.Stats().MessagesLost
+	p.locked(func() {
+		for _, b := range w.broadcasts {
+			if slices.Contains(b.receivers, p) && w.isRunning(b.from, 0) && !p.handled[b] {
+				w.check(broadcastCounted, lost > 0, "%s has silently lost broadcast %d of %s", p, b.index, b.from)
+			}
+		}
+	})
 }
 
 // checkDelivery: on a healthy network with stable membership, every member gets a broadcast within two seconds.

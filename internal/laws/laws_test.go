@@ -45,7 +45,7 @@ var below = map[string][]string{
 	"internal/node/entries": {"internal/fields", "swim", "swim/member"},
 	"internal/node/values": {"types", "internal/fields", "internal/node/entries", "swim", "swim/member", "swim/gossip", "swim/repair",
 		"store"},
-	"internal/node/broadcast": {"internal/fields", "internal/node/entries", "swim", "swim/member", "swim/gossip"},
+	"internal/node/broadcast": {"internal/fields", "internal/node/entries", "swim", "swim/member", "swim/probe", "swim/gossip"},
 	"internal/node/voters":    {"internal/fields", "internal/node/entries", "swim", "swim/member"},
 	"transport":               {"types", "transport/network"},
 	"internal/seal":           {"types", "transport", "internal/wirev1"},

@@ -23,6 +23,7 @@ const (
 	Conflict                  // another process claims a member's name; on wire protocol v2, this node's name. Rival
 	Rejected                  // metadata or a broadcast was not accepted. Err
 	Missed                    // a departure that this node has learned from a peer: see Node.Missed
+	Skipped                   // broadcasts of a member are lost for this node. Count
 )
 
 // An Event is something that has happened. Events are reported in order.
@@ -35,6 +36,7 @@ type Event struct {
 	Ping   *probe.Verdict
 	Rival  *member.Claim
 	Text   []byte
+	Count  uint64
 	Err    error
 }
 
@@ -62,7 +64,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
 	if begins && !self {
 		n.holdEvents(m.Name)
-		n.broadcasts.Joined(now)
+		n.broadcasts.Joined(now, m.Name, c.Was == member.Dead && !c.Restarted)
 		n.voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})

@@ -23,6 +23,7 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	if n.memberlist || !ok {
 		return answer, false
 	}
+	n.broadcasts.Contacted(now)
 	for i := range f.Rows {
 		n.noteGoodbye(now, &f.Rows[i].Claim)
 	}

@@ -4,22 +4,19 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node/broadcast"
+	"github.com/nekton-go/nekton/swim"
 )
 
 // MaxText returns the size of the largest text for Broadcast, in bytes.
 func (n *Node) MaxText() int { return n.broadcasts.MaxText() }
 
-// Broadcast sends text to all other members, unless too many messages are under way. It is not for memberlist's wire protocol, where
-// the owner sends messages itself.
-func (n *Node) Broadcast(text []byte) (ok bool) {
-	ok = n.open && n.broadcasts.Send(n.core.View(), text)
-	if ok {
-		n.core.News()
-	}
-	return ok
+// Broadcast sends text to all other members, unless too many messages are queued. It keeps text. It is not for memberlist's wire
+// protocol, where the owner sends messages itself.
+func (n *Node) Broadcast(now time.Duration, text []byte) (ok bool) {
+	return n.open && n.broadcasts.Send(now, n.core.View(), text, !n.AllKnow(broadcastStreams))
 }
 
-// Unsent returns how many of this node's messages no packet has carried.
+// Unsent returns how many of this node's messages are still queued.
 func (n *Node) Unsent() int { return n.broadcasts.Unsent() }
 
 // Departed is swim.Core.Departed, but done also waits for this node's own messages. If no member has acknowledged the leave, there
@@ -29,21 +26,29 @@ func (n *Node) Departed() (heard, missed int, done bool) {
 	return heard, missed, done && (heard == 0 || n.broadcasts.IsFlushed())
 }
 
-// applyBroadcasts does what the broadcaster asks for.
-func (n *Node) applyBroadcasts(now time.Duration, out broadcast.Outcome) {
-	if out.Gossip {
-		n.core.News()
-	}
+// sendBroadcasts adds the packets of the broadcaster to r, and emits the messages that are due.
+func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
+	out := n.broadcasts.Ready(now, n.core.View())
+	r.Packets, r.Next = append(r.Packets, out.Packets...), min(r.Next, out.Next)
 	for _, m := range out.Messages {
-		if m.Err != nil {
+		switch {
+		case m.Err != nil:
 			n.events = append(n.events, Event{Kind: Rejected, Name: m.From, Err: m.Err})
-		} else {
+		case m.Skipped > 0:
+			n.events = append(n.events, Event{Kind: Skipped, Name: m.From, Count: m.Skipped})
+		default:
 			n.emit(now, Event{Kind: Message, Name: m.From, Text: m.Text})
 		}
 	}
 }
 
-// isStale reports whether the messages that this node holds or reads may be old: just after a long stall, while packets from before
+// hasJustResumed reports whether packets may have waited in the socket during a stall. The ages in them are too low then.
+func (n *Node) hasJustResumed(now time.Duration) bool {
+	resumed, stall := n.core.LastStall()
+	return stall > 0 && now < resumed+n.cfg.Protocol.ProbeTimeout/5
+}
+
+// isStale reports whether the rumors that this node holds or reads may be old: just after a long stall, while packets from before
 // wait in the socket, or when no member has answered for as long.
 func (n *Node) isStale(now time.Duration) bool {
 	limit := max(broadcast.MaxSilence, 3*n.cfg.Protocol.ProbeInterval)

@@ -150,7 +150,9 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	}
 	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
 	n.run = run{
-		open: true, core: core, values: values.New(cfg, n.Values), broadcasts: broadcast.New(cfg, room-entries.PieceOverhead),
+		open: true, core: core, values: values.New(cfg, n.Values),
+		broadcasts: broadcast.New(broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
+			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) }}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
 			horizon: life.Boot},
 		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata
@@ -247,16 +249,16 @@ func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
 
 // collect fills r with what the core and the other parts want done.
 func (n *Node) collect(now time.Duration, r *swim.Ready) {
-	view := n.core.View()
-	if n.broadcasts.WantsRounds() && (view.Others() == 0 || n.isStale(now)) {
+	if fresh := n.broadcasts.TakeFreshRumor(); fresh {
+		n.core.News()
+	}
+	if n.core.View().Others() == 0 || n.isStale(now) {
 		n.broadcasts.DropRumors() // they are not for members that join later
 	}
 	n.followCore(now)
-	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(), r)
+	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
 	r.Next = min(r.Next, n.endArrivals(now))
-	out, next := n.broadcasts.Deliver(now, view)
-	n.applyBroadcasts(now, out)
-	r.Next = min(r.Next, next, n.callVoters(now, r))
+	r.Next = min(r.Next, n.callVoters(now, r))
 	n.openIdle(now, r)
 	n.requestDepartures(r)
 	for i := range r.Dials {
@@ -269,6 +271,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 		n.handleVerdict(now, v)
 	}
 	n.finishPackets(now, r)
+	n.sendBroadcasts(now, r)
 }
 
 // finishPackets fills the core's packets, and drops those that stay empty.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"
@@ -73,7 +74,7 @@ func TestHowABurstOfMessagesIsSent(t *testing.T) {
 		n, _ := amid(t, others)
 		const burst = 4
 		for range burst {
-			n.Broadcast(make([]byte, 1000))
+			n.Broadcast(0, make([]byte, 1000))
 		}
 		to := map[string][]string{}
 		var r swim.Ready
@@ -82,7 +83,9 @@ func TestHowABurstOfMessagesIsSent(t *testing.T) {
 			n.Ready(now, &r, nil)
 			for _, p := range r.Packets {
 				for _, piece := range p.Pieces {
-					to[string(piece)] = append(to[string(piece)], p.To.Name)
+					if broadcast.IsRumor(piece) {
+						to[string(piece)] = append(to[string(piece)], p.To.Name)
+					}
 				}
 			}
 		}

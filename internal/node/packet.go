@@ -15,6 +15,7 @@ import (
 func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	if p.Probe.Kind == probe.Ping { // with the number of an idle connection, it says that its sender has outlived that connection
 		n.StreamEnded(now, p.Probe.Seq)
+		n.broadcasts.Contacted(now)
 	}
 	if n.memberlist {
 		n.receiveMemberlist(now, from, p)
@@ -39,10 +40,11 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.learn(now, p.From, &told)
 	}
 	for _, piece := range slices.Backward(p.Pieces) { // the newest is first
-		if !broadcast.Owns(piece) {
+		switch isRumor, isStream := broadcast.IsRumor(piece), broadcast.IsStream(piece); {
+		case !isRumor && !isStream:
 			n.applyValues(now, n.values.Receive(now, n.core.View(), p.From, piece))
-		} else if !n.isStale(now) {
-			n.applyBroadcasts(now, n.broadcasts.Receive(now, n.core.View(), piece))
+		case isRumor && !n.isStale(now), isStream && !n.hasJustResumed(now): // a stream repairs what is dropped
+			n.broadcasts.Receive(now, n.core.View(), p.From, piece)
 		}
 	}
 }

@@ -18,15 +18,16 @@ type Part uint64
 
 // Each feature is a bit, which is never reused.
 const (
-	idleStreams     Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
-	tellsVoters     Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
-	KeptRequests    Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
-	farStreams      Part = 1 << 5 // it accepts idle connections from more than the two preceding members
-	HidesLeaseHints Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
+	idleStreams      Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
+	tellsVoters      Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
+	KeptRequests     Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
+	broadcastStreams Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
+	farStreams       Part = 1 << 5 // it accepts idle connections from more than the two preceding members
+	HidesLeaseHints  Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 )
 
 // ours has the features of this version.
-const ours = idleStreams | tellsVoters | farStreams
+const ours = idleStreams | tellsVoters | broadcastStreams | farStreams
 
 // parts returns the features that this node announces.
 func (n *Node) parts() Part {

@@ -42,7 +42,6 @@ type rumors struct {
 	queue *gossip.Queue[*rumor]
 	own   []*rumor // ours in the queue, from the oldest on
 	seen  map[uint64]time.Duration
-	last  uint64 // the number of our latest rumor
 }
 
 func newRumors(cfg swim.Config) rumors {
@@ -60,14 +59,10 @@ func parseRumor(piece []byte) (m Message, number uint64, ok bool) {
 }
 
 // add queues a message of this node.
-func (g *rumors) add(self member.Member, text []byte) {
-	if first := firstNumber(self); g.last&^countMask != first {
-		g.last = first
-	}
-	g.last = nextNumber(g.last)
-	r := &rumor{number: g.last, sentAt: member.Never}
-	r.piece = binary.BigEndian.AppendUint64([]byte{rumorKind}, r.number)
-	r.piece = append(append(r.piece, byte(len(self.Name))), self.Name...)
+func (g *rumors) add(self string, number uint64, text []byte) {
+	r := &rumor{number: number, sentAt: member.Never}
+	r.piece = binary.BigEndian.AppendUint64([]byte{rumorKind}, number)
+	r.piece = append(append(r.piece, byte(len(self))), self...)
 	r.piece = append(r.piece, text...)
 	g.queue.Add(r, false)
 	g.own = append(g.own, r)
@@ -81,25 +76,51 @@ func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []
 		return
 	}
 	if len(g.seen) >= maxSeen {
-		b.out.Messages = append(b.out.Messages, Message{From: m.From, Err: errFlood})
+		b.due = append(b.due, Message{From: m.From, Err: errFlood})
 		return
 	}
 	g.seen[number] = now
-	if len(piece) <= b.maxPiece && g.queue.Len()-len(g.own) < maxRumors { // otherwise other members forward it
+	if len(piece) <= b.cfg.MaxPiece && g.queue.Len()-len(g.own) < maxRumors { // otherwise other members forward it
 		g.queue.Add(&rumor{number, bytes.Clone(piece), member.Never}, false)
-		b.out.Gossip = true
+		b.freshRumor = true
+	}
+	if s := b.streamOfRumor(now, view, m.From, number); s != nil {
+		b.mergeRumor(now, view, s, number, m.Text)
+		return
 	}
 	m.Text = bytes.Clone(m.Text)
 	if held := b.order.hold(now, view, m, number); !held {
-		b.out.Messages = append(b.out.Messages, m)
+		b.due = append(b.due, m)
 	}
 }
 
-// Piggyback adds rumors to a packet, as far as there is room. leftOver reports that one that was never sent did not fit, and hurry
-// that the next round of gossip should come early.
-func (b *Broadcaster) Piggyback(now time.Duration, view member.View, p *swim.Packet) (leftOver, hurry bool) {
+// streamOfRumor returns the stream of a rumor's sender, or nil if that is not known to have one.
+func (b *Broadcaster) streamOfRumor(now time.Duration, view member.View, sender string, number uint64) *stream {
+	id, m := sequenceKey(sender, number), view.Get(sender)
+	if b.streams[id] == nil && (!b.cfg.HasStreams(sender) || id != streamID(&m)) {
+		return nil
+	}
+	return b.stream(now, id, sender)
+}
+
+// mergeRumor adds a rumor to its stream. A rumor has no age, and only the low bits of its number. So if it may predate this node, or
+// the stream has no position yet, it only shows that the message exists.
+func (b *Broadcaster) mergeRumor(now time.Duration, view member.View, s *stream, number uint64, text []byte) {
+	ahead := steps(s.done, number)
+	seq := s.done + uint64(ahead)
+	if s.isOwn || ahead <= 0 || s.has(seq) {
+		return
+	}
+	if !predates(view, s.sender) || s.done > 0 && !b.order.expectsBacklog(now) {
+		b.accept(now, s, seq, now, text)
+	}
+	b.noteHead(now, s, s.sender, seq)
+}
+
+// addRumors is Piggyback for rumors.
+func (b *Broadcaster) addRumors(now time.Duration, view member.View, p *swim.Packet) (leftOver, hurry bool) {
 	g, audience, before := &b.rumors, view.Live(), len(p.Pieces)
-	if audience-1 > b.fanOut { // a round leaves some members out
+	if audience-1 > b.cfg.Protocol.GossipNodes { // a round leaves some members out
 		audience = max(audience, minAudience)
 	}
 	g.queue.Take(audience, func(r *rumor) bool {
@@ -118,6 +139,24 @@ func (b *Broadcaster) Piggyback(now time.Duration, view member.View, p *swim.Pac
 		g.own[0], g.own = nil, g.own[1:]
 	}
 	return leftOver, hurry || len(g.own) > 0 && view.Self().State == member.Left // the leave waits for them
+}
+
+// DropRumors stops repeating all rumors.
+func (b *Broadcaster) DropRumors() {
+	if b.rumors.queue.Len() > 0 {
+		b.rumors.queue.Clear()
+		b.rumors.own = nil
+	}
+}
+
+// unsent returns how many of this node's rumors no packet has carried.
+func (g *rumors) unsent() (count int) {
+	for _, r := range g.own {
+		if r.sentAt == member.Never {
+			count++
+		}
+	}
+	return count
 }
 
 // expire stops repeating old rumors, and forgets much older ones. While new rumors fill all packets, the copies of old ones wait. If

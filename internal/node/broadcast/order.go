@@ -8,9 +8,9 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// The broadcasts of one process are delivered in FIFO order. Gossip reorders them, so a message is held until its predecessors have
-// arrived or are overdue. The upper bits of a message's number are a hash of the sender's life, and the lower bits count from 1.
-// Ordering needs nothing else, so it also applies to a sender that is not listed yet, or has just restarted.
+// The rumors of a process without streams are delivered in FIFO order. Gossip reorders them, so a message is held until its predecessors
+// have arrived or are overdue. The upper bits of its number are a hash of the sender's life, and the lower bits count from 1. Ordering
+// needs nothing else, so it also applies to a sender that is not listed yet, or has just restarted.
 const (
 	countBits = 20
 	countMask = 1<<countBits - 1
@@ -49,9 +49,6 @@ func firstNumber(m member.Member) uint64 {
 	return member.Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, countBits) &^ countMask
 }
 
-// nextNumber returns the number after another one.
-func nextNumber(number uint64) uint64 { return number&^countMask | (number+1)&countMask }
-
 // steps is how far a number is after another one of the same sequence. It is negative if it is before that.
 func steps(from, to uint64) int {
 	n := int((to - from) & countMask)
@@ -78,6 +75,26 @@ func (o *order) expectsBacklog(now time.Duration) bool { return now-o.joined < b
 func StartedBefore(a, b uint64) bool {
 	const second = 1000 << 8 // see member.NewLife
 	return a < b && b-a > second
+}
+
+// predates reports whether a member may have sent messages before this node started. One that is not listed may have.
+func predates(view member.View, name string) bool {
+	return StartedBefore(view.Get(name).Stamp.Boot, view.Self().Stamp.Boot)
+}
+
+// takeSequence hands the messages of a process over to its stream, which fetches the held ones again. It returns the sequence if
+// messages of it were delivered.
+func (o *order) takeSequence(key uint64) *sequence {
+	s := o.sequences[key]
+	if s == nil {
+		return nil
+	}
+	delete(o.sequences, key)
+	o.held = slices.DeleteFunc(o.held, func(h heldMessage) bool { return h.sequence == s })
+	if !s.started {
+		return nil
+	}
+	return s
 }
 
 // hold queues a message for delivery in order. It returns false if the message has no place in an order.
@@ -118,7 +135,7 @@ func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_
 		switch {
 		case !s.started || steps(s.last, h.number) > 0:
 			s.started, s.last = true, h.number
-		case o.expectsBacklog(now) && StartedBefore(view.Get(h.From).Stamp.Boot, view.Self().Stamp.Boot): // or is not listed
+		case o.expectsBacklog(now) && predates(view, h.From):
 			continue
 		}
 		due = append(due, h.Message)

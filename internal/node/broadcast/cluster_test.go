@@ -1,0 +1,249 @@
+package broadcast
+
+import (
+	"cmp"
+	"container/heap"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// A cluster is broadcasters on a virtual network. It stands in for the core with rounds of gossip and probes to random members, and
+// no member is ever suspected.
+type cluster struct {
+	*testing.T
+	now    time.Duration
+	rng    *rand.Rand
+	nodes  []*testNode
+	byName map[string]*testNode
+	timers timers
+	bytes  int // sent by all
+
+	size    int // of the messages of stream, in bytes
+	latency time.Duration
+	loss    float64
+	blocked func(from, to *testNode) bool
+}
+
+type testNode struct {
+	*Broadcaster
+	table    *member.Table
+	view     member.View
+	released bool // it knows only rumors
+	down     bool
+	wakeAt   time.Duration
+	sent     int
+	got      map[string][]int // the numbers of the delivered messages, by sender
+	skipped  uint64
+}
+
+const roundInterval = 200 * time.Millisecond
+
+func claimOf(name string) member.Claim {
+	h := member.Hash(name)
+	return member.Claim{Name: name, Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(h), byte(h >> 8), byte(h >> 16)}), 7946),
+		State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1}}
+}
+
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{T: t, rng: rand.New(rand.NewPCG(1, uint64(size))), byName: map[string]*testNode{}, size: 1000, latency: time.Millisecond,
+		blocked: func(_, _ *testNode) bool { return false }}
+	for i := range size {
+		c.start(fmt.Sprint("n", i))
+	}
+	return c
+}
+
+// start starts a process, or restarts it. All members list it at once.
+func (c *cluster) start(name string) *testNode {
+	self := claimOf(name)
+	self.Stamp.Boot += uint64(c.now.Milliseconds()) << 8
+	table := member.New(member.Config{MaxMembers: 2000, TombstoneTTL: time.Hour}, self)
+	n := &testNode{table: table, view: table.View(), got: map[string][]int{}, wakeAt: member.Never}
+	n.Broadcaster = New(Config{
+		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: roundInterval,
+			ProbeTimeout: 500 * time.Millisecond},
+		MaxPiece: 1330, HasStreams: func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released },
+	})
+	n.Contacted(c.now)
+	n.Joined(c.now, "", false)
+	if old := c.byName[name]; old != nil {
+		old.down = true
+		c.nodes = slices.DeleteFunc(c.nodes, func(o *testNode) bool { return o == old })
+	}
+	for _, o := range c.nodes {
+		o.table.Apply(c.now, self, member.Own)
+		o.Joined(c.now, name, false)
+		table.Apply(c.now, o.view.Self().Claim, member.Own)
+	}
+	c.nodes, c.byName[name] = append(c.nodes, n), n
+	c.after(time.Duration(c.rng.Int64N(int64(roundInterval))), func() { c.gossip(n, 0) })
+	return n
+}
+
+// gossip is a round of gossip if one is wanted, and a probe once per second.
+func (c *cluster) gossip(n *testNode, round int) {
+	if n.down {
+		return
+	}
+	c.after(roundInterval, func() { c.gossip(n, round+1) })
+	if n.WantsRounds(c.now) {
+		c.piggyback(n, 3, 0)
+	}
+	if round%5 == 0 {
+		c.ready(n)
+		c.piggyback(n, 1, probe.Ping)
+	}
+	if round%50 == 0 {
+		n.Forget(c.now, n.view)
+	}
+}
+
+func (c *cluster) piggyback(n *testNode, members int, kind probe.Kind) {
+	for _, m := range n.view.Pick(c.rng, members, func(member.Member) bool { return true }) {
+		p := swim.Packet{To: probe.Peer{Name: m.Name}, Probe: probe.Message{Kind: kind}, Room: 1333}
+		n.Piggyback(c.now, n.view, &p)
+		c.transmit(n, p)
+	}
+}
+
+func (c *cluster) transmit(from *testNode, p swim.Packet) {
+	to := c.byName[p.To.Name]
+	for _, piece := range p.Pieces {
+		c.bytes += len(piece) + 2 + 24/len(p.Pieces) // with its share of the packet's header
+	}
+	if len(p.Pieces) == 0 || c.blocked(from, to) || c.rng.Float64() < c.loss {
+		return
+	}
+	c.after(c.latency, func() {
+		for _, piece := range slices.Backward(p.Pieces) {
+			if !to.down && (IsRumor(piece) || !to.released) {
+				to.Receive(c.now, to.view, from.self, piece)
+			}
+		}
+		c.ready(to)
+	})
+}
+
+func (c *cluster) ready(n *testNode) {
+	if n.down {
+		return
+	}
+	if fresh := n.TakeFreshRumor(); fresh {
+		c.piggyback(n, 3, 0)
+	}
+	out := n.Ready(c.now, n.view)
+	for _, p := range out.Packets {
+		c.transmit(n, p)
+	}
+	for _, m := range out.Messages {
+		n.skipped += m.Skipped
+		if len(m.Text) >= 4 {
+			n.got[m.From] = append(n.got[m.From], int(binary.BigEndian.Uint32(m.Text)))
+		}
+	}
+	if out.Next < n.wakeAt {
+		n.wakeAt = out.Next
+		c.after(out.Next-c.now, func() {
+			if n.wakeAt == out.Next {
+				n.wakeAt = member.Never
+				c.ready(n)
+			}
+		})
+	}
+}
+
+// send broadcasts the node's next number in a message of that size, and reports whether it was accepted.
+func (c *cluster) send(n *testNode, size int) bool {
+	text := make([]byte, size)
+	binary.BigEndian.PutUint32(text, uint32(n.sent))
+	ok := n.Send(c.now, n.view, text, slices.ContainsFunc(c.nodes, func(o *testNode) bool { return o.released && !o.down }))
+	if ok {
+		n.sent++
+	}
+	c.ready(n)
+	return ok
+}
+
+// stream sends messages at a steady rate.
+func (c *cluster) stream(n *testNode, perSecond int, span time.Duration) {
+	for end := c.now + span; c.now < end; c.run(time.Second / time.Duration(perSecond)) {
+		if ok := c.send(n, c.size); !ok {
+			c.Fatalf("message %d is rejected", n.sent)
+		}
+	}
+}
+
+// expectAll checks that every running member has delivered all messages of a sender, once and in order.
+func (c *cluster) expectAll(of *testNode) {
+	c.Helper()
+	for _, n := range c.nodes {
+		if n != of && !n.down {
+			c.expect(n, of, 0, of.sent)
+		}
+	}
+}
+
+func (c *cluster) expect(n, of *testNode, from, to int) {
+	c.Helper()
+	got := n.got[of.self]
+	for i, number := range got {
+		if number != from+i {
+			c.Fatalf("%s has delivered message %d of %s, want %d", n.self, number, of.self, from+i)
+		}
+	}
+	if len(got) != to-from {
+		c.Fatalf("%s has delivered %d of %d messages of %s, and skipped %d", n.self, len(got), to-from, of.self, n.skipped)
+	}
+}
+
+// child returns the first relay of a sender.
+func (c *cluster) child(of *testNode) *testNode { return c.byName[of.view.At(1).Name] }
+
+func (c *cluster) after(d time.Duration, do func()) {
+	c.timers.count++
+	heap.Push(&c.timers, timer{c.now + d, c.timers.count, do})
+}
+
+func (c *cluster) run(d time.Duration) {
+	end := c.now + d
+	for len(c.timers.heap) > 0 && c.timers.heap[0].at <= end {
+		t := heap.Pop(&c.timers).(timer)
+		c.now = max(c.now, t.at)
+		t.do()
+	}
+	c.now = end
+}
+
+type timer struct {
+	at    time.Duration
+	order int
+	do    func()
+}
+
+type timers struct {
+	heap  []timer
+	count int
+}
+
+func (t *timers) Len() int      { return len(t.heap) }
+func (t *timers) Swap(i, j int) { t.heap[i], t.heap[j] = t.heap[j], t.heap[i] }
+func (t *timers) Push(x any)    { t.heap = append(t.heap, x.(timer)) }
+
+func (t *timers) Less(i, j int) bool {
+	return cmp.Or(cmp.Compare(t.heap[i].at, t.heap[j].at), cmp.Compare(t.heap[i].order, t.heap[j].order)) < 0
+}
+
+func (t *timers) Pop() any {
+	last := t.heap[len(t.heap)-1]
+	t.heap = t.heap[:len(t.heap)-1]
+	return last
+}

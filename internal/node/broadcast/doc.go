@@ -1,0 +1,23 @@
+// Package broadcast delivers the application's messages to all members, at most once and in the order of each sender. It performs no
+// I/O: inputs take the time and a view of the members, and [Broadcaster.Ready] returns what to send and to deliver.
+//
+// # Streams
+//
+// The messages of one process are a stream, numbered from 1. As in Bimodal Multicast (Birman et al. 1999), each message is pushed once
+// along a tree, and members pull what the tree has lost:
+//
+//	tree.go    the sender paces its messages, and each relay splits its part of the ring among its children
+//	stream.go  a receiver orders the messages, and retains them for others, bounded in bytes and time
+//	repair.go  members gossip how far they have each stream, and request what they lack
+//	piece.go   the wire format
+//
+// The tree follows from the membership ring, so it needs no upkeep and no state, unlike Plumtree's. A failed relay or a broken link
+// costs its subtree some latency, until the member is suspected or the link is back. No sender waits for a receiver: one that falls
+// behind the retention skips messages, and counts them.
+//
+// # Rumors
+//
+// Released versions know only rumors, which every member repeats a fixed number of times (gossip.go, order.go). While a member
+// without streams is listed, a sender sends each message in both ways, under one number. A member with streams relays the rumors, and
+// delivers those of senders with streams only through their stream. So it has one order per sender, whichever way a message takes.
+package broadcast

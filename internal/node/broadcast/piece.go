@@ -1,0 +1,101 @@
+package broadcast
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/fields"
+)
+
+// A piece is what members tell each other about a stream:
+//
+//	3 │ 0 data    │ stream 8 │ seq │ age │ limit 8 │ sender │ text
+//	3 │ 1 head    │ stream 8 │ seq                                  the member has all messages up to seq, or has skipped them
+//	3 │ 2 poll    │ stream 8 │ seq                                  a head of the stream's sender, which asks for a head in return
+//	3 │ 3 request │ stream 8 │ seq │ age │ distance │ distance …    for seq, and for each number so far after the previous one
+//	3 │ 4 floor   │ stream 8 │ seq │ age │ expired 1 │ sender       the member cannot supply the messages up to seq
+//
+// An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
+// is the time since the requester was first contacted, or 0 if that is not told.
+type piece struct {
+	kind    byte
+	stream  uint64
+	seq     uint64
+	age     time.Duration
+	limit   uint64 // the receiver forwards the message to the members between itself and this ring position
+	sender  string
+	text    []byte
+	more    []uint64 // the numbers of a request after seq
+	expired bool     // see floor
+}
+
+const streamKind = 3 // released versions skip a piece that begins with this byte
+
+const (
+	kindData byte = iota
+	kindHead
+	kindPoll
+	kindRequest
+	kindFloor
+)
+
+const (
+	maxNumber = 1 << 48 // of a seq or an age, so that no sum overflows
+
+	// unusedHeader is the part of the header that the core reserves in each packet and that a packet without a probe does not need.
+	// It covers what a data piece has more than a rumor, so both carry the same text. Bytes.
+	unusedHeader = 24
+)
+
+func (p *piece) encode() []byte {
+	b := make([]byte, 0, 40+len(p.sender)+len(p.text)+len(p.more))
+	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, streamKind, p.kind), p.stream), p.seq)
+	if p.kind == kindHead || p.kind == kindPoll {
+		return b
+	}
+	b = binary.AppendUvarint(b, min(uint64(p.age.Microseconds()), maxNumber))
+	switch p.kind {
+	case kindData:
+		b = append(fields.Append(binary.BigEndian.AppendUint64(b, p.limit), p.sender), p.text...)
+	case kindRequest:
+		previous := p.seq
+		for _, seq := range p.more {
+			b, previous = binary.AppendUvarint(b, seq-previous), seq
+		}
+	case kindFloor:
+		expired := byte(0)
+		if p.expired {
+			expired = 1
+		}
+		b = fields.Append(append(b, expired), p.sender)
+	}
+	return b
+}
+
+// parsePiece reads a piece. Its text points into b. ok is false also for a kind of a later version.
+func parsePiece(b []byte) (p piece, ok bool) {
+	r := fields.Reader{B: b}
+	number := func() uint64 {
+		x := r.Number()
+		r.Bad = r.Bad || x > maxNumber
+		return x
+	}
+	r.Byte()
+	p.kind, p.stream, p.seq = r.Byte(), r.Uint64(), number()
+	if p.kind != kindHead && p.kind != kindPoll {
+		p.age = time.Duration(number()) * time.Microsecond
+	}
+	switch p.kind {
+	case kindData:
+		p.limit, p.sender = r.Uint64(), r.Text()
+		p.text = r.B
+	case kindRequest:
+		for seq := p.seq; len(r.B) > 0 && !r.Bad && len(p.more) < maxRequested-1; {
+			seq += number()
+			p.more = append(p.more, seq)
+		}
+	case kindFloor:
+		p.expired, p.sender = r.Byte() != 0, r.Text()
+	}
+	return p, !r.Bad && p.kind <= kindFloor
+}

@@ -1,0 +1,193 @@
+package broadcast
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A stream is what this node has of the messages of one process.
+//
+//	1 ……… floor │ log ……… done │ held, with gaps ……… head
+//
+// Every message up to done has been delivered or skipped, and done never decreases. So no message is delivered twice or out of order.
+type stream struct {
+	id     uint64 // see streamID
+	sender string // empty until a piece has named it
+	isOwn  bool
+	floor  floor
+	log    []*entry // retained for other members, by number
+	done   uint64
+	held   map[uint64]*entry // wait for their predecessors
+	head   uint64            // the highest number that is known to exist
+
+	asRumors  *sequence     // if not nil, what was delivered before the sender was known to have streams
+	changedAt time.Duration // when done last increased
+	heardAt   time.Duration
+	isActive  bool // it is in repair.active
+	gap       gap
+}
+
+// A floor is the latest message that this node cannot supply, nor any before it.
+type floor struct {
+	seq     uint64
+	sentAt  time.Duration
+	expired bool // it was retained for the full time, so no other member has it either; otherwise it predates this process
+}
+
+// An entry is a message of a stream.
+type entry struct {
+	stream *stream
+	seq    uint64
+	text   []byte
+	sentAt time.Duration // on this node's clock; late by the time that the message has spent in transit
+	serial uint64        // counts the messages that this node has sent or received
+	keptAt time.Duration // when it has entered the log
+}
+
+// retention bounds the messages of all streams together.
+type retention struct {
+	logged      []*entry // in the order in which they have entered their logs
+	loggedBytes int
+	heldBytes   int
+}
+
+const (
+	retentionTime = 30 * time.Second
+	maxLogged     = 16 << 20 // bytes
+	maxHeldBytes  = 16 << 20 // beyond it, a message that is out of order is dropped, and requested again later
+	entryOverhead = 100      // bytes that a message counts besides its text, in memory and on the wire
+
+	maxStreams = 1 << 15         // twice the size of the largest cluster
+	streamTTL  = 5 * time.Minute // after its sender is gone and its last piece has arrived; no member retains a message that long
+)
+
+func (b *Broadcaster) newEntry(s *stream, seq uint64, text []byte, sentAt time.Duration) *entry {
+	b.serial++
+	return &entry{stream: s, seq: seq, text: text, sentAt: sentAt, serial: b.serial}
+}
+
+func (e *entry) size() int { return len(e.text) + entryOverhead }
+
+// streamID identifies the stream of a process. It can also be computed from a rumor of that process.
+func streamID(m *member.Member) uint64 { return sequenceKey(m.Name, firstNumber(*m)) }
+
+// stream returns a stream, and creates it if needed. It returns nil if there are too many.
+func (b *Broadcaster) stream(now time.Duration, id uint64, sender string) *stream {
+	s := b.streams[id]
+	if s == nil && len(b.streams) >= maxStreams {
+		b.due = append(b.due, Message{From: sender, Err: errFlood})
+		return nil
+	}
+	if s == nil {
+		s = &stream{id: id, asRumors: b.order.takeSequence(id)}
+		b.streams[id] = s
+	}
+	if s.sender == "" {
+		s.sender = sender
+	}
+	s.heardAt = now
+	return s
+}
+
+func (s *stream) has(seq uint64) bool { return seq <= s.done || s.held[seq] != nil }
+
+// accept takes a message that this node does not have, and delivers all that are due.
+func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sentAt time.Duration, text []byte) {
+	e := b.newEntry(s, seq, bytes.Clone(text), sentAt)
+	switch {
+	case sentAt < b.contacted: // it was sent before this process could be a member, and so were its predecessors
+		b.advance(now, s, seq, false)
+		s.floor = floor{seq: seq, sentAt: sentAt}
+	case seq == s.done+1:
+		b.deliver(now, e)
+		b.advance(now, s, seq, false)
+	case b.retention.heldBytes+e.size() <= maxHeldBytes:
+		if s.held == nil {
+			s.held = map[uint64]*entry{}
+		}
+		s.held[seq] = e
+		b.retention.heldBytes += e.size()
+	}
+}
+
+// advance stops waiting for the messages up to seq, and delivers the held ones that are then due. If owed is set, it reports the
+// missing ones as skipped.
+func (b *Broadcaster) advance(now time.Duration, s *stream, seq uint64, owed bool) {
+	if seq > s.done {
+		missing := seq - s.done
+		for _, held := range slices.Sorted(maps.Keys(s.held)) {
+			if held <= seq {
+				b.deliverHeld(now, s.held[held])
+				missing--
+			}
+		}
+		if owed && missing > 0 {
+			b.due = append(b.due, Message{From: s.sender, Skipped: missing})
+		}
+		s.done, s.changedAt = seq, now
+	}
+	for s.held[s.done+1] != nil {
+		b.deliverHeld(now, s.held[s.done+1])
+	}
+	if len(s.held) == 0 {
+		s.held = nil // a map never shrinks
+	}
+}
+
+func (b *Broadcaster) deliverHeld(now time.Duration, e *entry) {
+	delete(e.stream.held, e.seq)
+	b.retention.heldBytes -= e.size()
+	b.deliver(now, e)
+}
+
+// deliver passes the next message of a stream to the application, unless it is this node's own, and retains it.
+func (b *Broadcaster) deliver(now time.Duration, e *entry) {
+	s := e.stream
+	if s.asRumors != nil && steps(s.asRumors.last, e.seq) > 0 {
+		s.asRumors = nil
+	}
+	if !s.isOwn && s.asRumors == nil {
+		b.due = append(b.due, Message{From: s.sender, Text: bytes.Clone(e.text)})
+	}
+	e.keptAt, s.done, s.changedAt = now, e.seq, now
+	s.log = append(s.log, e)
+	b.retention.logged = append(b.retention.logged, e)
+	b.retention.loggedBytes += e.size()
+	b.announce(now, s)
+}
+
+// evict drops the oldest retained messages that exceed a limit.
+func (r *retention) evict(now time.Duration) {
+	for len(r.logged) > 0 && (r.loggedBytes > maxLogged || now-r.logged[0].keptAt >= retentionTime) {
+		e := r.logged[0]
+		r.logged, e.stream.log = dropFirst(r.logged), dropFirst(e.stream.log)
+		r.loggedBytes -= e.size()
+		if e.seq > e.stream.floor.seq {
+			e.stream.floor = floor{e.seq, e.sentAt, true}
+		}
+	}
+}
+
+// dropFirst removes the first entry of a queue, and frees the memory of a queue that becomes empty.
+func dropFirst(queue []*entry) []*entry {
+	queue[0] = nil
+	if len(queue) == 1 {
+		return nil
+	}
+	return queue[1:]
+}
+
+// forgetStreams drops the streams of processes that have ended.
+func (b *Broadcaster) forgetStreams(now time.Duration, view member.View) {
+	maps.DeleteFunc(b.streams, func(id uint64, s *stream) bool {
+		if now-max(s.heardAt, s.changedAt) < streamTTL || s == b.sender.stream {
+			return false
+		}
+		m := view.Get(s.sender)
+		return m.State == member.Unknown || m.State == member.Left || streamID(&m) != id // a failed member may be back
+	})
+}
