@@ -30,11 +30,8 @@ func (n *Node) AnnounceLease(name string, token int64) (end func(lost error)) {
 	}
 }
 
-// hidesLeaseHints is the feature of a member that hides announcements from its application. Older releases would show them as metadata,
-// so a node announces nothing while it lists a live member without this feature.
-const hidesLeaseHints node.Part = 1 << 6
-
-// featureCheckInterval is how often a holder checks that.
+// featureCheckInterval is how often a holder checks that every live member hides announcements from its application. Older releases would
+// show them as metadata, so a node announces nothing while it lists one.
 const featureCheckInterval = time.Second
 
 // maintainAnnouncements withdraws this node's announcements when an older member has joined, and restores them when the last one is
@@ -59,7 +56,10 @@ func (n *Node) maintainAnnouncements() {
 func (n *Node) publishLeases(names ...string) {
 	n.leases.publishing.Lock()
 	defer n.leases.publishing.Unlock()
-	lacking, isMixed := n.memberWithout(hidesLeaseHints)
+	lacking, isMixed := n.memberWithout(node.HidesLeaseHints)
+	if n.closed() != nil { // a closed node knows no member's features
+		return
+	}
 	if isMixed != n.leases.isMixed {
 		n.leases.isMixed = isMixed
 		names = append(names, n.leases.names()...)
@@ -76,6 +76,9 @@ func (n *Node) publishLeases(names ...string) {
 // memberWithout returns a live peer that has not announced a feature, if there is one.
 func (n *Node) memberWithout(feature node.Part) (name string, found bool) {
 	n.engine.Read(func(_ time.Duration, us *node.Node) {
+		if us.AllKnow(feature) {
+			return
+		}
 		for m := range n.cluster.list().All() {
 			if m.Name != n.name && !us.Knows(m.Name, feature) {
 				name, found = m.Name, true
@@ -108,7 +111,7 @@ type ownLeases struct {
 	first chan struct{} // signaled when the node acquires a lease and held none; capacity 1
 
 	publishing sync.Mutex // guards isMixed, and orders changes of the metadata; taken before the engine's lock and mu
-	isMixed    bool       // a member lacked hidesLeaseHints at the latest check
+	isMixed    bool       // a member lacked the feature HidesLeaseHints at the latest check
 
 	mu             sync.Mutex       // guards what follows
 	tokens         map[string]int64 // by lease

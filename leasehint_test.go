@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/report"
 )
 
 func TestLeaseHintsAreHiddenFromTheApplication(t *testing.T) {
@@ -92,13 +93,42 @@ func TestAnUnchangedLeaseHintCostsNoTraffic(t *testing.T) {
 
 func TestAClosedNodeKnowsNoHolder(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
-		c.nodes[0].AnnounceLease("job", 1)
+		end := c.nodes[0].AnnounceLease("job", 1)
 		time.Sleep(time.Second)
 		time.AfterFunc(time.Second, c.nodes[1].Kill)
 		hints := slices.Collect(c.nodes[1].WatchLease(context.Background(), "job"))
 		time.Sleep(time.Second)
 		if _, ok := c.nodes[1].LeaseHint("job"); ok || len(hints) != 1 || hints[0].Holder != "n0" {
 			t.Errorf("the watch had %v; a holder is still known: %v", hints, ok)
+		}
+		c.start(nil)
+		time.Sleep(time.Second)
+		c.nodes[0].Kill()
+		end(errors.New("the node is closed"))
+		if time.Sleep(time.Second); c.log.count("lease lost") != 1 || c.log.count("withholding") > 0 {
+			t.Errorf("want the loss of the lease, and nothing about older members, in\n%s", strings.Join(c.log.take(), ""))
+		}
+	})
+}
+
+func TestReportsListLeaseHolders(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		c.nodes[0].AnnounceLease("a", 1)
+		c.nodes[1].AnnounceLease("b", 2)
+		time.Sleep(time.Second)
+		both := []report.Lease{{Name: "a", Holder: "n0", Token: 1}, {Name: "b", Holder: "n1", Token: 2}}
+		for q, want := range map[report.Question][]report.Lease{
+			{}: both, {NoValues: true}: both, {Summary: true, NoValues: true}: both[1:], {Stranger: true}: nil,
+		} {
+			if a, err := c.nodes[0].Inspect(c.Context(), "n1", q); err != nil || !slices.Equal(a.Leases, want) {
+				t.Errorf("%+v: the leases are %v, %v; want %v", q, a.Leases, err, want)
+			}
+		}
+		for i := range 1000 {
+			c.nodes[0].AnnounceLease(fmt.Sprint("lock-", i), 3)
+		}
+		if a := c.nodes[0].Report(); len(a.Leases) != 1000 || !a.Truncated {
+			t.Errorf("the report has %d of 1,002 leases; truncated: %v", len(a.Leases), a.Truncated)
 		}
 	})
 }

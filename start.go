@@ -93,7 +93,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.likely = likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
-		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | hidesLeaseHints, Protocol: protocol,
+		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints, Protocol: protocol,
 		Store:         store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
 	})
