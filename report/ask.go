@@ -76,16 +76,22 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 	for done := 0; done < len(all); {
 		fresh := all[done:]
 		done = len(all)
-		var found []Member
+		var live, down []Member
 		for _, a := range fresh {
 			for _, m := range a.Members {
-				if !known[m.Name] && m.State != Left {
-					known[m.Name] = true
-					found = append(found, m)
+				switch {
+				case known[m.Name] || m.State == Left:
+					continue
+				case m.State == Alive:
+					live = append(live, m)
+				default:
+					down = append(down, m)
 				}
+				known[m.Name] = true
 			}
 		}
-		all = append(all, askEach(ctx, from, found, &first.Answer)...)
+		// Members that are probably down come last, so that their timeouts do not use up the time for the others.
+		all = append(all, askEach(ctx, from, append(live, down...), &first.Answer)...)
 	}
 	if errors.Is(ctx.Err(), context.Canceled) { // the others did not get the time to answer
 		return nil, ctx.Err()

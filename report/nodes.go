@@ -57,7 +57,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 		d.do = "check the process state (T in ps means stopped), and its CPU and memory use"
 	case paths[Nothing] > 0 && heard > 0:
 		d = inboundBlocked()
-	case paths[Nothing] > 0 && paths[Good] == 0:
+	case paths[Good] == 0 && (paths[Nothing] > 0 || failed > 0 && errors.Is(r.Err, ErrNoHost)):
 		d.kind, d.detail = "host unreachable", "No response over UDP or TCP"
 		d.do = "check that the host is up, then check its network and firewall"
 	default:

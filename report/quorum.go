@@ -114,7 +114,7 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n")}
 		if byKey[k] == nil {
 			g := &group{quorum: r.Majority, side: k.side, voters: r.Voters, rival: r.ConflictingVoters}
-			g.present, g.missing = r.countVoters()
+			g.present, g.missing = r.CountVoters()
 			byKey[k], groups = g, append(groups, g)
 		}
 		byKey[k].names = add(byKey[k].names, r.Name)
@@ -122,9 +122,9 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 	return groups
 }
 
-// countVoters divides the voters into those that count for this node and those that do not. Older nodes send no MissingVoters, so the
+// CountVoters divides the voters into those that count for this node and those that do not. Older nodes send no MissingVoters, so the
 // member list is consulted as well.
-func (a *Answer) countVoters() (present, missing []string) {
+func (a *Answer) CountVoters() (present, missing []string) {
 	for _, name := range a.Voters {
 		m, listed := a.Sees(name)
 		_, reported := slices.BinarySearch(a.MissingVoters, name)
