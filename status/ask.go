@@ -9,31 +9,35 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-// An asker asks all members, once for all pages that are open.
+// An asker queries all members, and shares each round among all open pages.
 type asker struct {
 	from  report.Source
-	last  atomic.Pointer[view] // nil: nobody has asked yet
-	turn  chan struct{}        // has room for whoever asks all members, and guards what follows
-	tried time.Time            // when they have last tried out their ways to each other
+	last  atomic.Pointer[view] // nil before the first round
+	turn  chan struct{}        // held during a round; guards tried
+	tried time.Time            // when the members last tested their paths
 }
 
 const (
-	// Pages ask again after so long. A large cluster is asked less often.
+	// The time between two rounds, which grows with the cluster.
 	pause          = time.Second
 	pausePerMember = 20 * time.Millisecond
 
-	// Members that hang, or whose hosts are down, do not hold the page up for longer. The first look is a short one.
+	// The timeout of a round, so that unresponsive members do not block the page. The first round is short.
 	firstPatience   = time.Second
 	patience        = 2500 * time.Millisecond
-	patiencePerMute = 100 * time.Millisecond // for each member that did not answer last time
+	patiencePerMute = 100 * time.Millisecond // for each member that did not respond in the last round
 
-	tryEvery   = 15 * time.Second
-	mostTrying = 32               // members: in larger clusters, trying out all ways takes too long for a page
-	old        = 30 * time.Second // a view that is older says nothing about now
-	mostOthers = 3                // that are asked who is there, if the first one does not answer any more
+	// AskAll waits seconds for each failed member, a dozen at a time. With more of them, as in a partition, that is too slow for a page.
+	manyFailed         = 12
+	patienceWithFailed = 500 * time.Millisecond
+
+	tryEvery   = 15 * time.Second // between two path tests
+	mostTrying = 32               // members: in larger clusters, path tests take too long for a page
+	old        = 30 * time.Second // an older view confirms no finding
+	mostOthers = 3                // fallback nodes, in case the source stops responding
 )
 
-// ask returns what all members say, or have said a moment ago.
+// ask runs a round of queries, unless the last one is recent.
 func (a *asker) ask(ctx context.Context) (*view, error) {
 	select {
 	case a.turn <- struct{}{}:
@@ -55,11 +59,11 @@ func (a *asker) ask(ctx context.Context) (*view, error) {
 		}
 	}
 	var all *report.Cluster
-	var from via
+	var from *via
 	var err error
 	for _, address := range addresses {
 		limited, cancel := context.WithTimeout(ctx, long)
-		from = via{a.from, address, try}
+		from = &via{Source: a.from, first: address, try: try}
 		all, err = report.AskAll(limited, from)
 		if cancel(); err == nil || ctx.Err() != nil {
 			break
@@ -85,15 +89,49 @@ func (a *asker) latest(ctx context.Context) (*view, error) {
 	return a.ask(ctx)
 }
 
-// A via asks another node first, and may keep members from trying out their ways.
+// A via is the source for one round of queries. It can start at another node, skip the path tests, and bound the time that many failed
+// members take.
 type via struct {
 	report.Source
-	first string
+	first string // the address of the node to query first; empty for the source's own choice
 	try   bool
+
+	// If more than manyFailed members have failed, these have their names, with the error that stands in for a forwarded query, and
+	// their addresses. The first answer sets them, before any other query is sent.
+	failed map[string]error
+	down   map[string]bool
 }
 
 // Inspect is part of [report.Source].
-func (v via) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+func (v *via) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	if err := v.failed[q.Of]; err != nil {
+		return report.Answer{}, err // AskAll then queries the member directly, which reveals a partition
+	}
+	if v.down[address] {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, patienceWithFailed)
+		defer cancel()
+	}
 	q.Try, q.Referred = q.Try && v.try, q.Referred || v.first != ""
-	return v.Source.Inspect(ctx, cmp.Or(address, v.first), q)
+	answer, err := v.Source.Inspect(ctx, cmp.Or(address, v.first), q)
+	if address == "" && q.Of == "" {
+		v.noteFailed(answer.Members)
+	}
+	return answer, err
+}
+
+func (v *via) noteFailed(members []report.Member) {
+	failed, down := map[string]error{}, map[string]bool{}
+	for _, m := range members {
+		if m.State != report.Failed || m.Name == "" {
+			continue
+		}
+		failed[m.Name], down[m.Addr.String()] = report.ErrNoHost, true
+		if m.Why != nil && m.Why.Refused {
+			failed[m.Name] = report.ErrEnded
+		}
+	}
+	if len(failed) > manyFailed {
+		v.failed, v.down = failed, down
+	}
 }

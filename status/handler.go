@@ -22,7 +22,7 @@ import (
 //go:embed page
 var page embed.FS
 
-// A handler answers browsers, and whoever asks whether the node is healthy.
+// A handler serves the dashboard and the health probes.
 type handler struct {
 	hosts  []string
 	all    asker
@@ -56,7 +56,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(name, value)
 	}
 	name := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
-	switch name { // health answers tell nothing, and load balancers ask for them under any name
+	switch name { // probes reveal nothing, and load balancers send them with any Host
 	case "live":
 		h.live(w, r)
 		return
@@ -96,8 +96,8 @@ var headers = map[string]string{
 	"Cache-Control":                "no-cache",
 }
 
-// knows reports whether a browser may use a host to get here. The owner of any other name could let it lead to this server, and
-// then his site could read the page (DNS rebinding).
+// knows reports whether a Host header is allowed. The owner of any other name could point it at this server, and then read the
+// dashboard from their own site (DNS rebinding).
 func (h *handler) knows(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -108,7 +108,7 @@ func (h *handler) knows(host string) bool {
 		slices.ContainsFunc(h.hosts, func(known string) bool { return strings.EqualFold(host, known) })
 }
 
-// A member is what the page says about a chosen one.
+// A member holds the details of the selected member.
 type member struct {
 	Story  []string       `json:"story"`
 	Values map[string]any `json:"values"`
@@ -121,7 +121,7 @@ func (h *handler) member(ctx context.Context, name string) (m member, err error)
 	}
 	m.Story, m.Values = seen.all.Why(name), map[string]any{}
 	if i := slices.IndexFunc(seen.all.Nodes, func(r report.Reply) bool { return r.Name == name && r.Err == nil }); i >= 0 {
-		answer, _ := seen.from.Inspect(ctx, "", report.Question{Summary: true, Of: name}) // if it does not answer, the next story says so
+		answer, _ := seen.from.Inspect(ctx, "", report.Question{Summary: true, Of: name}) // a failure shows in the next round
 		self, _ := answer.Sees(name)
 		maps.Copy(m.Values, self.Values)
 	}
@@ -136,7 +136,7 @@ func (h *handler) live(w http.ResponseWriter, r *http.Request) {
 func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 	a, err := h.all.from.Inspect(r.Context(), "", report.Question{Summary: true, NoValues: true})
 	if err == nil && a.Joined {
-		h.joined.Store(true) // who is alone later has still joined
+		h.joined.Store(true) // a node that is isolated later has still joined
 	}
 	self, _ := a.Sees(a.Name)
 	switch {

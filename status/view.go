@@ -11,34 +11,41 @@ import (
 
 // A view is a cluster as the page shows it.
 type view struct {
-	Pause    int64     `json:"pause"`    // ask again after so many milliseconds
+	verdict
+	Source    string         `json:"source"`    // the node that was queried first
+	Responded int            `json:"responded"` // how many nodes did
+	Voters    *tally         `json:"voters"`    // null without voters
+	Members   []row          `json:"members"`   // sorted by name
+	Leases    []report.Lease `json:"leases"`
+
+	Pause    int64     `json:"pause"`    // milliseconds until the next request
 	Cluster  string    `json:"cluster"`  // its Config.Cluster
 	Quorum   string    `json:"quorum"`   // see report.Cluster.Quorum; empty without voters
 	Names    []string  `json:"names"`    // all members
 	Nodes    []node    `json:"nodes"`    // those that are drawn
-	Broken   []way     `json:"broken"`   // where something does not get through
-	Findings []finding `json:"findings"` // what is wrong, the worst first; null: it takes a second look
+	Broken   []way     `json:"broken"`   // paths that failed their test
+	Findings []finding `json:"findings"` // the most severe first; null after the first round
 	Events   []event   `json:"events"`   // the latest first
 	Zone     string    `json:"zone"`     // of all times
 
-	from report.Source // that knows the others
+	from report.Source // the source of this round
 	all  *report.Cluster
 	at   time.Time
-	mute int // how many have not answered
+	mute int // how many members did not respond
 }
 
-// A node is one for package drawing.
+// A node is a member as package drawing takes it.
 type node struct {
 	Name  string            `json:"name"`
 	Runs  bool              `json:"runs"`
 	Note  string            `json:"note"`
-	Holds map[string]string `json:"holds"` // whom it does not hold alive; null: it does not tell
+	Holds map[string]string `json:"holds"` // the members that it does not see as alive; null if it did not respond
 
 	answers bool
-	trouble int // how many do not hold it alive, or the other way round
+	trouble int // how many cells of its row and column in the matrix are not alive
 }
 
-// A way leads from one node to another one.
+// A way is the network path from one node to another.
 type way struct {
 	From string `json:"from"`
 	To   string `json:"to"`
@@ -53,19 +60,20 @@ type finding struct {
 }
 
 type event struct {
-	Time string `json:"time"` // in the zone of this host, as in its log and in the stories of members
+	Time string `json:"time"` // in the zone of this host, as in its log and in the details of a member
 	Text string `json:"text"`
 	Of   string `json:"of"`
 }
 
 const (
-	mostDrawn  = 200       // nodes; of more, those with trouble are drawn
-	mostBroken = 100       // ways: more would hide the nodes
-	mostEvents = 100       // the latest
+	mostDrawn  = 200 // nodes; of more, those with trouble are drawn
+	mostBroken = 100 // paths: more would hide the nodes
+	mostEvents = 100 // the latest
+	mostLeases = 1000
 	longGone   = time.Hour // members that have failed earlier are not shown
 )
 
-// look makes a view of what all say now. before is the last one; nil: nobody has asked them lately.
+// look builds the view from a round of queries. before is the previous view, or nil if there is no recent one.
 func look(all *report.Cluster, before *view) *view {
 	now := time.Now()
 	v := &view{
@@ -73,13 +81,21 @@ func look(all *report.Cluster, before *view) *view {
 		Quorum: all.Quorum(), Events: []event{}, Broken: []way{}, all: all, at: now,
 	}
 	v.draw()
+	latest := all.Findings(nil)
+	// Lost quorum and a partition are what nodes report about themselves, so they need no second round.
+	confirmed := slices.DeleteFunc(slices.Clone(latest), func(f report.Finding) bool {
+		return f.Kind != report.QuorumLost && f.Kind != report.Partition
+	})
 	if before != nil {
 		v.Pause += int64(len(all.Nodes)) * pausePerMember.Milliseconds()
-		v.Findings = []finding{}
-		for _, f := range all.Findings(before.all) {
+		v.Findings, confirmed = []finding{}, all.Findings(before.all)
+		for _, f := range confirmed {
 			v.Findings = append(v.Findings, finding{f.String(), f.Do, f.Members[0], f.Kind, f.Note})
 		}
 	}
+	v.Source, v.Responded = all.Nodes[0].Name, len(all.Nodes)-v.mute
+	v.Voters, v.Members, v.Leases = countVoters(all), memberRows(all, v.Names, confirmed), leaseHolders(all)
+	v.verdict = v.judge(latest, confirmed)
 	history := all.History("")
 	for _, m := range slices.Backward(history[max(0, len(history)-mostEvents):]) {
 		v.Events = append(v.Events, event{report.Clock(m.Time), m.String(), m.Member})
@@ -87,7 +103,7 @@ func look(all *report.Cluster, before *view) *view {
 	return v
 }
 
-// draw finds out who believes what of whom.
+// draw builds the matrix: how each node sees each member.
 func (v *view) draw() {
 	nodes, current := map[string]*node{}, currentMembers(v.all)
 	for i := range v.all.Nodes {
@@ -138,7 +154,7 @@ func (v *view) draw() {
 	}
 }
 
-// others returns the addresses of some who have answered.
+// others returns the addresses of some nodes that responded.
 func (v *view) others() (addresses []string) {
 	for _, r := range v.all.Nodes[1:] {
 		if r.Err == nil && len(addresses) < mostOthers {
@@ -161,7 +177,7 @@ func currentMembers(all *report.Cluster) map[string]bool {
 	return current
 }
 
-// note says in a word or two why a node tells nothing, or that it is not well.
+// note says in a word or two why a node did not respond, or that its health check fails.
 func note(r *report.Reply) string {
 	self, _ := r.Sees(r.Name)
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/nekton-go/nekton/status"
 )
 
-const pageHelp = `Serves a live dashboard of a running cluster: each node's view of the others, findings, and recent events.
+const pageHelp = `Serves a live dashboard of a running cluster: quorum, lease holders, findings, members and recent events.
 
   nekton page 10.0.0.7:7946
 

@@ -1,9 +1,9 @@
 import {shorten} from './names.js'
 import {states, tells, colour, sharp} from './states.js'
 
-// Beliefs is a table of who (row) believes what of whom (column), on a canvas as wide as its parent.
+// Beliefs is the membership matrix: each node's view (row) of each member (column), on a canvas as wide as its parent.
 //
-//   onPick(by, of)    somebody has chosen a cell
+//   onPick(by, of)    the user has selected a cell
 export class Beliefs {
   constructor(canvas, {onPick}) {
     this.canvas = canvas

@@ -1,6 +1,6 @@
-// Happened is a list of what has happened, the latest first. Each entry is a button, so that one can ask about it.
+// Happened is a list of events, the latest first. Each entry is a button.
 //
-//   onPick(entry)     somebody has chosen an entry
+//   onPick(entry)     the user has selected an entry
 export class Happened {
   constructor(list, {onPick, most = 80}) {
     this.list = list

@@ -1,6 +1,6 @@
 import {states, believed} from './states.js'
 
-// A Node is a button on the ring. The band around its name says what the others believe of it.
+// A Node is a button on the ring. The band around its name shows how its peers see it.
 export class Node {
   constructor(element, name, onPick) {
     this.button = element.appendChild(document.createElement('button'))
@@ -41,7 +41,7 @@ export class Node {
 
 const doubts = ['suspect', 'dead', 'left']
 
-// band has a part for each state, as large as the share of those who believe it.
+// band has a part for each state, as large as the share of peers that report it.
 function band(count, others) {
   let from = 0
   const parts = Object.keys(count).filter(state => count[state]).map(state => {

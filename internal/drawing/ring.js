@@ -2,10 +2,10 @@ import {Node} from './node.js'
 import {Moving} from './moving.js'
 import {shorten} from './names.js'
 
-// A Ring shows the nodes of a cluster as buttons, and what is on its way between them.
+// A Ring shows the nodes of a cluster as buttons, and the messages in flight between them.
 //
-//   onPick(name)      somebody has chosen a node
-//   onPickMoving(m)   or something on its way
+//   onPick(name)      the user has selected a node
+//   onPickMoving(m)   or a message
 export class Ring {
   constructor(element, {onPick, onPickMoving = () => {}}) {
     this.element = element

@@ -1,4 +1,4 @@
-// The states in which a node holds another one. Each has a mark, so that nobody has to tell colours apart.
+// The states in which a node sees a member. Each has a mark, so that none depends on colour alone.
 export const states = {
   alive: {mark: '●', word: 'alive'},
   suspect: {mark: '◐', word: 'suspect'},
@@ -7,10 +7,10 @@ export const states = {
   unknown: {mark: '·', word: 'unknown'},
 }
 
-// tells reports whether it is known what a node believes.
+// tells reports whether a node's view is available.
 export const tells = node => node.runs && !!node.holds
 
-// believed counts in which states the others hold a node.
+// believed counts in which states its peers see a member.
 export function believed(cluster, name) {
   const count = {alive: 0, suspect: 0, dead: 0, left: 0, unknown: 0}
   let others = 0

@@ -1,0 +1,76 @@
+// The top of the page: the verdict, quorum, lease holders and findings. The server makes the judgments; see health.go.
+
+import {$, plural, setText, setProse, fill, make} from './text.js'
+
+const marks = {healthy: '✓', warning: '!', problem: '✕', checking: '…', unknown: '?'}
+
+// showVerdict sets the banner, the tone of the page and the title of its tab.
+export function showVerdict(health, headline, counts, news = '') {
+  document.body.dataset.health = health
+  setText($('#headline'), headline)
+  setText($('#counts'), counts)
+  setText($('#news'), news)
+  document.title = `${marks[health]} ${headline} · ${$('#cluster').dataset.name || 'nekton'}`
+}
+
+export function showOverview(view, onPick) {
+  $('#cluster').dataset.name = view.cluster
+  setText($('#cluster'), view.cluster ? `cluster ${view.cluster}` : 'unnamed cluster')
+  setText($('#source'), `Queried through ${view.source} · ${view.responded} of ${view.names.length} responded`)
+  document.body.classList.toggle('unconfirmed', !view.findings)
+  showVerdict(view.health, view.headline, countStates(view), view.remark)
+  showQuorum(view)
+  showLeases(view.leases, onPick)
+  showFindings(view, onPick)
+}
+
+// countStates returns "5 members, 1 suspect, 1 failed". Voters that have left or never joined are not members.
+function countStates({members}) {
+  const current = members.filter(m => m.state !== 'left' && m.state !== 'absent'), count = {}
+  for (const {state, unreachable} of current) {
+    const word = unreachable ? 'unreachable' : state
+    count[word] = (count[word] ?? 0) + 1
+  }
+  const troubles = ['suspect', 'partitioned', 'unreachable', 'failed'].filter(word => count[word]).map(word => `${count[word]} ${word}`)
+  return [plural(current.length, 'member'), ...troubles].join(', ')
+}
+
+function showQuorum({voters, responded}) {
+  $('#quorum').classList.toggle('lost', voters?.nodes === 0)
+  if (!voters) {
+    setText($('#quorum .figure'), 'No voters')
+    setText($('#quorum .detail'), 'Set Config.Voters to use quorum and leases.')
+    return
+  }
+  const {total, available, needed, nodes} = voters, spare = available - needed
+  const margin = spare > 0 ? `Tolerates ${plural(spare, 'more voter failure')}.` : 'One more voter failure loses quorum.'
+  const without = nodes < responded ? ` No quorum on ${responded - nodes} of ${responded} nodes.` : ''
+  setText($('#quorum .figure'), `${nodes ? '' : 'Lost: '}${available} of ${plural(total, 'voter')} available`)
+  setText($('#quorum .detail'), `${needed} needed. ${nodes ? margin + without : 'No node that responded can hold a lease.'}`)
+}
+
+function showLeases(leases, onPick) {
+  $('#no-leases').hidden = leases.length > 0
+  fill($('#leases tbody'), leases, () => make('tr', '', make('td'), make('td', '', make('button')), make('td')), (row, lease) => {
+    const [name, {firstChild: holder}, token] = row.children
+    setText(name, lease.name)
+    setText(holder, lease.holder)
+    holder.onclick = () => onPick(lease.holder)
+    setText(token, `token ${JSON.stringify(lease.token)}`)
+  })
+}
+
+function showFindings({findings, health}, onPick) {
+  const summary = !findings || health === 'checking' ? 'Waiting for the next round of queries …' :
+    health === 'healthy' ? 'No problems: all members agree and reach each other.' : ''
+  const all = [...summary ? [{text: summary}] : [], ...findings ?? []]
+  if (!all.length) all.push({text: 'None. See the member table.'})
+  fill($('#wrong'), all, () => make('li', '', make('button'), make('p')), (item, {text, do: remedy, of, note}) => {
+    const [button, advice] = item.children
+    item.className = note ? 'note' : of ? '' : 'none'
+    setProse(button, text)
+    button.disabled = !of
+    button.onclick = () => onPick(of)
+    setProse(advice, remedy ? `→ ${remedy}` : '')
+  })
+}
