@@ -26,20 +26,16 @@ const ttl = 3 * time.Second
 
 // schedule runs the job while this member holds the lease, and campaigns again whenever it loses the lease, until ctx ends.
 func schedule(ctx context.Context, leases *lease.Leases, job func(token int64)) error {
-	err := lease.ErrLost
-	for errors.Is(err, lease.ErrLost) { // after a network partition, for example
-		err = leases.Hold(ctx, "jobs", ttl, func(ctx context.Context, token int64) error {
-			for every := time.Tick(time.Second); ; {
-				select {
-				case <-every:
-					job(token)
-				case <-ctx.Done():
-					return ctx.Err()
-				}
+	return leases.Campaign(ctx, "jobs", ttl, func(ctx context.Context, token int64) error {
+		for every := time.Tick(time.Second); ; {
+			select {
+			case <-every:
+				job(token)
+			case <-ctx.Done():
+				return ctx.Err()
 			}
-		})
-	}
-	return err
+		}
+	})
 }
 
 func main() {
