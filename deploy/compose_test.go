@@ -117,6 +117,8 @@ func (c *cluster) inject(f fault) {
 		<-time.After(time.Until(began.Add(f.lasts)))
 	} else {
 		detection = f.state + " after " + c.awaitEvent(f.name, began, victim+" "+f.state, f.limit, observers)
+		followers := slices.DeleteFunc(slices.Clone(schedulers), func(name string) bool { return name == leader })
+		c.awaitEvent(f.name, began, "member "+f.state+" member="+leader+" .*", f.limit, followers) // the library's log
 	}
 	undone := began // docker restart undoes itself
 	if f.undo != "" {
