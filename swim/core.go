@@ -14,8 +14,9 @@ import (
 // A Core is one member of a group. It connects SWIM's two components (§3): the failure detector's results change the membership list,
 // and the dissemination component spreads the changes.
 //
-//	Tick, Receive ──▶ probes ── verdict ──▶ suspect ──▶ members ── change ──▶ disseminate ──▶ updates ──▶ piggyback
-//	      Receive ── update ──────────────────────────▶
+//	a probe fails ──▶ suspect ───────┐
+//	an update arrives ───────────────┼──▶ members ── change ──▶ disseminate ──▶ updates ──▶ piggyback
+//	a suspicion times out ───────────┘
 type Core struct {
 	cfg     Config
 	members *member.Table
@@ -29,8 +30,8 @@ type Core struct {
 
 	dialect   *dialect.Dialect   // nil on nekton's wire protocol (memberlist.go)
 	selection *dialect.Selection // nil: all members get gossip (memberlist.go)
-	rounds    *gossip.Rounds
-	repairs   *repair.Repairer
+	rounds    *gossip.Rounds     // the schedule of dedicated gossip (rounds.go)
+	repairs   *repair.Repairer   // the schedule of push-pulls (repair.go)
 	foreign   foreign
 	isolation isolation
 	leave     leave

@@ -3,7 +3,7 @@
 //
 // # Reading order
 //
-// These files are the papers. They branch on no extension's state, and call each extension at most once per function.
+// These files are the papers. They do not touch an extension's state, and call each extension at most once per function.
 //
 //	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
 //	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks
@@ -23,9 +23,9 @@
 //
 // # Extensions
 //
-// [Config.Rules] selects [PlainSWIM], [Lifeguard] or [Nekton]. Each extension has one file, with its state in one struct and its benefit
-// in the first comment. Where it spans packages, the file has the same name in each. A field comment that ends in such a name marks the
-// extension that owns the field. Only nekton's rules run these:
+// [Config.Rules] selects [PlainSWIM], [Lifeguard] or [Nekton]. Each extension has one file, which declares its state and says in the
+// first comment what it is for. Where it spans packages, the file has the same name in each. A field comment that ends in such a name
+// marks the extension that owns the field. Only nekton's rules run these:
 //
 //	schedule.go      all members share one probe schedule, so each is probed once per period
 //	retry.go         an overdue ping is repeated, also over TCP, before relays are asked
@@ -45,7 +45,7 @@
 //	life.go          instance IDs tell a restart from a refutation
 //	leave.go         a leave is acknowledged
 //	rounds.go        dedicated gossip packets, unless GossipInterval is zero; early and along a graph only under nekton's rules
-//	together.go      all packets of a round carry the same application broadcasts
+//	together.go      all packets of a round carry the same gossiped broadcasts
 //	fingerprint.go   a hash of the list is piggybacked on pings and acks
 //	repair.go        lists that differ are reconciled by a push-pull (rows.go); under the papers' rules only after PushPullInterval
 //	churn.go         continuous metadata changes do not cause continuous push-pulls

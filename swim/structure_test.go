@@ -16,6 +16,9 @@ import (
 	"testing"
 )
 
+// fillCaches are the functions that write only to a cache, and so count as pure.
+var fillCaches = []string{"latestArrivalAt", "expectedConfirmations"}
+
 const module = "github.com/nekton-go/nekton/"
 
 // source is the type-checked code of swim and its subpackages, with the roles that doc.go gives to its files.
@@ -145,7 +148,7 @@ func (s *source) writes(code ast.Node, seen map[types.Object]bool) (found bool) 
 			found = found || s.isShared(n.X)
 		case *ast.CallExpr:
 			callee := s.object(n.Fun)
-			if callee == nil || seen[callee] || callee.Name() == "isTakenOver" || callee.Name() == "expectedConfirmations" { // they fill caches
+			if callee == nil || seen[callee] || slices.Contains(fillCaches, callee.Name()) {
 				break
 			}
 			seen[callee] = true

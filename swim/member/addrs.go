@@ -117,13 +117,14 @@ func (t *Table) locate(m *Member, c Claim, trust Trust) Claim {
 }
 
 // Found records that a live member has responded at another address, which is used from now on.
-func (t *Table) Found(c Claim) (change Change) {
+func (t *Table) Found(c Claim) Change {
 	m := t.members[c.Name]
 	if m == nil || m == t.self || !m.State.Live() || m.Stamp.Life != c.Stamp.Life || m.Addr == c.Addr {
 		return Change{}
 	}
 	former := m.Claim
-	m.Claim, t.crashes.takeovers = m.At(c.Addr), nil
+	m.Claim = m.At(c.Addr)
+	clear(t.newcomers.byAddr)
 	t.forgetSource(m)
 	return Change{Member: *m, Was: m.State, Former: former}
 }

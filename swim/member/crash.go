@@ -2,15 +2,11 @@ package member
 
 import (
 	"math/bits"
-	"net/netip"
 	"slices"
 	"time"
 )
 
 // Extension: crash detection, which swim/crash.go explains. This part shortens the suspicion of a crashed process from seconds to 0.1 s.
-type crashes struct {
-	takeovers map[netip.AddrPort]time.Duration // a cache: when an alive member was last added at each address
-}
 
 const (
 	// crashTimeoutDivisor gives the part of a period that a seemingly crashed suspect has to refute. A running process has seen its
@@ -42,28 +38,7 @@ func (t *Table) hasCrashed(m *Member) bool {
 
 // isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
 func (t *Table) isTakenOver(m *Member) bool {
-	if !t.cfg.BelieveRefusals || t.newcomers.latest <= m.Heard {
-		return false
-	}
-	joined, cached := t.crashes.takeovers[m.Addr]
-	if !cached {
-		for _, o := range t.ring {
-			if o.Addr == m.Addr && o.State == Alive {
-				joined = max(joined, o.Came)
-			}
-		}
-		if t.crashes.takeovers == nil {
-			t.crashes.takeovers = map[netip.AddrPort]time.Duration{}
-		}
-		t.crashes.takeovers[m.Addr] = joined
-	}
-	return joined > m.Heard
-}
-
-func (t *Table) forgetTakeovers(m, was *Member) {
-	if m.State == Alive || was.State == Alive {
-		t.crashes.takeovers = nil
-	}
+	return t.cfg.BelieveRefusals && t.newcomers.latest > m.Heard && t.latestArrivalAt(m.Addr) > m.Heard
 }
 
 // nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption only this node's

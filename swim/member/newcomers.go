@@ -1,6 +1,7 @@
 package member
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 )
@@ -8,13 +9,15 @@ import (
 // Extension: newcomers. A member that joins after another has failed never lists the failed one, so it neither probes it nor confirms
 // its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
-	latest   time.Duration   // when a member was last added
-	earliest []time.Duration // a cache: when the first K of the alive members were added; nil: not computed
+	latest   time.Duration                    // when a member was last added
+	earliest []time.Duration                  // a cache: when the first K of the alive members were added; nil: not computed
+	byAddr   map[netip.AddrPort]time.Duration // a cache of latestArrivalAt
 }
 
 func (t *Table) noteArrival(now time.Duration, m, was *Member) {
 	if m.State == Alive || was.State == Alive {
 		t.newcomers.earliest = nil
+		clear(t.newcomers.byAddr)
 	}
 	if m.State.Live() && (!was.State.Live() || m.Stamp.Life != was.Stamp.Life) {
 		m.Came, m.Heard = now, now
@@ -51,6 +54,20 @@ func (t *Table) expectedConfirmations(m *Member, k int) int {
 	}
 	k, _ = slices.BinarySearch(n.earliest, m.Heard)
 	return k
+}
+
+// latestArrivalAt returns when an alive member was last added at an address, or zero.
+func (t *Table) latestArrivalAt(addr netip.AddrPort) time.Duration {
+	latest, cached := t.newcomers.byAddr[addr]
+	if !cached {
+		for _, m := range t.ring {
+			if m.Addr == addr && m.State == Alive {
+				latest = max(latest, m.Came)
+			}
+		}
+		t.newcomers.byAddr[addr] = latest
+	}
+	return latest
 }
 
 // Before returns a view of the ring without the members that were added after a time. It shows only the ring.

@@ -42,7 +42,6 @@ type Table struct {
 	tombstones []*Member // dead and left members, oldest first; they keep old updates from adding a member again
 
 	addrs       addrs
-	crashes     crashes
 	fingerprint fingerprint
 	history     history
 	lives       lives
@@ -53,6 +52,7 @@ type Table struct {
 func New(cfg Config, self Claim) *Table {
 	t := &Table{cfg: cfg, members: map[string]*Member{}, lives: lives{self.Stamp.Boot}}
 	t.addrs.other, t.history.deaths = map[string]otherAddrs{}, map[string]Suspicion{}
+	t.newcomers.byAddr = map[netip.AddrPort]time.Duration{}
 	t.self = t.entry(self.Name)
 	self.State, self.Stamp.Incarnation = Alive, max(1, self.Stamp.Incarnation)
 	t.setState(0, t.self, self)
@@ -80,7 +80,6 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 	t.relist(m, was.State)
 
 	t.noteArrival(now, m, &was)
-	t.forgetTakeovers(m, &was)
 	t.recordHistory(m, &was)
 	t.rehashEntry(m, &was)
 	t.forgetSource(m)
