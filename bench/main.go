@@ -27,7 +27,7 @@ type sizes struct {
 	crowds  int           // that start at once on loopback
 	pauses  int           // of each length, and trials with REJECT
 	large   int           // members of the large cluster under load
-	load    time.Duration // of sustained load, in virtual time; the heaviest loads last a sixth of it
+	load    time.Duration // of sustained load, in virtual time; heavy loads last a fraction of it
 	calls   int           // that are timed one by one
 }
 
@@ -48,7 +48,7 @@ func groups(size sizes) []group {
 		{"idle", idle, (*bench).idleRows},
 		{"cost", idle, (*bench).costRows},
 		{"values", load, func(b *bench) { b.valueRows(size.members, size.load, true) }},
-		{"large", load, func(b *bench) { b.valueRows(size.large, size.load/6, false) }},
+		{"large", load, func(b *bench) { b.valueRows(size.large, size.load/10, false) }},
 		{"keys", load, (*bench).keyRows},
 		{"broadcast", load, (*bench).broadcastRows},
 		{"ask", load, (*bench).askRows},
@@ -97,7 +97,7 @@ func (b *bench) run(quick bool, selected []string) {
 	if quick {
 		benchtime = "1x"
 		b.size = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1,
-			large: 12, load: 6 * time.Second, calls: 100}
+			large: 12, load: 10 * time.Second, calls: 100}
 	}
 	b.check(flag.Set("test.benchtime", benchtime))
 	header := ""

@@ -61,10 +61,10 @@ func (f *freshness) isComplete() bool {
 // changeValues lets each member change a value once a second, at a random phase. It measures for span after a warm-up, and keeps up
 // the load until those changes have arrived everywhere. The usage is per node and second.
 func changeValues(t *testing.T, start kind, members int, span time.Duration) (delays []float64, u usage) {
-	const warmUp = 2 * time.Second
+	const warmUp = time.Second
 	c := newCluster(t, start, members)
 	defer c.stop()
-	time.Sleep(30 * time.Second)
+	time.Sleep(20 * time.Second) // until the joins have been gossiped
 	f := &freshness{published: map[string][]time.Time{}, from: time.Now().Add(warmUp), to: time.Now().Add(warmUp + span)}
 	var writers sync.WaitGroup
 	done := make(chan struct{})
