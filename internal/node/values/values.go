@@ -128,6 +128,8 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	if merged.News {
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
 		r.out.Churn = r.out.Churn || forward && !isFirst
+	} else if err == nil {
+		r.queue.Heard(m.Name) // a duplicate: the sender spreads it too
 	}
 }
 

@@ -173,3 +173,21 @@ func TestAnArrivalWaitsForItsMetadataAfterAStall(t *testing.T) {
 		t.Errorf("%v arrive at once, and %v after %v", arrived, later, next-resumed)
 	}
 }
+
+// Duplicates count toward the retransmit limit, once a change has been sent to each target of a round.
+func TestDuplicatesEndTheGossipOfAChange(t *testing.T) {
+	for duplicates, want := range map[int]int{0: 6, 2: 4, 9: 3} {
+		a, b := newPeer(t, "a", 10), newPeer(t, "b", 10)
+		a.list(0, "b")
+		for range 1 + duplicates {
+			a.Receive(0, a.view, "b", b.ownDelta())
+		}
+		sent := 0
+		for ; a.queue.Has("b"); sent++ {
+			a.Piggyback(a.view, &swim.Packet{Room: 1400}, nil)
+		}
+		if sent != want {
+			t.Errorf("after %d duplicates, a change is sent %d times, want %d", duplicates, sent, want)
+		}
+	}
+}
