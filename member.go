@@ -131,6 +131,3 @@ func name(i int, names ...string) string {
 	}
 	return names[i-1]
 }
-
-// decode is [codec.DecodeAny].
-func decode(b []byte, _ string) (any, error) { return codec.DecodeAny(b) }
