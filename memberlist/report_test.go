@@ -51,10 +51,10 @@ func (o *operator) Inspect(ctx context.Context, address string, q report.Questio
 }
 
 // securedCluster starts nodes with a key and a label, and one delegate for the messages of all.
-func (l *lan) securedCluster(size int) (nodes []*Memberlist, delegate *program) {
+func (l *lan) securedCluster(size int, prefix string) (nodes []*Memberlist, delegate *program) {
 	delegate = newProgram("")
 	for i := range size {
-		nodes = append(nodes, l.start(fmt.Sprint("n", i), i, func(c *Config) { secured(c); c.Delegate = delegate }))
+		nodes = append(nodes, l.start(fmt.Sprint(prefix, i), i, func(c *Config) { secured(c); c.Delegate = delegate }))
 		join(l.T, nodes[i], nodes[0])
 	}
 	time.Sleep(10 * time.Second)
@@ -73,7 +73,8 @@ func (l *lan) diagnose(o *operator) (*report.Cluster, []report.Finding) {
 func TestADiagnosisDoesNotDisturbTheApplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLAN(t)
-		_, delegate := l.securedCluster(12) // large enough for forwarded answers to exceed the limit of a plain ack
+		prefix := strings.Repeat("n", 200) // so that answers exceed the size limit of a plain ack
+		_, delegate := l.securedCluster(8, prefix)
 		o := l.operator(100, secured)
 
 		native := o.Client // what the command tries first
@@ -81,12 +82,13 @@ func TestADiagnosisDoesNotDisturbTheApplication(t *testing.T) {
 		if _, err := native.Query(t.Context(), hostAddr(0), report.Question{}); !errors.Is(err, report.ErrOther) {
 			t.Errorf("on nekton's wire protocol: %v", err)
 		}
-		if a, err := o.Inspect(t.Context(), "", report.Question{Of: "n1"}); err != nil || a.Name != "n1" || len(a.Members) != 12 {
+		a, err := o.Inspect(t.Context(), "", report.Question{Of: prefix + "1"})
+		if err != nil || a.Name != prefix+"1" || len(a.Members) != 8 {
 			t.Errorf("a forwarded query returned %+v, %v", a, err)
 		}
 		cluster, findings := l.diagnose(o)
 		first := cluster.Nodes[0]
-		if len(findings) > 0 || len(cluster.Nodes) != 12 || first.Stranger || len(first.Keys) != 1 || len(first.Refused) > 0 {
+		if len(findings) > 0 || len(cluster.Nodes) != 8 || first.Stranger || len(first.Keys) != 1 || len(first.Refused) > 0 {
 			t.Errorf("found %v among %d nodes; the first answered %+v", findings, len(cluster.Nodes), first)
 		}
 		if !slices.ContainsFunc(first.Members, func(m report.Member) bool { return m.Path == report.Good }) {
@@ -115,7 +117,7 @@ func TestADiagnosisFindsFaults(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLAN(t)
-			nodes, _ := l.securedCluster(3)
+			nodes, _ := l.securedCluster(3, "n")
 			fault(l, nodes[2])
 			var kinds []string
 			_, findings := l.diagnose(l.operator(100, secured))
@@ -132,7 +134,7 @@ func TestADiagnosisFindsFaults(t *testing.T) {
 func TestAQueryNeedsTheKeyAndTheLabel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLAN(t)
-		l.securedCluster(1)
+		l.securedCluster(1, "n")
 		for i, wrong := range []func(*Config){
 			func(c *Config) { c.SecretKey = nil },
 			func(c *Config) { c.SecretKey = []byte("fedcba9876543210") },
