@@ -66,7 +66,7 @@ groups:
       - alert: NektonLosesMessages
         expr: increase(nekton_messages_lost_total[10m]) > 0
         annotations:
-          summary: "{{ $labels.node }} is dropping messages because a handler is too slow"
+          summary: "{{ $labels.node }} is losing messages; a handler is too slow or broadcasts do not reach it"
 
       # The limit of a key counts all processes that ever used it. Their counters end with them, and a key can outlast Prometheus'
       # retention. So this rule adds each minute's encryptions to its own previous result.

@@ -144,7 +144,7 @@ tests:
         alertname: NektonLosesMessages
         exp_alerts:
           - exp_labels: {job: j, node: a}
-            exp_annotations: {summary: a is dropping messages because a handler is too slow}
+            exp_annotations: {summary: a is losing messages; a handler is too slow or broadcasts do not reach it}
 
   # No alert may fire at any time in the cases below.
 

@@ -46,7 +46,8 @@ func allMetrics() []metric {
 			}
 		}},
 		{"ask_duration_seconds", "", "Duration of the application's calls of Ask.", func(s *stats) value { return histogram(s.Asks.Durations) }},
-		{"messages_lost_total", "", "Messages dropped at a full handler queue.", func(s *stats) value { return single(s.MessagesLost) }},
+		{"messages_lost_total", "", "Messages dropped at a full handler queue, and broadcasts that were missed.",
+			func(s *stats) value { return single(s.MessagesLost) }},
 
 		{"answers_total", "", "Acks to this node's direct probes.", func(s *stats) value { return single(s.Answers) }},
 		{"answer_seconds_total", "", "Total round-trip time of probe acks.", func(s *stats) value { return single(s.AnswerTime.Seconds()) }},
