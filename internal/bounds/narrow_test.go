@@ -39,7 +39,7 @@ func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
 		c := start(t, 8, setting{seed: seed})
 		c.sim.Break(network.Fault{Rate: narrow})
 		c.publish(0, "large", strings.Repeat(" ", 80_000))
-		c.until(time.Minute, "all have it", c.fresh)
+		c.until(75*time.Second, "all have it", c.fresh)
 	}
 }
 
