@@ -268,3 +268,18 @@ func TestStallsAreReported(t *testing.T) {
 		t.Errorf("the worst delay is %v, and two minutes later %v; want 3s and 0s", soon, later)
 	}
 }
+
+// A relay is refused before the target is suspect. That still counts afterwards, when a container's address may be gone.
+func TestARefusalBeforeTheSuspicionCounts(t *testing.T) {
+	a, b, c := process("a", 1, 1), process("b", 1, 2), process("c", 1, 3)
+	core, now := coreWith(a, b, c), time.Millisecond
+	core.Receive(now, c.Addr, &swim.Packet{From: "c", Probe: probe.Message{Kind: probe.PingReq, Name: "b", Addr: b.Addr}})
+	var r swim.Ready
+	core.Ready(now, false, &r)
+	core.Refused(now, &r.Dials[0])
+	b.State, b.From, b.Refused = member.Suspect, "c", true
+	core.Receive(now, c.Addr, &swim.Packet{From: "c", For: swim.Mark("a", a.Stamp.Life), Claims: []member.Claim{b.Claim}})
+	if got := core.View().Get("b").Suspicion; got.Refused != now {
+		t.Errorf("the suspicion has no refusal: %+v", got)
+	}
+}

@@ -89,7 +89,7 @@ var swimMutants = []mutant{
 		"case t.hasCrashed(m):", "case false:"},
 	{"crash: all members connect to a suspect, also with keys", "internal/bounds.TestWithKeysFewAskASuspect", "swim/crash.go",
 		"refusalCheckers = 30", "refusalCheckers = 3000"},
-	{"crash: a refusal before the suspicion is forgotten", "internal/bounds.TestRefusalsBeforeASuspicionCount", "swim/crash.go",
+	{"crash: a refusal before the suspicion is forgotten", "swim.TestARefusalBeforeTheSuspicionCounts", "swim/crash.go",
 		"if c.probes.WasRefused(m) {", "if false {"},
 	{"crash: a member does not report that it has outlived a connection", "sim.TestLawsHoldInRandomRuns", "swim/crash.go",
 		"m.State.Live() && !c.hasLeft() {", "m.State.Live() && false {"},
