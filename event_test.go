@@ -272,6 +272,7 @@ func TestAMissedFailureIsNoEventAndEndsWhenTheMemberReturns(t *testing.T) {
 		c := nektontest.NewCluster(t, startQuietly, "a", "b", "e")
 		c.WaitAgreed()
 		c.Crash("e")
+		c.WaitAgreed() // takes seconds if e has crashed before it had idle connections
 		time.Sleep(3 * time.Second)
 		n, events := c.Start("new"), make(chan nekton.EventKind, 10)
 		go func() {
