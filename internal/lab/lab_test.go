@@ -160,6 +160,19 @@ func TestLinksLeadToTheCode(t *testing.T) {
 	}
 }
 
+// The steps that the papers describe link to the papers' files, and not to those of an extension.
+func TestThePapersStepsLinkToThePapersFiles(t *testing.T) {
+	places := sources()
+	for step, want := range map[string]string{
+		"probe": "swim/probe/probe.go", "answer": "swim/probe/probe.go", "apply": "swim/member/precedence.go",
+		"suspicion": "swim/member/suspicion.go", "expire": "swim/member/suspicion.go", "piggyback": "swim/gossip/queue.go",
+	} {
+		if got, _, _ := strings.Cut(places[step], "#"); got != want {
+			t.Errorf("%s links to %s, want %s", step, got, want)
+		}
+	}
+}
+
 // The page names sections, places in the code and stories. All of them have to be there.
 func TestThePageNamesWhatThereIs(t *testing.T) {
 	read := func(name string) string {

@@ -29,6 +29,7 @@ func sources() map[string]string {
 		"distrust":  (*member.Table).Distrust,
 		"take back": (*member.Table).TakeBack,
 		"met":       (*member.Table).Met,
+		"piggyback": (*gossip.Queue[string]).Take,
 		"round":     (*gossip.Rounds).Round,
 		"push-pull": (*swim.Core).PushPull,
 		"leave":     (*swim.Core).Leave,

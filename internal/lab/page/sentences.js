@@ -46,7 +46,7 @@ export const messages = [
   [/^(\S+) alive \((\d+)\)/, ({from, to}, other, n) => other === from && n > 1
     ? say('suspicion', 'apply', `${from} tells ${to} that it is alive`, `
       ${from} refutes a suspicion. It has raised its incarnation to ${n}, which overrides suspicions of earlier incarnations.`)
-    : say('news', 'round', `${from} tells ${to} that ${other} is alive`, `
+    : say('news', 'piggyback', `${from} tells ${to} that ${other} is alive`, `
       Membership updates are piggybacked on pings and acks, or sent in gossip packets. Each receiver forwards them, so they reach all
       members within a few hops.`)],
   [/^(\S+) dead \((\d+)\)/, ({from, to, rules}, other) => say('suspicion', 'apply', `${from} tells ${to} that ${other} is dead`,
