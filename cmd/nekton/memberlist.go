@@ -13,6 +13,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/dialect"
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/report"
@@ -57,14 +58,24 @@ func (s *source) findEntry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	found := make(chan string, len(list.Members))
-	sweep(ctx, list.Members, func(ctx context.Context, m *report.Member) {
-		if _, err := s.queryMemberlist(ctx, m.Addr.String(), report.Question{Summary: true, Referred: true}); err == nil {
-			found <- m.Addr.String()
-			cancel()
+	var addresses []string
+	for _, m := range list.Members {
+		if m.State == report.Alive && m.Name != list.Name {
+			addresses = append(addresses, m.Addr.String())
 		}
+	}
+	// The members are tried in turn, because memberlist logs an error for a connection that is canceled before its label has arrived.
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	found := make(chan string, len(addresses))
+	_, _ = inspect.FirstAnswer(ctx, addresses, func(ctx context.Context, address string) (a report.Answer, err error) {
+		if err = ctx.Err(); err == nil {
+			a, err = s.queryMemberlist(ctx, address, report.Question{Summary: true, Referred: true})
+		}
+		if err == nil {
+			found <- address
+		}
+		return a, err
 	})
 	if len(found) == 0 {
 		return fmt.Errorf("nekton: %w", errNoAnswer)
