@@ -53,8 +53,8 @@ func (w *world) checkBroadcastsCounted(p *process) {
 	lost := p.Stats().MessagesLost
 	p.locked(func() {
 		for _, b := range w.broadcasts {
-			if slices.Contains(b.receivers, p) && w.isRunning(b.from, 0) && !p.handled[b] {
-				w.check(broadcastCounted, lost > 0, "%s has silently lost broadcast %d of %s", p, b.index, b.from)
+			if slices.Contains(b.receivers, p) && w.isRunning(b.from, 0) {
+				w.check(broadcastCounted, p.handled[b] || lost > 0, "%s has silently lost broadcast %d of %s", p, b.index, b.from)
 			}
 		}
 	})

@@ -26,6 +26,8 @@ var nodeMutants = []mutant{
 		"internal/node/broadcast/repair.go", "joinMargin = time.Millisecond", "joinMargin = 0"},
 	{"a returned member is not told of its gap", ".TestAPartitionedMemberCatchesUpOrCountsTheGap", "internal/node/event.go",
 		"c.Was == member.Dead && !c.Restarted", "false"},
+	{"a paused sender loses broadcasts silently", "internal/node/broadcast.TestAllMembersCountWhatHasExpired",
+		"internal/node/broadcast/repair.go", " || s == b.sender.stream && b.sender.acked < s.done", ""},
 	{"retained broadcasts take any memory", "internal/node/broadcast.TestAReceiverThatFallsBehindSkipsAndCounts",
 		"internal/node/broadcast/stream.go", "r.loggedBytes > maxLogged || ", ""},
 	{"each sender takes the whole capacity", "internal/node/broadcast.TestSendersShareTheCapacity", "internal/node/broadcast/tree.go",

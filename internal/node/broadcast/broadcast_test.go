@@ -77,7 +77,7 @@ func TestRepairsGoRoundALinkThatWorksOneWay(t *testing.T) {
 	sender, n := c.nodes[0], c.nodes[1]
 	c.blocked = func(_, to *testNode) bool { return to == n }
 	c.send(sender, 10)
-	c.run(2 * time.Second)
+	c.run(2050 * time.Millisecond)
 	c.blocked = func(from, to *testNode) bool { return from == n && to == sender }
 	c.stream(sender, 500, 300*time.Millisecond) // so often that the sender is always the latest to show the gap
 	c.expect(n, sender, 0, sender.sent)
@@ -130,6 +130,23 @@ func TestAReceiverThatFallsBehindSkipsAndCounts(t *testing.T) {
 				t.Errorf("of %d messages, %d were delivered and %d skipped", sender.sent, len(got), slow.skipped)
 			}
 		})
+	}
+}
+
+// The sender was paused, so it has declared no member failed, and sends nothing more.
+func TestAllMembersCountWhatHasExpiredAtAnUnreachableSender(t *testing.T) {
+	c := newCluster(t, 12)
+	c.loss = 1
+	c.stream(c.nodes[0], 10, time.Second)
+	c.run(3 * time.Minute)
+	c.loss = 0
+	c.run(retentionTime + 10*time.Second)
+	before := c.bytes
+	c.run(time.Minute)
+	for _, n := range c.nodes[1:] {
+		if n.skipped != 10 || c.bytes != before {
+			t.Fatalf("%s has counted %d of 10 messages, and %d bytes were sent afterwards", n.self, n.skipped, c.bytes-before)
+		}
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 )
 
 // A receiver learns that it lacks a message from a later one, or from a head: the number up to which another member has the stream.
-// Heads are gossiped in rounds for a second after a stream has changed, and then piggybacked on probes while its messages are retained.
-// After that, broadcasts cause no traffic.
+// Heads are gossiped in rounds for a second after a stream has changed, and then piggybacked on probes for retentionTime. After that,
+// broadcasts cause no traffic, unless the sender still has no sign that any member knows of its last message.
 type repair struct {
-	active     []*stream // with retained messages
+	active     []*stream // whose heads are sent
 	turn       int       // the index in active of the next head to send
 	freshUntil time.Duration
 	lacking    []*stream // with a gap
@@ -79,12 +79,18 @@ func (b *Broadcaster) announce(now time.Duration, s *stream) {
 func (b *Broadcaster) addHeads(now time.Duration, p *swim.Packet) {
 	r := &b.repair
 	r.active = slices.DeleteFunc(r.active, func(s *stream) bool {
-		s.isActive = len(s.log) > 0
+		s.isActive = now-s.changedAt < retentionTime || s == b.sender.stream && b.sender.acked < s.done
 		return !s.isActive
 	})
+	if len(r.active) == 0 || !b.cfg.HasStreams(p.To.Name) {
+		return
+	}
 	for seen, added := 0, 0; seen < len(r.active) && added < maxHeads; seen++ {
 		if s := r.active[r.turn%len(r.active)]; p.Probe.Kind != 0 || now-s.changedAt < b.freshTime() {
 			head := s.headPiece(kindHead)
+			if now-s.changedAt >= retentionTime { // this node's own stream, after an outage
+				head = s.headPiece(kindPoll)
+			}
 			if p.Room < len(head)+entries.PieceOverhead {
 				return
 			}
@@ -224,6 +230,7 @@ func (b *Broadcaster) skip(now time.Duration, view member.View, s *stream, seq u
 		b.advance(now, s, seq-1, false)
 	}
 	b.advance(now, s, seq, true)
+	b.announce(now, s) // other members may have missed them, too
 }
 
 // poll asks for heads of this node's stream: returned members, and while this node leaves, any members until one has all messages. It
