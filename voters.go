@@ -43,20 +43,7 @@ func (n *Node) VoterList() (list VoterList) {
 // Voters returns the names of the voters that count for this node, and of those that are missing. A voter is missing if it is down, has
 // been suspect for several seconds, cannot reach this node, or has a different voter list.
 func (n *Node) Voters() (alive, missing []string) {
-	alive, missing = []string{}, []string{} // in JSON, nil would be null
-	n.engine.Do(func(_ time.Duration, node *node.Node) {
-		for _, id := range node.Quorum.Nodes() {
-			switch v, _ := node.Quorum.Node(id); {
-			case !v.QuorumMember:
-			case node.Quorum.Votes(id):
-				alive = append(alive, string(id))
-			default:
-				missing = append(missing, string(id))
-			}
-		}
-	})
-	slices.Sort(alive)
-	slices.Sort(missing)
+	n.engine.Do(func(_ time.Duration, node *node.Node) { alive, missing = votersOf(node) })
 	return alive, missing
 }
 

@@ -29,7 +29,7 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	}
 	requested, out := n.values.Frame(now, view, dial, f, &answer)
 	n.applyValues(now, out)
-	if f.Kind != swim.FramePing { // its sender may be anybody: see handlePing
+	if f.Kind != swim.FramePing { // its sender may not be a member: see handlePing
 		n.readAccount(now, f)
 	}
 	switch f.Kind {

@@ -22,7 +22,8 @@ func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
 		return
 	}
 	n.goodbyes[c.Name] = goodbye{*c, now}
-	if isNew := n.values.PredecessorLeft(c.Name); isNew {
+	isNew := n.values.PredecessorLeft(c.Name)
+	if isNew {
 		n.core.Repeat(c.Name) // we have gossiped the new process without the goodbye
 	}
 }

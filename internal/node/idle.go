@@ -28,7 +28,7 @@ type idleStream struct {
 // farthest is how many places away we look for members that keep idle connections. Those of the first release do not.
 const farthest = 16
 
-// keepsIdle is false without a probe interval: nobody probes then, and there would be no pause between two dials.
+// keepsIdle is false without a probe interval: no member probes then, and there would be no pause between two dials.
 func (n *Node) keepsIdle() bool {
 	p := &n.cfg.Protocol
 	return !n.cfg.NoIdleStreams && (!n.memberlist || p.DetectCrashes) && p.Rules == swim.Nekton && p.ProbeInterval > 0

@@ -236,7 +236,8 @@ func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
 	} else {
 		*r = swim.Ready{Next: member.Never}
 	}
-	if pinged := n.updateQuorum(now); pinged {
+	pinged := n.updateQuorum(now)
+	if pinged {
 		r.Next = now
 	}
 	if at, ok := n.Quorum.NextDeadline(); ok {
@@ -249,7 +250,8 @@ func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
 
 // collect fills r with what the core and the other parts want done.
 func (n *Node) collect(now time.Duration, r *swim.Ready) {
-	if fresh := n.broadcasts.TakeFreshRumor(); fresh {
+	freshRumor := n.broadcasts.TakeFreshRumor()
+	if freshRumor {
 		n.core.News()
 	}
 	if n.core.View().Others() == 0 || n.isStale(now) {

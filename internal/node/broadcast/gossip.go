@@ -89,7 +89,8 @@ func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []
 		return
 	}
 	m.Text = bytes.Clone(m.Text)
-	if held := b.order.hold(now, view, m, number); !held {
+	held := b.order.hold(now, view, m, number)
+	if !held {
 		b.due = append(b.due, m)
 	}
 }

@@ -105,7 +105,8 @@ func (c call) retry(now time.Duration) { c.failed, c.retryAt = append(c.failed, 
 
 // CallFailed notes that a ping was not answered. It ignores pings that were no Call.
 func (v *Voting) CallFailed(now time.Duration, seq uint32) {
-	if c, ok := v.takeCall(seq); ok {
+	c, ok := v.takeCall(seq)
+	if ok {
 		c.retry(now)
 	}
 }
