@@ -28,6 +28,8 @@ var nodeMutants = []mutant{
 		"c.Was == member.Dead && !c.Restarted", "false"},
 	{"a paused sender loses broadcasts silently", "internal/node/broadcast.TestAllMembersCountWhatHasExpired",
 		"internal/node/broadcast/repair.go", " || s == b.sender.stream && b.sender.acked < s.done", ""},
+	{"a false number silences a sender", "internal/node/broadcast.TestAFalseNumberSilencesNoSender", "internal/node/broadcast/tree.go",
+		"	s.undoFalseSkip(p.seq, now-p.age)\n", ""},
 	{"retained broadcasts take any memory", "internal/node/broadcast.TestAReceiverThatFallsBehindSkipsAndCounts",
 		"internal/node/broadcast/stream.go", "r.loggedBytes > maxLogged || ", ""},
 	{"each sender takes the whole capacity", "internal/node/broadcast.TestSendersShareTheCapacity", "internal/node/broadcast/tree.go",

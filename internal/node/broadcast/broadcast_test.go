@@ -166,6 +166,25 @@ func TestAMessageThatNoMemberHasHoldsUpItsSuccessorsOnlyForAWhile(t *testing.T) 
 	}
 }
 
+func TestAFalseNumberSilencesNoSender(t *testing.T) {
+	for _, kind := range []byte{kindHead, kindFloor} {
+		c := newCluster(t, 6)
+		sender, n := c.nodes[0], c.nodes[1]
+		c.stream(sender, 10, time.Second)
+		n.Receive(c.now, n.view, "n2", (&piece{kind: kind, stream: sender.sender.stream.id, seq: 1 << 40, expired: true}).encode())
+		for range 6 {
+			c.run(retentionTime + 10*time.Second)
+			c.stream(sender, 10, time.Second)
+		}
+		c.expectAll(sender)
+		c.run(4 * retentionTime)
+		before := c.bytes
+		if c.run(time.Minute); c.bytes != before {
+			t.Errorf("kind %d: the number is still gossiped", kind)
+		}
+	}
+}
+
 func TestANewProcessGetsExactlyWhatWasSentSinceItJoined(t *testing.T) {
 	for _, history := range []time.Duration{2 * time.Second, retentionTime + 5*time.Second} {
 		c := newCluster(t, 5)

@@ -13,7 +13,8 @@ import (
 //
 //	1 ……… floor │ log ……… done │ held, with gaps ……… head
 //
-// Every message up to done has been delivered or skipped, and done never decreases. So no message is delivered twice or out of order.
+// Every message up to done has been delivered or skipped, and done never falls below delivered. So no message is delivered
+// twice or out of order.
 type stream struct {
 	id     uint64 // see streamID
 	sender string // empty until a piece has named it
@@ -24,6 +25,7 @@ type stream struct {
 	held   map[uint64]*entry // wait for their predecessors
 	head   uint64            // the highest number that is known to exist
 
+	delivered uint64        // the latest message that was delivered
 	asRumors  *sequence     // if not nil, what was delivered before the sender was known to have streams
 	changedAt time.Duration // when done last increased
 	heardAt   time.Duration
@@ -95,6 +97,17 @@ func (b *Broadcaster) stream(now time.Duration, id uint64, sender string) *strea
 
 func (s *stream) has(seq uint64) bool { return seq <= s.done || s.held[seq] != nil }
 
+// undoFalseSkip takes a skip back if a message that it has covered was sent only afterwards. The skip then rests on a corrupt or forged
+// number, and would silence the sender for good.
+func (s *stream) undoFalseSkip(seq uint64, sentAt time.Duration) {
+	if s.delivered < seq && seq <= s.done && sentAt > s.changedAt {
+		s.done, s.head, s.gap.overdue = seq-1, seq, seq
+		if s.floor.seq >= seq {
+			s.floor = floor{}
+		}
+	}
+}
+
 // accept takes a message that this node does not have, and delivers all that are due.
 func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sentAt time.Duration, text []byte) {
 	e := b.newEntry(s, seq, bytes.Clone(text), sentAt)
@@ -153,7 +166,7 @@ func (b *Broadcaster) deliver(now time.Duration, e *entry) {
 	if !s.isOwn && s.asRumors == nil {
 		b.due = append(b.due, Message{From: s.sender, Text: bytes.Clone(e.text)})
 	}
-	e.keptAt, s.done, s.changedAt = now, e.seq, now
+	e.keptAt, s.done, s.delivered, s.changedAt = now, e.seq, e.seq, now
 	s.log = append(s.log, e)
 	b.retention.logged = append(b.retention.logged, e)
 	b.retention.loggedBytes += e.size()

@@ -70,6 +70,7 @@ func (e *entry) piece(now time.Duration) piece {
 
 // receiveData handles a message from the tree, or one that was requested.
 func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *stream, from string, p *piece) {
+	s.undoFalseSkip(p.seq, now-p.age)
 	if s.has(p.seq) {
 		return
 	}
