@@ -18,7 +18,7 @@ import (
 type Network struct {
 	began time.Time
 
-	changed  sync.Cond  // on mu; signaled whenever a connection's state changes
+	dialed   sync.Cond  // on mu; signaled whenever a pending Dial may be over
 	mu       sync.Mutex // guards what follows, and all connections
 	net      *network.Network
 	nextPort uint16
@@ -27,16 +27,16 @@ type Network struct {
 // NewNetwork returns an empty network.
 func NewNetwork() *Network {
 	n := &Network{began: time.Now(), nextPort: firstPort}
-	n.changed.L = &n.mu
+	n.dialed.L = &n.mu
 	n.net = network.New(systemClock{n}, rand.New(rand.NewPCG(1, 0)))
 	return n
 }
 
-// wake makes all blocked calls recheck their condition.
-func (n *Network) wake() {
+// wakeDials makes all pending Dial calls recheck their condition.
+func (n *Network) wakeDials() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.changed.Broadcast()
+	n.dialed.Broadcast()
 }
 
 // firstPort is the first port assigned to a node that asks for port 0.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -32,22 +33,41 @@ type memConn struct {
 	out    int          // bytes in flight
 
 	readDeadline, writeDeadline memDeadline
+
+	changed sync.Cond // on mu; signaled whenever a blocked Read or Write may go on
 }
 
 var _ net.Conn = (*memConn)(nil)
 
 func newMemConn(m *memNode, remote netip.AddrPort) *memConn {
-	return &memConn{Network: m.network, node: m, remote: remote}
+	c := &memConn{Network: m.network, node: m, remote: remote}
+	c.changed.L = &c.mu
+	return c
+}
+
+// wake makes the blocked calls of this end recheck their condition.
+func (c *memConn) wake() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.changed.Broadcast()
+}
+
+// wakeBothLocked also wakes the peer, whose Write may wait for room at this end.
+func (c *memConn) wakeBothLocked() {
+	c.changed.Broadcast()
+	if c.open {
+		c.peer().changed.Broadcast()
+	}
 }
 
 // dial establishes the connection.
 func (c *memConn) dial(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer context.AfterFunc(ctx, c.wake)()
+	defer context.AfterFunc(ctx, c.wakeDials)()
 	c.stream = c.node.host.Dial(c.remote, c)
 	for !c.open && c.ended == nil && ctx.Err() == nil && !c.node.isClosed() {
-		c.changed.Wait()
+		c.dialed.Wait()
 	}
 	if c.open {
 		return nil
@@ -62,14 +82,14 @@ func (c *memConn) dial(ctx context.Context) error {
 // Opened implements [network.Handler].
 func (c *memConn) Opened() {
 	c.open = true
-	c.changed.Broadcast()
+	c.dialed.Broadcast()
 }
 
 // Received implements [network.Handler].
 func (c *memConn) Received(b []byte) {
 	c.in.Write(b)
 	c.peer().out -= len(b)
-	c.changed.Broadcast()
+	c.wakeBothLocked()
 }
 
 // Ended implements [network.Handler].
@@ -77,7 +97,8 @@ func (c *memConn) Ended(err error) {
 	if c.ended = err; err != io.EOF {
 		c.in.Reset()
 	}
-	c.changed.Broadcast()
+	c.dialed.Broadcast()
+	c.wakeBothLocked()
 }
 
 func (c *memConn) peer() *memConn { return c.stream.Peer().(*memConn) }
@@ -95,7 +116,7 @@ func (c *memConn) Read(b []byte) (int, error) {
 			return 0, nil
 		case c.in.Len() > 0:
 			n, _ := c.in.Read(b) // a Buffer fails only when it is empty
-			c.changed.Broadcast()
+			c.wakeBothLocked()
 			return n, nil
 		case c.ended == io.EOF:
 			return 0, io.EOF
@@ -145,7 +166,7 @@ func (c *memConn) Close() error {
 	c.stream.Close()
 	c.readDeadline.stop()
 	c.writeDeadline.stop()
-	c.changed.Broadcast()
+	c.wakeBothLocked()
 	return nil
 }
 

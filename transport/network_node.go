@@ -143,7 +143,7 @@ func (m *memNode) Close() error {
 		for len(m.accepted) > 0 { // they will never be accepted
 			(<-m.accepted).stream.Reset()
 		}
-		m.network.changed.Broadcast()
+		m.network.dialed.Broadcast()
 	})
 	return nil
 }
