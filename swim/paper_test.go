@@ -175,8 +175,9 @@ func TestAPingTellsASuspectOfItsSuspicion(t *testing.T) {
 
 // Deviation from SWIM §4.3: on nekton's shared schedule every member is probed in every period, so a failure is noticed within two.
 func TestTheSharedScheduleNoticesAFailureWithinTwoPeriods(t *testing.T) {
-	g := newGroup(t, "nekton", 32, "set GossipInterval 200ms")
-	for _, name := range []string{"n3", "n14", "n15", "n27"} {
+	g := newGroup(t, "nekton", 24, "set GossipInterval 200ms")
+	for i := 1; i <= 16; i++ {
+		name := fmt.Sprint("n", i)
 		failedAt, suspected := g.Now(), g.times(sim.Suspected, "", name)
 		g.do("poweroff "+name, "expect others hold "+name+" gone within 12s", "wait 3333ms")
 		if took := (*suspected)[0] - failedAt; took > 2*time.Second {
