@@ -49,7 +49,7 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## benchmark nekton against memberlist; under 10 minutes
+bench: ## benchmark nekton against its peers, idle and under load; under 10 minutes
 	@cd bench && go run . -chart ../docs/benchmarks.png
 
 bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
