@@ -13,7 +13,7 @@ import (
 
 func main() {
 	out := flag.String("out", "lab.png", "the `file` of the picture")
-	story := flag.String("story", "start+n0..n11;wait+10s;kill+n4@10.001", "what to show, as in a link")
+	story := flag.String("story", "start+n0..n11;wait+10s;kill+n7@10.001", "what to show, as in a link")
 	steps := flag.Int("steps", 2, "how many steps to go on from there")
 	size := flag.String("size", "desk", "desk or phone")
 	dark := flag.Bool("dark", false, "on a dark screen")
