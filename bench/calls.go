@@ -11,18 +11,21 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// timeCalls returns durations of f in seconds, one for each batch of calls: a single call is too short for the clock.
-func timeCalls(batches int, f func(key string)) (took []float64) {
-	keys := make([]string, 10)
+// timeCalls returns durations of each function in seconds, one for each batch of calls: a single call is too short for the clock.
+// The functions take turns, so that other load on the machine affects them alike.
+func timeCalls(batches int, functions ...func(key string)) [][]float64 {
+	took, keys := make([][]float64, len(functions)), make([]string, 10)
 	for batch := range batches {
 		for i := range keys {
 			keys[i] = fmt.Sprint("user/", batch, "/", i)
 		}
-		began := time.Now()
-		for _, key := range keys {
-			f(key)
+		for i, f := range functions {
+			began := time.Now()
+			for _, key := range keys {
+				f(key)
+			}
+			took[i] = append(took[i], time.Since(began).Seconds()/float64(len(keys)))
 		}
-		took = append(took, time.Since(began).Seconds()/float64(len(keys)))
 	}
 	return took
 }
@@ -35,10 +38,7 @@ func (b *bench) callRows() {
 			names = append(names, m.Name)
 		}
 		theirs := rendezvous.New(names, xxhash.Sum64String)
-		took := [2][]float64{
-			timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }),
-			timeCalls(b.size.calls, func(key string) { n.Owners(key, 1) }),
-		}
+		took := timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }, func(key string) { n.Owners(key, 1) })
 		b.percentiles(fmt.Sprintf("Owner of a key among %d members, against go-rendezvous", b.size.table/10),
 			func(i int) []float64 { return took[i] })
 
@@ -49,7 +49,7 @@ func (b *bench) callRows() {
 				b.Fatal(err)
 			}
 		}
-		b.alone("Get of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)))
+		b.alone("Get of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)[0]))
 		b.alone("Get of a string: allocations", plain(testing.AllocsPerRun(1000, func() { get("") })))
 	})
 }
