@@ -55,7 +55,7 @@ func TestEverNewNamesLevelOff(t *testing.T) {
 					_ = n.Close()
 				}
 				n.Kill()
-				time.Sleep(time.Second / 2)
+				time.Sleep(1500 * time.Millisecond)
 			}
 			synctest.Wait()
 			runtime.ReadMemStats(&after)
@@ -63,7 +63,7 @@ func TestEverNewNamesLevelOff(t *testing.T) {
 			c.count("Node", reflect.ValueOf(a))
 			return c.elements, after.Mallocs - before.Mallocs
 		}
-		churn(100) // fills the bound, and the caches that expire within two minutes
+		churn(100) // with the next call, it fills the bound and the caches that expire within five minutes
 		elements, allocations := churn(200)
 		laterElements, laterAllocations := churn(300)
 		for field, later := range laterElements {
