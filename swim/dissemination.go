@@ -12,6 +12,10 @@ import (
 // O(log n) protocol periods.
 //
 // Unless GossipInterval is zero, the same queue also fills dedicated packets to GossipNodes members per interval (gossip/rounds.go).
+// Under nekton's rules the first such round starts at once, and copies that arrive from other members count toward the limit, unless
+// a suspicion timer depends on the update (gossip/duplicates.go).
+//
+// With the defaults of package nekton, an update is sent max(4 ⌈log10(n + 1)⌉, 6) times, and a round goes to 3 members every 200 ms.
 
 // disseminate queues a member's entry if it has changed. The queue holds only the name, so packets always carry the latest state.
 func (c *Core) disseminate(now time.Duration, change member.Change) {

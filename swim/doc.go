@@ -13,7 +13,7 @@
 //	gossip/queue.go        SWIM §4.1                     which updates go first, and the retransmit limit
 //	member/precedence.go   SWIM §4.2                     which update overrides which; refutation
 //	member/suspicion.go    SWIM §4.2, Lifeguard §IV-B    the suspicion timeout, and confirmations
-//	probe/roundrobin.go    SWIM §4.3                     target selection
+//	probe/roundrobin.go    SWIM §4.3                     target selection; nekton's rules use the shared schedule instead
 //	probe/health.go        Lifeguard §IV-A               the local health multiplier
 //	buddy.go               Lifeguard §IV-C               the buddy system
 //

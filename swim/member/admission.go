@@ -29,7 +29,7 @@ func (t *Table) admit(now time.Duration, m *Member, c Claim, trust Trust) Change
 	case trust == Own:
 		return t.setState(now, t.entry(c.Name), c)
 	case listed && m.State == Alive && c.Addr != m.Addr:
-		return Change{Member: *m, Check: true} // the same question
+		return Change{Member: *m, Check: true} // it claims a new address: does it still respond at the old one?
 	}
 	return Change{Member: Member{Claim: c, Suspicion: m.Suspicion}, Meet: true}
 }

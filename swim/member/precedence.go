@@ -14,7 +14,8 @@ import (
 //	dead(i)          i ≥ j [2]   i ≥ j [2]    never       never
 //	left(i)          i ≥ j       i ≥ j        i ≥ j       never
 //
-// Only the member itself increments its incarnation, so only it can clear a suspicion.
+// Only the member itself increments its incarnation, so only its own update can supersede a suspicion. It learns of the suspicion by
+// gossip or from the next packet that an accuser sends it, and refutes by disseminating alive with a higher incarnation.
 //
 // [1] In the paper, death is final. Here a member that was wrongly declared dead can refute and return.
 // [2] The paper's Confirm wins at any incarnation, so a delayed packet could remove a member that has already refuted.
@@ -33,7 +34,12 @@ func supersedes(s State, i uint32, held State, j uint32) bool {
 	return false
 }
 
-// Apply applies a membership update (SWIM §4.2), and returns its effect.
+// Apply applies a membership update (SWIM §4.2), and returns its effect. Three extensions qualify the order of supersedes:
+//
+//   - A later instance of a member supersedes an earlier one at any incarnation (life.go).
+//   - A new member, instance or address is listed only after an ack (admission.go).
+//   - Under nekton's rules, another member's dead update only starts a short suspicion, and a node whose own probe has failed accepts a
+//     refutation only with an ack (recheck.go).
 func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
 	switch m := t.members[c.Name]; {
 	case m == t.self:

@@ -14,6 +14,8 @@ import (
 //
 // Lifeguard §IV-B starts with a long timeout, and shortens it with each confirmation: the same suspicion from another accuser. A slow
 // node gets few confirmations, because its suspicions are wrong or because it is behind with its packets, so it waits longer.
+//
+// With the defaults of package nekton, the timeout falls from 24 s to 4 s with three confirmations, times log10 n beyond ten members.
 
 // maxTimeoutMult is β, the ratio of the longest suspicion timeout to the shortest (Lifeguard §V).
 const maxTimeoutMult = 6
@@ -73,12 +75,13 @@ func (s *Suspicion) addAccuser(name string) {
 	}
 }
 
-// deadline returns when a suspect is dead unless it refutes. Each call beyond the formula has no effect under the papers' rules.
+// deadline returns when a suspect is dead unless it refutes. Under the papers' rules it is SuspicionTimeout after the start of the
+// suspicion. Nekton's rules adjust it as the comments below say, and move the start by the length of any local stall (stall.go).
 func (t *Table) deadline(m *Member) time.Duration {
 	n, s := len(t.ring), &m.Suspicion
 	k := min(t.cfg.Confirmations, n-2) // all but the suspect and the first accuser can confirm
-	// Count only the alive members that joined before the suspect's last message. Count none if the suspect has been declared dead
-	// elsewhere, or if no confirmation can arrive: this node is isolated, or receives no UDP and was refused.
+	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
+	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, or receives no UDP and was refused.
 	k = t.expectedConfirmations(m, k)
 	end := s.Start + t.cfg.SuspicionTimeout(n, len(s.Accusers)-1, k)
 	end = t.shortenForCrash(m, end)   // crash.go: a tenth of a period after a crash, one period if its address was taken over

@@ -7,9 +7,10 @@ import "time"
 //
 //	a probe succeeds                           − 1
 //	a probe fails                              + 1 for each relay that has not nacked, or + 1 if there were no relays
-//	this node has to refute a suspicion        + 1
+//	this node has to refute an accusation      + 1
 //
-// Only probes that look for a failure can raise it, and only if the target's host has not refused a connection.
+// Only probes that look for a failure can raise it, not those for admission, for a leave or for the application, and only if the
+// target's host has not refused a connection.
 //
 // Deviation: the paper adds 1 for a failed probe and 1 for any missing nack, up to 8. These rules are those of memberlist, the authors'
 // implementation. They leave a node healthy whose target has really failed, since all its relays nack.
@@ -30,7 +31,7 @@ func (h *health) add(n int) {
 func (h *health) probeSucceeded()               { h.add(-1) }
 func (h *health) probeFailed(relays, nacks int) { h.add(max(1, relays) - nacks) }
 
-// Refuted records that this node has refuted a suspicion, which suggests that it has not processed a ping in time.
+// Refuted records that this node has refuted an accusation, which suggests that it has not processed a ping in time.
 func (p *Prober) Refuted() { p.health.add(1) }
 
 // stretch multiplies the probe timeout or the protocol period by score + 1. Nekton's shared schedule keeps its period.

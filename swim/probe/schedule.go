@@ -9,6 +9,7 @@ import (
 
 // Extension: the shared schedule. With SWIM's round-robin (§4.3), some members go unprobed for several periods while others are probed
 // twice. Here all members derive their targets from the same ring and the wall clock, so each member is probed exactly once per period.
+// The ring is the live members in the order of their hashed names.
 //
 // A node that has just joined does not list a member that has just failed, and would skip it. So the established members keep their
 // schedule as if no member had joined, and newcomers are probed on a second one.
