@@ -48,7 +48,7 @@ func TestAReleasedDropInSkipsQueriesAndFastCrashDetection(t *testing.T) {
 	until(t, "all list each other", lists(4))
 
 	out, err := command(t, current, "doctor", "-label=", first.LocalNode().Address()).CombinedOutput()
-	if err != nil || !regexp.MustCompile(`(?s)Healthy: 3 members.*old.*` + unqueried).Match(out) {
+	if err != nil || !regexp.MustCompile(`(?s)Healthy: 3 members.*old.*`+unqueried).Match(out) {
 		t.Errorf("%v\n%s", err, out)
 	}
 
