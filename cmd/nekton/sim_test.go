@@ -51,7 +51,7 @@ func TestSimPlaysLinesFilesAndStories(t *testing.T) {
 			`nekton sim -seed 5 "lose 50%" "start a,b" "wait 1s" "expect a hold b dead"`, exitFailed},
 		{[]string{"-random", "9", "nothing"}, "nekton sim -list", exitUsage},
 		{[]string{"-seed", "7"}, "seed 7\n", exitOK},
-		{[]string{"-rules", "swim", "slow-member"}, "false positives: 1 of 1", exitOK},
+		{[]string{"-rules", "swim", "slow-member"}, " dead (reported by a)", exitOK},
 		{[]string{"-rules", "lifeguard", "slow-member"}, "false positives: 0 of 0", exitOK},
 		{[]string{"-rules", "swim", "-random", "3"}, "3 random runs, all invariants held", exitOK},
 		{[]string{"-rules", "lifeguard", "start a"}, "13 invariants held", exitOK},
