@@ -5,7 +5,7 @@ go 1.23
 require (
 	github.com/golang/snappy v1.0.0
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/nekton-go/nekton v0.0.0-20261226051227-d3f0ec76bcfc
+	github.com/nekton-go/nekton v0.0.0-20261226071132-a0b6bcc4fc9c
 )
 
 require (

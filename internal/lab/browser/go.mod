@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/chromedp/cdproto v0.161.4
 	github.com/chromedp/chromedp v0.24.8
-	github.com/nekton-go/nekton v0.0.0-20261226051227-d3f0ec76bcfc
+	github.com/nekton-go/nekton v0.0.0-20261226071132-a0b6bcc4fc9c
 )
 
 require (
