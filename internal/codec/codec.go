@@ -40,7 +40,8 @@ func Decode[T any](b []byte) (value T, err error) {
 // check runs the first two passes over b, with t as the target type. If they succeed, d reads the sanitized value through r.
 func check(d *msgpack.Decoder, r *bytes.Reader, b []byte, t reflect.Type) (err error) {
 	rewind := func() { r.Reset(b); d.Reset(r) }
-	if rewind(); !skipScalar(d) || r.Len() > 0 { // a single scalar is safe as it is
+	rewind()
+	if !isOneScalar(d, r) { // a single scalar is safe as it is
 		if b, err = sanitize(b); err != nil {
 			return err
 		}

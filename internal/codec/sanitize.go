@@ -53,10 +53,14 @@ func appendSanitized(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 	return b, err
 }
 
-// skipScalar skips the next value if it is a complete scalar, which sanitize would copy unchanged, and reports whether it was.
-func skipScalar(d *msgpack.Decoder) bool {
+// isOneScalar reports whether r, which d reads, holds exactly one scalar. sanitize would copy that unchanged. It consumes input.
+func isOneScalar(d *msgpack.Decoder, r *bytes.Reader) bool {
 	code, err := d.PeekCode()
-	return err == nil && !isArray(code) && !isMap(code) && !msgpcode.IsExt(code) && d.Skip() == nil
+	if err == nil && (msgpcode.IsString(code) || msgpcode.IsBin(code)) { // Skip would allocate for a false length
+		size, err := d.DecodeBytesLen()
+		return err == nil && size == r.Len()
+	}
+	return err == nil && !isArray(code) && !isMap(code) && !msgpcode.IsExt(code) && d.Skip() == nil && r.Len() == 0
 }
 
 func isArray(code byte) bool {
