@@ -6,7 +6,8 @@ import (
 )
 
 // The buddy system (Lifeguard §IV-C). In SWIM, a suspect learns of its suspicion only if gossip happens to bring it before the retransmit
-// limit is reached. Here every packet to a suspect carries the suspicion, so the ack can carry the refutation.
+// limit is reached. Here every packet to a suspect carries the suspicion, so the ack can carry the refutation. Only an isolated
+// node keeps its suspicions to itself (isolation.go).
 
 // buddy returns the member whose accusation a packet has to carry: the receiver, or for a ping-req the target, which the relay then tells.
 func buddy(to probe.Peer, msg probe.Message) string {

@@ -26,7 +26,7 @@ type Config struct {
 	IndirectProbes   int            // k, the number of relays of an indirect probe
 	GossipInterval   time.Duration  // between two gossip rounds; zero: updates are only piggybacked, as in the SWIM paper
 	GossipNodes      int            // the fanout of a gossip round
-	RetransmitMult   int            // λ: a member sends an update λ ⌈log10(n + 1)⌉ times
+	RetransmitMult   int            // λ: a member sends an update λ ⌈log10(n + 1)⌉ times, and at least 2 × GossipNodes times
 	PushPullInterval time.Duration  // the longest delay between two push-pulls while lists differ; zero: 30 s
 	HealInterval     time.Duration  // between two attempts of the whole cluster to reconnect to failed members; zero: 6 s
 	TombstoneTTL     time.Duration  // how long dead and left members are remembered

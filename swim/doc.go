@@ -3,7 +3,7 @@
 //
 // # Reading order
 //
-// These files are the papers. They do not touch an extension's state, and call each extension at most once per function.
+// These files are the papers. Apart from constructors, they touch no extension's state, and call each extension at most once per function.
 //
 //	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
 //	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks

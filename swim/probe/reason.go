@@ -16,6 +16,8 @@ import (
 //	StreamEnded                 1       k, one in large clusters  yes                 yes                       no
 //	Meet, Learn, Join           1       one, k for a suspect      no                  no                        yes
 //	Farewell, Command           3       if time remains           no                  no                        yes
+//
+// detour.go has the exact numbers of relays.
 
 // A Reason says why a member is probed.
 type Reason uint8
