@@ -59,6 +59,9 @@ func (n *Node) idleRequest(place int) []byte {
 
 // negotiateIdle handles a request for an idle connection, or its response, on memberlist's wire protocol.
 func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim.Frame) {
+	if f.Kind != swim.FramePing && f.Kind != swim.FrameAck {
+		return // the state of any other frame is the application's, and may be large
+	}
 	sender, requested := entries.Find(f.State, entries.Sender)
 	switch {
 	case requested && answer.Kind == swim.FrameAck:
