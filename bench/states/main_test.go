@@ -8,7 +8,7 @@ import (
 // Nodes with large states cost no more CPU than with memberlist when they join. Other work on the machine only adds to
 // it, so the least of some runs counts.
 func TestLargeStatesCostNoMoreThanWithMemberlist(t *testing.T) {
-	costs, err := compare(5, "-nodes", "16", "-state", "1048576")
+	costs, err := compare(11, "-nodes", "16", "-state", "1048576")
 	if err != nil {
 		t.Fatal(err)
 	}
