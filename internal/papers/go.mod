@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261226071132-a0b6bcc4fc9c
+	github.com/nekton-go/nekton v0.0.0-20261226073734-8782e648cc49
 	gonum.org/v1/plot v0.17.0
 )
 
