@@ -18,7 +18,11 @@ type cluster struct {
 	living   atomic.Pointer[snapshot]
 	majority atomic.Bool
 
-	mu       sync.Mutex // guards what follows; taken after the engine's lock
+	// applying is held while the changes that one input has caused are written, and keeps the event loops from seeing a part of them.
+	// It is taken after the engine's lock, and before mu.
+	applying sync.Mutex
+
+	mu       sync.Mutex // guards what follows
 	members  map[string]*row
 	departed []*row // the rows of members that failed or left, by Since
 	maxGone  int    // the limit of departed; the protocol remembers as many
@@ -286,6 +290,8 @@ func (c *cluster) end() {
 
 // next returns a loop's next event: the difference between the state that it has delivered and the current one.
 func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
+	c.applying.Lock()
+	defer c.applying.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(l.waiting) > 0 {

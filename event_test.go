@@ -293,3 +293,31 @@ func TestAMissedFailureIsNoEventAndEndsWhenTheMemberReturns(t *testing.T) {
 		}
 	})
 }
+
+// An application that stops writing when a voter is gone must not find that it still has quorum.
+func TestQuorumIsUpToDateWhenAVoterJoinsOrLeaves(t *testing.T) {
+	voters := func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2"} }
+	virtual(t, 1, voters, func(c *cluster) {
+		observer := c.nodes[0]
+		quorum := make(chan bool)
+		go func() {
+			for e := range observer.Events(c.Context()) {
+				if e.Member.Name == "n1" && (e.Kind == nekton.Joined || e.Kind == nekton.Gone) {
+					quorum <- observer.InMajority()
+				}
+			}
+		}()
+		for round := range 300 {
+			c.nodes = c.nodes[:1]
+			voter := c.start(voters)
+			if !<-quorum {
+				c.Fatalf("round %d: no quorum when the second voter's Joined was delivered", round)
+			}
+			go voter.Close()
+			if <-quorum {
+				c.Fatalf("round %d: still a quorum when the second voter's Gone was delivered", round)
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}

@@ -13,6 +13,8 @@ import (
 
 // follow handles events of the engine, which calls it with its lock held.
 func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
+	n.cluster.applying.Lock()
+	defer n.cluster.applying.Unlock()
 	for _, e := range events {
 		switch e.Kind {
 		case node.Changed:
