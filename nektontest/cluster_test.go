@@ -20,10 +20,11 @@ func TestMembersCrashAndComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
 		c.WaitAgreed()
+		time.Sleep(5 * time.Second) // crash detection needs the idle connections, which open after the join
 		began := time.Now()
 		c.Crash("b")
 		c.WaitAgreed()
-		if took := time.Since(began); took > 3*time.Second {
+		if took := time.Since(began); took > time.Second {
 			t.Errorf("a process that was killed is noticed after %v", took)
 		}
 		c.Start("b")
