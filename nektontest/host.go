@@ -37,6 +37,17 @@ func (h *host) crash() {
 	}
 }
 
+// hasCrashed reports whether the process has crashed. Its goroutines still run, and see its connections close one by one, so they
+// must not be able to send on the others.
+func (h *host) hasCrashed() bool {
+	select {
+	case <-h.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // keep registers a socket or connection of the process. If the process has crashed, it closes c instead.
 func (h *host) keep(c io.Closer) error {
 	h.mu.Lock()
@@ -114,12 +125,11 @@ func (h *host) ListenPacket(_, address string) (net.PacketConn, error) {
 // Dial implements [nekton.Network].
 func (h *host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	h.wait(ctx.Done())
-	select {
-	case <-h.ended:
+	if h.hasCrashed() {
 		return nil, net.ErrClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	default:
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	addrs, err := transport.Resolve(ctx, h, address)
 	if err != nil {
@@ -177,6 +187,9 @@ func (p *packets) ReadFrom(b []byte) (int, net.Addr, error) {
 
 // WriteTo drops the packet while the host is paused, since a stopped process sends nothing.
 func (p *packets) WriteTo(b []byte, to net.Addr) (int, error) {
+	if p.host.hasCrashed() {
+		return 0, net.ErrClosed
+	}
 	if p.host.network.pause(p.host.name) != nil {
 		return len(b), nil
 	}
@@ -204,6 +217,9 @@ func (c *connection) Read(b []byte) (int, error) {
 
 func (c *connection) Write(b []byte) (int, error) {
 	c.host.wait(c.closed)
+	if c.host.hasCrashed() {
+		return 0, net.ErrClosed
+	}
 	return c.Conn.Write(b)
 }
 
