@@ -102,7 +102,7 @@ func (c *cluster) all(members int) bool {
 	return true
 }
 
-// until waits until something holds, and returns how long that took.
+// until waits until something holds and all else of that instant has happened, such as logging. It returns how long that took.
 func (c *cluster) until(limit time.Duration, what string, holds func() bool) time.Duration {
 	c.Helper()
 	began := time.Now()
@@ -111,6 +111,7 @@ func (c *cluster) until(limit time.Duration, what string, holds func() bool) tim
 			c.Fatalf("%v later it does not hold that %s", limit, what)
 		}
 	}
+	synctest.Wait()
 	return time.Since(began)
 }
 
