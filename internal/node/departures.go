@@ -25,7 +25,7 @@ import (
 //	1 │ horizon │ state │ name │ address │ life │ age …  response; the age is in milliseconds
 //
 // A joining node asks for all. Later, a node asks a peer whose table matches its own if that peer is older than its horizon, or if
-// peers have mentioned a process that it never met.
+// peers have mentioned a process that it never met. It does not ask older versions, which skip the request.
 type Departure struct {
 	Name  string
 	Addr  netip.AddrPort
@@ -39,12 +39,13 @@ const (
 	departureResponse = 1
 
 	maxDepartures = 1 << 12 // in one request or response; failures come first, the latest first
-	departureAsks = 5       // how many requests are made for an unmet process: released nodes and new ones cannot tell
+	departureAsks = 5       // how many requests are made for an unmet process: a peer that has just joined cannot tell
 )
 
 type departures struct {
 	self     string
 	view     member.View
+	supports func(name string) bool // the member has announced that it answers requests
 	askDelay time.Duration          // between two requests
 	missed   map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
 	unmet    map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
@@ -113,7 +114,7 @@ func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 // maybeAsk prepares a request to a member, if it may know something that we lack.
 func (ds *departures) maybeAsk(now time.Duration, name string) {
 	peer := ds.view.Get(name)
-	if now < ds.askNext || !peer.State.Live() || name == ds.self {
+	if now < ds.askNext || !peer.State.Live() || name == ds.self || !ds.supports(name) {
 		return
 	}
 	maps.DeleteFunc(ds.unmet, ds.knowsLife)
@@ -184,7 +185,8 @@ func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names 
 	request, asked := entries.Find(open.State, entries.Departures)
 	response, _ := entries.Find(answer.State, entries.Departures)
 	r, horizon := fields.Reader{B: response}, answer.From.Stamp.Boot
-	if asked && r.Byte() == departureResponse {
+	answered := asked && r.Byte() == departureResponse
+	if answered {
 		if told := r.Number(); !r.Bad {
 			horizon = min(horizon, told)
 		}
@@ -195,7 +197,8 @@ func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names 
 			}
 		}
 	}
-	if len(request) == 1 { // for all. Asking this peer again would not help, even if it has not answered
+	forAll := len(request) == 1
+	if forAll && (answered || ds.supports(answer.From.Name)) { // asking this peer again would not help, even if it has not answered
 		ds.horizon = min(ds.horizon, horizon)
 	}
 	before := len(ds.unmet)

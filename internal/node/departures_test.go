@@ -93,12 +93,11 @@ func TestAResponseHasTheLatestFailuresFirstAndIsBounded(t *testing.T) {
 	}
 }
 
-// Released nodes skip the request. Asking them must end.
-func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
-	n := lateStarter(t)
+// countRequests lets node-1 mention a failed process, and counts the requests that it gets in 30 s. It answers none of them.
+func countRequests(n *node.Node) (requests int) {
 	dead := claim(9)
 	dead.State = member.Dead
-	requests, claims := 0, []member.Claim{dead}
+	claims := []member.Claim{dead}
 	for now := time.Second; now < 30*time.Second; now += time.Second {
 		p := swim.Packet{From: "node-1", For: swim.Mark("a", lateLife), Print: n.Core().View().Fingerprint(), Claims: claims}
 		n.Receive(now, address(1), &p)
@@ -112,7 +111,32 @@ func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
 			}
 		}
 	}
-	if requests != 1+5 {
+	return requests
+}
+
+// announceDepartures lets node-1 announce that it answers requests.
+func announceDepartures(n *node.Node) {
+	account := entries.Append(nil, entries.Account, []byte{1 << 4, 0})
+	n.Frame(0, &swim.Dial{To: address(1)}, &swim.Frame{Kind: swim.FrameAck, From: repair.Row{Claim: claim(1)}, State: account})
+}
+
+func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
+	n := lateStarter(t)
+	if requests := countRequests(n); requests != 0 {
+		t.Errorf("%d requests to a released node, which would skip them", requests)
+	}
+	announceDepartures(n)
+	if requests := countRequests(n); requests != 1+5 {
+		t.Errorf("%d requests, want one for all and five by name", requests)
+	}
+}
+
+func TestANodeThatJoinedThroughAReleasedSeedAsksAnotherMember(t *testing.T) {
+	n := lateStarter(t)
+	join := swim.Dial{To: address(2), First: swim.Frame{Kind: swim.FrameOpen, Join: true, State: askForAll}}
+	n.Frame(0, &join, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(2)}})
+	announceDepartures(n)
+	if requests := countRequests(n); requests != 1+5 {
 		t.Errorf("%d requests, want one for all and five by name", requests)
 	}
 }

@@ -154,7 +154,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 		broadcasts: broadcast.New(broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
 			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) }}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
-			horizon: life.Boot},
+			horizon: life.Boot, supports: func(name string) bool { return n.Knows(name, tellsDepartures) }},
 		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata
 		known: map[string]knowledge{}, goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval,
 		rng: rng, wire: wire, memberlist: wire.Memberlist(), room: room,

@@ -26,6 +26,10 @@ const (
 	HidesLeaseHints  Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 )
 
+// tellsDepartures means that a member answers requests for departures: see departures.go. It came with the same version as
+// broadcastStreams, and shares that bit.
+const tellsDepartures = broadcastStreams
+
 // ours has the features of this version.
 const ours = idleStreams | tellsVoters | broadcastStreams | farStreams
 
