@@ -23,24 +23,7 @@ var (
 )
 
 func TestGuaranteesHold(t *testing.T) {
-	if *onlySeed != 0 {
-		runSeed(t, *onlySeed, new(tally))
-		return
-	}
-	var taken atomic.Uint64
-	var total tally
-	var workers sync.WaitGroup
-	began := time.Now()
-	for range runtime.GOMAXPROCS(0) {
-		workers.Go(func() {
-			for i := taken.Add(1) - 1; *budget == 0 && i < *seedCount || time.Since(began) < *budget; i = taken.Add(1) - 1 {
-				runSeed(t, *firstSeed+i, &total)
-			}
-		})
-	}
-	workers.Wait()
-	t.Log(total.String())
-	if total.seeds >= enoughSeeds {
+	if total := runSeeds(t, nil); total.seeds >= enoughSeeds {
 		for _, name := range invariants() {
 			if total.checked[name] == 0 {
 				t.Errorf("the assumptions of %q never held in %d seeds, so it was not checked", name, total.seeds)
@@ -52,11 +35,33 @@ func TestGuaranteesHold(t *testing.T) {
 // enoughSeeds is the number of seeds within which every invariant must have been checked.
 const enoughSeeds = 200
 
-func runSeed(t *testing.T, seed uint64, total *tally) {
+// runSeeds runs the seeds that the flags select. Unless old is nil, some processes run that release.
+func runSeeds(t *testing.T, old *release) *tally {
+	total := new(tally)
+	if *onlySeed != 0 {
+		runSeed(t, *onlySeed, old, total)
+		return total
+	}
+	var taken atomic.Uint64
+	var workers sync.WaitGroup
+	began := time.Now()
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for i := taken.Add(1) - 1; *budget == 0 && i < *seedCount || time.Since(began) < *budget; i = taken.Add(1) - 1 {
+				runSeed(t, *firstSeed+i, old, total)
+			}
+		})
+	}
+	workers.Wait()
+	t.Log(total.String())
+	return total
+}
+
+func runSeed(t *testing.T, seed uint64, old *release, total *tally) {
 	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		var w *world
 		synctest.Test(t, func(t *testing.T) {
-			w = newWorld(t, seed)
+			w = newWorld(t, seed, old)
 			w.run()
 		})
 		total.add(t, w)
@@ -85,7 +90,7 @@ func (s *tally) add(t *testing.T, w *world) {
 	for _, v := range w.history.violations {
 		details := ""
 		if len(s.violated[v.invariant]) == 0 {
-			details = fmt.Sprintf("\n%sReplay: go test ./internal/chaos -seed %d -count 50 -failfast", w.history.text(v.lines), w.seed)
+			details = fmt.Sprintf("\n%sReplay: %s -seed %d -count 50 -failfast", w.history.text(v.lines), w.command(), w.seed)
 		}
 		s.violated[v.invariant] = append(s.violated[v.invariant], w.seed)
 		t.Errorf("seed %d violates %q: %s%s", w.seed, v.invariant, v.what, details)

@@ -106,8 +106,7 @@ func (w *world) checkValue(p *process, v nekton.Value[value]) {
 	owner, version := w.processes[v.Value.Process], v.Value.Version
 	w.check(valuesMonotonic, owner.machine.name == v.Member.Name && version <= owner.version && version >= p.newest[owner.id],
 		"%s reads version %d of %s under the name %s, after version %d", p, version, owner, v.Member.Name, p.newest[owner.id])
-	m, _ := p.Member(v.Member.Name)
-	now, _ := nekton.Get[value](m, valueKey)
+	now := p.valueOf(v.Member.Name)
 	w.check(valuesMonotonic, now.Version == 0 || now.Process != owner.id || now.Version >= version,
 		"%s gets an event with version %d of %s, and Member still has %d", p, version, owner, now.Version)
 	p.watched[v.Member.Name], p.newest[owner.id] = v.Value, version
@@ -134,9 +133,9 @@ func (w *world) checkOwners() {
 		return
 	}
 	lists := map[string][]*process{}
-	for _, p := range w.running() {
+	for _, p := range w.current() {
 		members := p.Members()
-		for _, m := range p.Gone() {
+		for _, m := range p.current.Gone() {
 			age := time.Since(m.Since)
 			if (age - grace).Abs() < skew {
 				return
@@ -164,16 +163,19 @@ func (w *world) checkDiagnosis(p *process, began time.Duration, findings []repor
 func (w *world) checkRecovery() {
 	w.note("the faults have ended")
 	time.Sleep(settling)
-	running := w.running()
+	running := w.current()
 	list := w.currentVoters()
-	if slices.ContainsFunc(running, func(p *process) bool { return !slices.Equal(votersOf(p.Node), list) }) {
+	if slices.ContainsFunc(running, func(p *process) bool { return !slices.Equal(votersOf(p), list) }) {
 		err := running[0].tryVoters(list)
 		w.check(quorumReturns, err == nil, "the voter lists cannot be repaired: %v", err)
 	}
 	time.Sleep(settling)
+	for _, p := range w.running() {
+		p.locked(func() { w.checkConverged(p) })
+	}
 	for _, p := range running {
 		w.check(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))
-		p.locked(func() { w.checkConverged(p) })
+		p.locked(func() { w.checkObservers(p) })
 		w.checkBroadcastsCounted(p)
 	}
 	p := running[len(running)-1]
@@ -189,19 +191,29 @@ func (w *world) checkRecovery() {
 	}
 }
 
+// checkConverged: a node of any release lists the running processes, with their latest values, and has quorum.
 func (w *world) checkConverged(p *process) {
-	want := w.runningNames()
+	w.check(membersConverge, slices.Equal(names(p.Members()), w.runningNames()), "%s lists %v", p, names(p.Members()))
+	w.check(quorumReturns, p.InMajority(), "%s has no quorum of %v", p, votersOf(p))
+	for _, owner := range w.running() {
+		w.checkLatest(p, owner, p.valueOf(owner.machine.name))
+		m, _ := p.Member(owner.machine.name)
+		w.check(valuesConverge, m.Problem() == "", "%s sees the problem %q of %s", p, m.Problem(), owner)
+	}
+}
+
+// checkObservers: WaitJoined, Events and Watch have told the application the same.
+func (w *world) checkObservers(p *process) {
 	told := slices.DeleteFunc(slices.Sorted(maps.Keys(p.told)), func(name string) bool { return name == "" })
 	w.check(joins, p.joined, "WaitJoined hangs on %s, which lists %v", p, names(p.Members()))
-	w.check(membersConverge, slices.Equal(names(p.Members()), want), "%s lists %v", p, names(p.Members()))
 	w.check(eventOrder, slices.Equal(told, names(p.Members())), "the events of %s add up to %v", p, told)
-	w.check(quorumReturns, p.InMajority() && p.told[""], "%s has no quorum of %v", p, votersOf(p.Node))
+	w.check(quorumReturns, p.told[""], "the events of %s end without quorum", p)
 	for _, owner := range w.running() {
-		m, _ := p.Member(owner.machine.name)
-		got, _ := nekton.Get[value](m, valueKey)
-		for _, v := range []value{got, p.watched[owner.machine.name]} {
-			w.check(valuesConverge, v.Version == owner.version && (v.Process == owner.id || v.Version == 0) && m.Problem() == "",
-				"%s has version %d of process %d and the problem %q, but %s has set %d", p, v.Version, v.Process, m.Problem(), owner, owner.version)
-		}
+		w.checkLatest(p, owner, p.watched[owner.machine.name])
 	}
+}
+
+func (w *world) checkLatest(p, owner *process, v value) {
+	w.check(valuesConverge, v.Version == owner.version && (v.Process == owner.id || v.Version == 0),
+		"%s has version %d of process %d, but %s has set %d", p, v.Version, v.Process, owner, owner.version)
 }

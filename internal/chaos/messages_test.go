@@ -37,9 +37,11 @@ func (w *world) checkBroadcast(p *process, m nekton.Message) {
 		"%s handles broadcast %d of %s from %s; it had before: %v", p, b.index, b.from, m.From, p.handled[b])
 	p.handled[b] = true
 	latest := p.latest[b.from]
-	w.check(broadcastFresh, b.at >= p.began-3*w.links.latency, "%s handles broadcast %d of %s, from %v before its start", p, b.index, b.from,
-		p.began-b.at)
-	if latest != nil {
+	if w.lastOld < b.at-settling {
+		w.check(broadcastFresh, b.at >= p.began-3*w.links.latency, "%s handles broadcast %d of %s, from %v before its start", p, b.index,
+			b.from, p.began-b.at)
+	}
+	if latest != nil && !p.isOld() && !b.from.isOld() {
 		w.check(broadcastOrder, latest.index < b.index, "%s handles broadcast %d of %s after %d", p, b.index, b.from, latest.index)
 	}
 	if latest == nil || latest.index < b.index {
@@ -50,10 +52,10 @@ func (w *world) checkBroadcast(p *process, m nekton.Message) {
 // checkBroadcastsCounted: after the faults have ended, a process has handled every broadcast that a running sender sent while both
 // were members, or has counted a gap.
 func (w *world) checkBroadcastsCounted(p *process) {
-	lost := p.Stats().MessagesLost
+	lost := p.current.Stats().MessagesLost
 	p.locked(func() {
 		for _, b := range w.broadcasts {
-			if slices.Contains(b.receivers, p) && w.isRunning(b.from, 0) {
+			if slices.Contains(b.receivers, p) && w.isRunning(b.from, 0) && !b.from.isOld() {
 				w.check(broadcastCounted, p.handled[b] || lost > 0, "%s has silently lost broadcast %d of %s", p, b.index, b.from)
 			}
 		}
@@ -95,9 +97,14 @@ func (w *world) checkResponse(index int, response []byte, err error) {
 	r := w.requests[index]
 	r.err = err
 	took := w.since(r.at)
+	if r.from.isOld() { // its errors say nothing about the handler
+		r.err = nil
+		w.check(askOnce, err != nil || decodeIndex(response) == index, "request %d of %s ends with %v", index, r.from, response)
+		return
+	}
 	w.check(askOnce, took <= 10*time.Second+2*w.links.latency && (err != nil || decodeIndex(response) == index && len(r.handlers) > 0),
 		"request %d of %s ends after %v with %v, %v", index, r.from, took, response, err)
-	if !r.listed || !w.wereConnected(r.from, r.to.process, took+10*time.Second) {
+	if !r.listed || !w.wereConnected(r.from, r.to.process, took+10*time.Second) || r.to.process.isOld() {
 		return
 	}
 	if r.topic == fastTopic && errors.Is(err, nekton.ErrBusy) && w.burstSize(r) > handlerQueue {

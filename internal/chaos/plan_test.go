@@ -97,7 +97,7 @@ func plan(w *world) []step {
 }
 
 func (p *planner) enable(f feature, share float64) {
-	if p.rand.Float64() < share {
+	if p.rand.Float64() < share && (p.old == nil || !slices.Contains(p.old.lacks, f)) {
 		p.features = append(p.features, f)
 	}
 }
@@ -138,6 +138,7 @@ func (p *planner) on(at time.Duration, m *machine, do func(*process)) {
 
 func (p *planner) start(at time.Duration, m *machine) {
 	how := startup{firstCheck: p.mostlyShort(20 * time.Second), publishes: p.has(values) && p.rand.IntN(4) > 0}
+	how.old = p.old != nil && m != p.machines[0] && p.rand.IntN(5) < 2 // a restart may be an upgrade or a rollback
 	if p.has(staleConfigs) && at > 0 && p.rand.IntN(2) == 0 {
 		how.staleVoters = pick(p, p.firstVoters, p.voterList())
 	}

@@ -29,13 +29,14 @@ const (
 
 // A process is an application that uses every feature of the library. It reports what it does and sees to the invariants.
 type process struct {
-	*nekton.Node
+	node
+	current  *nekton.Node // the same, or nil in a process of the old release
 	w        *world
 	machine  *machine
 	id       int
 	began    time.Duration
 	how      startup
-	leases   *lease.Leases
+	leases   leases
 	status   http.Handler
 	handling atomic.Int32 // calls of the slow handler
 	passed   atomic.Bool  // its health check has passed once
@@ -58,6 +59,34 @@ type process struct {
 	waitedFrom map[string]time.Duration // by lease: since when nothing keeps it from acquiring the lease
 }
 
+// A node has the methods that the application uses in every release.
+type node interface {
+	Members() []nekton.Member
+	Member(name string) (nekton.Member, bool)
+	Set(key string, value any) error
+	Broadcast(topic string, body []byte) error
+	Ask(ctx context.Context, name, topic string, body []byte) ([]byte, error)
+	SetKeys(keys ...[]byte) error
+	Voters() (alive, missing []string)
+	InMajority() bool
+	Close() error
+
+	// valueOf returns what a member has published.
+	valueOf(name string) value
+}
+
+type leases interface {
+	Hold(ctx context.Context, name string, ttl time.Duration, f func(context.Context, int64) error) error
+}
+
+type currentNode struct{ *nekton.Node }
+
+func (n currentNode) valueOf(name string) value {
+	m, _ := n.Member(name)
+	v, _ := nekton.Get[value](m, valueKey)
+	return v
+}
+
 // A value is what a process publishes.
 type value struct {
 	Process, Version int
@@ -75,10 +104,14 @@ func newProcess(w *world, m *machine, how startup) *process {
 }
 
 // String is the name of the member and the number of the process.
-func (p *process) String() string { return fmt.Sprintf("%s#%d", p.machine.name, p.id) }
+func (p *process) String() string {
+	if p.isOld() {
+		return fmt.Sprintf("%s#%d(old)", p.machine.name, p.id)
+	}
+	return fmt.Sprintf("%s#%d", p.machine.name, p.id)
+}
 
-// Format hides that of the node.
-func (p *process) Format(f fmt.State, _ rune) { fmt.Fprint(f, p.String()) }
+func (p *process) isOld() bool { return p.how.old }
 
 func (p *process) note(format string, args ...any) {
 	p.w.note("%s %s", p, fmt.Sprintf(format, args...))
@@ -96,39 +129,50 @@ func (p *process) locked(f func()) {
 func (p *process) spawn(f func()) { p.tasks.Go(f) }
 
 func (p *process) start(c nekton.Config) (err error) {
+	if p.isOld() {
+		p.node, p.leases, err = p.w.old.start(c, p.handlers())
+		return err
+	}
 	if p.w.has(healthChecks) {
 		c.Check = p.checkHealth
 	}
-	if p.Node, err = nekton.Start(c); err != nil {
+	if p.current, err = nekton.Start(c); err != nil {
 		return err
 	}
-	p.leases, p.status = lease.New(p.Node), status.Handler(p.Node)
-	p.Handle(broadcastTopic, p.handleBroadcast)
-	p.Handle(fastTopic, p.handleRequest)
-	p.Handle(slowTopic, p.handleRequest)
+	p.node, p.leases, p.status = currentNode{p.current}, lease.New(p.current), status.Handler(p.current)
+	for topic, handler := range p.handlers() {
+		p.current.Handle(topic, handler)
+	}
 	p.spawn(func() {
-		if p.WaitJoined(p.ctx) == nil {
+		if p.current.WaitJoined(p.ctx) == nil {
 			p.locked(func() { p.joined = true; p.note("has joined") })
 		}
 	})
 	p.spawn(func() {
-		for e := range p.Events(p.ctx) {
+		for e := range p.current.Events(p.ctx) {
 			p.locked(func() { p.w.checkEvent(p, e) })
 		}
 	})
 	p.spawn(func() {
-		for v := range nekton.Watch[value](p.ctx, p.Node, valueKey) {
+		for v := range nekton.Watch[value](p.ctx, p.current, valueKey) {
 			p.locked(func() { p.w.checkValue(p, v) })
 		}
 	})
 	return nil
 }
 
+// handlers are the application's handlers, by topic.
+type handlers map[string]func(nekton.Message) ([]byte, error)
+
+func (p *process) handlers() handlers {
+	return handlers{broadcastTopic: p.handleBroadcast, fastTopic: p.handleRequest, slowTopic: p.handleRequest}
+}
+
 // Close shuts the application down in the documented order: it releases its leases, and then leaves.
 func (p *process) Close() error {
 	p.end()
 	p.tasks.Wait()
-	return p.Node.Close()
+	return p.node.Close()
 }
 
 // checkHealth hangs until the dependency of the application is up.
@@ -146,7 +190,7 @@ func (p *process) isReady() bool {
 }
 
 func (p *process) probeReadiness() {
-	if p.w.has(healthChecks) {
+	if p.w.has(healthChecks) && !p.isOld() {
 		p.w.check(readyAfterCheck, !p.isReady() || p.passed.Load(), "%s is ready before its first health check has passed", p)
 	}
 }
@@ -242,7 +286,7 @@ func (p *process) tryVoters(list []string) error {
 	defer cancel()
 	p.note("calls ChangeVoters%v", list)
 	p.w.change(func() { p.w.changing++ })
-	err := p.ChangeVoters(ctx, list...)
+	err := p.current.ChangeVoters(ctx, list...)
 	p.w.change(func() { p.w.changing-- })
 	p.note("returns from ChangeVoters%v: %v", list, err)
 	return err
@@ -250,11 +294,11 @@ func (p *process) tryVoters(list []string) error {
 
 // findings does what nekton doctor does: it asks all members twice, and keeps what both rounds show.
 func (p *process) findings() ([]report.Finding, error) {
-	before, err := report.AskAll(p.ctx, p.Node)
+	before, err := report.AskAll(p.ctx, p.current)
 	if err != nil || !sleep(p.ctx, 3*time.Second) {
 		return nil, errors.Join(err, p.ctx.Err())
 	}
-	after, err := report.AskAll(p.ctx, p.Node)
+	after, err := report.AskAll(p.ctx, p.current)
 	if err != nil {
 		return nil, err
 	}
@@ -262,6 +306,9 @@ func (p *process) findings() ([]report.Finding, error) {
 }
 
 func (p *process) diagnose() {
+	if p.isOld() {
+		return
+	}
 	began := p.w.now()
 	if findings, err := p.findings(); err == nil {
 		p.locked(func() { p.w.checkDiagnosis(p, began, findings) })

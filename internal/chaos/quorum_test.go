@@ -18,7 +18,7 @@ const quorumLoss = 20 * time.Second
 // checkQuorum: a node that cannot reach a majority loses quorum, and of two voter lists that are in contact at most one has it.
 func (w *world) checkQuorum() {
 	lists := map[string]*process{}
-	for _, p := range w.running() {
+	for _, p := range w.current() {
 		o := p.observed
 		reached := func(voter *machine) bool { return w.since(w.lastContact[[2]*machine{p.machine, voter}]) < quorumLoss }
 		if !w.isMajority(p, reached) {
@@ -89,7 +89,7 @@ func (w *world) checkEnd(h *holder, lost bool) {
 // checkTakeover: while a lease has no holder, and a candidate is connected to a quorum of voters that have had their list for MaxTerm
 // without a conflict, some candidate acquires it within 1.5 TTL.
 func (w *world) checkTakeover() {
-	for _, p := range w.running() {
+	for _, p := range w.current() {
 		for name, waiting := range p.candidates {
 			held := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.lease == name })
 			if waiting == 0 || held || !w.canAcquire(p) {

@@ -22,6 +22,7 @@ type truth struct {
 	lastLoss     time.Duration                 // it lost packets or broke connections
 	lastApart    map[[2]*machine]time.Duration // it separated these two
 	lastContact  map[[2]*machine]time.Duration // both ran, and could reach each other
+	lastOld      time.Duration                 // a process of the old release ran
 	lastChurn    time.Duration                 // a process started or ended
 	lastChange   time.Duration                 // ChangeVoters was under way
 	lastDisagree time.Duration                 // some node did not list exactly the running processes
@@ -43,7 +44,7 @@ type truth struct {
 func newTruth() truth {
 	return truth{
 		lastFault: longAgo, lastLoss: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
-		lastApart: map[[2]*machine]time.Duration{}, lastContact: map[[2]*machine]time.Duration{},
+		lastOld: longAgo, lastApart: map[[2]*machine]time.Duration{}, lastContact: map[[2]*machine]time.Duration{},
 		lastHolder: map[string]*holder{},
 	}
 }
@@ -64,6 +65,9 @@ func (w *world) noteDisturbances() {
 	}
 	if w.conflict {
 		w.lastConflict = now
+	}
+	if slices.ContainsFunc(w.running(), (*process).isOld) {
+		w.lastOld = now
 	}
 	if w.faults.lossy() {
 		w.lastLoss = now
@@ -88,7 +92,7 @@ func (w *world) noteDisturbances() {
 // noteStart is called before a process starts. Its list is stale unless all running nodes have it, and keep it.
 func (w *world) noteStart(voters []string) {
 	w.lastChurn, w.lastDisagree = w.now(), w.now()
-	if w.changing > 0 || slices.ContainsFunc(w.running(), func(p *process) bool { return !slices.Equal(votersOf(p.Node), voters) }) {
+	if w.changing > 0 || slices.ContainsFunc(w.running(), func(p *process) bool { return !slices.Equal(votersOf(p), voters) }) {
 		w.conflict, w.lastExposure = true, w.now()
 	}
 }
@@ -130,7 +134,7 @@ func (w *world) observe() {
 	now, running, lists := w.now(), w.running(), map[string]bool{}
 	for _, p := range running {
 		o := &p.observed
-		if voters := votersOf(p.Node); !slices.Equal(voters, o.voters) {
+		if voters := votersOf(p); !slices.Equal(voters, o.voters) {
 			o.voters, o.votersSince = voters, now
 		}
 		lists[fmt.Sprint(o.voters)] = true

@@ -24,6 +24,7 @@ const seeds = 2
 type world struct {
 	history
 	seed        uint64
+	old         *release // nil if all processes run the current code
 	features    []feature
 	machines    []*machine
 	firstVoters []string
@@ -65,8 +66,8 @@ func (f *faults) connects(a, b *machine) bool {
 	return a == b || slices.Contains(f.side, a) == slices.Contains(f.side, b) && !slices.Contains(f.paused, a) && !slices.Contains(f.paused, b)
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{seed: seed, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
+func newWorld(t *testing.T, seed uint64, old *release) *world {
+	w := &world{seed: seed, old: old, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
 	w.cluster = nektontest.NewCluster(t, func(c nekton.Config) (nektontest.Program, error) {
 		c.Network = network{c.Network, &w.links}
 		return w.launch(c)
@@ -133,11 +134,15 @@ func (w *world) running() (list []*process) {
 	return list
 }
 
+// current returns the running processes that are not of the old release.
+func (w *world) current() []*process { return slices.DeleteFunc(w.running(), (*process).isOld) }
+
 // A startup is what the plan has drawn for one start of a process.
 type startup struct {
 	staleVoters []string      // nil: the operator has kept the configuration up to date
 	firstCheck  time.Duration // until the health check passes
 	publishes   bool          // it calls Set right after Start
+	old         bool          // it runs the old release
 }
 
 func (w *world) start(m *machine, how startup) {
@@ -175,7 +180,7 @@ func (w *world) start(m *machine, how startup) {
 func (w *world) currentVoters() []string {
 	best, votes := w.firstVoters, map[string]int{}
 	for _, p := range w.running() {
-		list := votersOf(p.Node)
+		list := votersOf(p)
 		votes[fmt.Sprint(list)]++
 		if votes[fmt.Sprint(list)] > votes[fmt.Sprint(best)] {
 			best = list
@@ -184,7 +189,7 @@ func (w *world) currentVoters() []string {
 	return best
 }
 
-func votersOf(n *nekton.Node) []string {
+func votersOf(n node) []string {
 	alive, missing := n.Voters()
 	return slices.Sorted(slices.Values(append(alive, missing...)))
 }
