@@ -13,7 +13,8 @@ import (
 )
 
 // Handle registers f for the broadcasts and requests of a topic, replacing any previous handler. The result of f is the response to
-// a request, and is ignored for a broadcast. A message that arrives before the call finds no handler: see [Config.Handlers].
+// a request, and is ignored for a broadcast. A message that arrives before the call finds no handler: see [Config.Handlers]. Handle
+// does not wait for a running call of the previous handler, so that may overlap with the first call of f.
 //
 // The messages of one topic are handled one at a time, and the broadcasts of one sender in the order of sending; see also
 // [Node.HandleConcurrently]. While f is busy, up to 1,000 messages are queued per topic, and up to 128 MiB or 4,096 requests for all
