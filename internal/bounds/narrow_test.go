@@ -35,12 +35,14 @@ func TestNarrowLinksCarryLargeValues(t *testing.T) {
 // not go on to disturb each other.
 func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
 	t.Parallel()
+	var took []time.Duration
 	for seed := range seeds(4, 40) {
 		c := start(t, 8, setting{seed: seed})
 		c.sim.Break(network.Fault{Rate: narrow})
 		c.publish(0, "large", strings.Repeat(" ", 80_000))
-		c.until(75*time.Second, "all have it", c.fresh)
+		took = append(took, c.until(5*time.Minute, "all have it", c.fresh))
 	}
+	within(t, "all have 80 kB", took, 49*time.Second)
 }
 
 // What is published already may take longer than a stream lasts. A newcomer gets it piece by piece. Meanwhile all others
