@@ -39,11 +39,9 @@ mutants: ## run the mutation tests: each injected bug must fail the test named w
 	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/mutants
 
 fuzz: ## run every fuzz target for FUZZTIME
-	@for package in $$(go list ./... ./cmd/... ./memberlist/...); do \
-		for target in $$(go test -list '^Fuzz' $$package | grep '^Fuzz'); do \
-			echo "$$package $$target"; \
-			go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$package || exit 1; \
-		done; \
+	@git grep --untracked -o '^func Fuzz\w*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \
+		echo "$$file $$target"; \
+		go -C $$(dirname $$file) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x || exit 1; \
 	done
 
 micro: ## run the micro-benchmarks
