@@ -58,7 +58,6 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 	for i := range p.Claims {
 		c.receiveUpdate(now, &p.Claims[i])
 	}
-	c.tellMissedDeath(sender, p)
 	c.notePing(now, sender, p)
 
 	out := c.probes.Receive(now, sender, p.Probe, c.view)

@@ -46,50 +46,6 @@ func TestAnyInputDetectsAStall(t *testing.T) {
 	}
 }
 
-// A member that has missed a death still gossips the suspicion. The first receiver that knows better tells it.
-func TestAMissedDeathIsReportedToTheSender(t *testing.T) {
-	claim := func(name string, state member.State, last byte) member.Claim {
-		return member.Claim{Name: name, State: state, From: "c", Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
-			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)}
-	}
-	core := swim.New(swim.Config{
-		Self: claim("a", member.Alive, 1), Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeTimeout: time.Second / 2,
-		ProbeInterval: time.Second, SuspicionMult: 4, MaxMembers: 10, HealInterval: time.Hour, TombstoneTTL: time.Hour, Budget: 1400,
-	})
-	c := claim("c", member.Alive, 3)
-	answers := func(now time.Duration, there member.Claim) {
-		core.Frame(now, &swim.Dial{To: there.Addr}, &swim.Frame{Kind: swim.FrameAck, From: repair.Row{Claim: there}})
-	}
-	answers(0, claim("b", member.Alive, 2))
-	answers(0, c)
-	says := func(now time.Duration, state member.State, incarnation uint32) (heard []member.State) {
-		news := []member.Claim{claim("b", state, 2)}
-		news[0].Stamp.Incarnation = incarnation
-		core.Receive(now, c.Addr, &swim.Packet{From: "c", For: swim.Mark("a", member.Life{Boot: 1}), Claims: news})
-		var r swim.Ready
-		core.Ready(now, false, &r)
-		for _, p := range r.Packets {
-			for _, told := range p.Claims {
-				if p.To.Name == "c" && told.Name == "b" {
-					heard = append(heard, told.State)
-				}
-			}
-		}
-		return heard
-	}
-	now := time.Duration(0)
-	for says(now, member.Dead, 1); core.View().Get("b").State != member.Dead && now < time.Minute; now += time.Second / 10 {
-		answers(now, c)
-		core.Tick(now, now)
-		core.Ready(now, false, new(swim.Ready))
-	}
-	for incarnation := range uint32(2) { // c may also have seen a refutation before b failed
-		if heard := says(now, member.Suspect, 1+incarnation); len(heard) == 0 || heard[0] != member.Dead {
-			t.Errorf("c still suspects b, which is %v, and is told %v", core.View().Get("b").State, heard)
-		}
-	}
-}
-
 // Acks must not use up the retransmissions of a leave before the first gossip round.
 func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
 	claim := func(i int) member.Claim {

@@ -41,16 +41,13 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 }
 
 // send sends a message, or none if it is zero, with piggybacked updates.
-func (c *Core) send(to probe.Peer, msg probe.Message) { c.sendAbout(buddy(to, msg), to, msg) }
-
-// sendAbout is send for a packet whose first update is the accusation of the member subject, if there is one.
-func (c *Core) sendAbout(subject string, to probe.Peer, msg probe.Message) {
+func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p, peer := c.newPacket(to, msg), c.view.Get(to.Name)
 	listed := c.addressPacket(p, &peer) // admission.go: an unlisted peer gets no updates, so this node amplifies no forged packets
 	if !listed {
 		return
 	}
-	included := c.addAccusation(p, subject) // Lifeguard §IV-C
+	included := c.addAccusation(p, buddy(to, msg)) // Lifeguard §IV-C
 	if peer.Addr != to.Addr || c.CutOff() {
 		p.Room = 0 // the peer only claims to be that member, or this node's updates are not to be trusted
 		return

@@ -67,7 +67,7 @@ var swimMutants = []mutant{
 	{"plain SWIM has the buddy system", "swim.TestAPingTellsASuspectOfItsSuspicion", "swim/buddy.go", "c.cfg.Rules == PlainSWIM",
 		"false"},
 	{"every packet counts as a response", "internal/bounds.TestANodeThatIsAloneLeavesQuorum/8_nodes", "swim/core.go",
-		"\tc.tellMissedDeath(sender, p)\n", "\tc.tellMissedDeath(sender, p)\n\tc.noteResponse(now)\n"},
+		"\tc.notePing(now, sender, p)\n", "\tc.notePing(now, sender, p)\n\tc.noteResponse(now)\n"},
 	{"replayed updates count at another member", ".TestARecordedMessageIsTakenByNobodyElse", "swim/packet.go",
 		"p.For != Mark(self.Name, self.Stamp.Life)", "p.For == 0 && self.Name != \"\""},
 
@@ -146,8 +146,6 @@ var swimMutants = []mutant{
 		"case accuser && s.Silent+2*period", "case false && s.Silent+2*period"},
 	{"recheck: an outdated dead update does not confirm", "swim/member.TestAnOutdatedDeadUpdateConfirms", "swim/member/recheck.go",
 		"case !current && m.State == Suspect", "case !current && m.State == Left"},
-	{"recheck: a missed death is not reported", "swim.TestAMissedDeathIsReportedToTheSender", "swim/recheck.go",
-		"c.cfg.Rules != Nekton ||", "true ||"},
 	{"reconnect: no member takes its turn", "sim.TestStoriesEndAsTheySay/partition", "swim/repair/reconnect.go",
 		"view.Live() != view.Position() {", "view.Live() != view.Live() {"},
 	{"reconnect: the largest group is not preferred", "swim/repair.TestTheOtherSideOfAPartitionIsTriedFirst", "swim/repair/reconnect.go",
