@@ -323,6 +323,13 @@ func TestTheLostHaveNoVoteThoughTheirSiblingMoves(t *testing.T) {
 		if err := c.Play(script, io.Discard); err != nil {
 			t.Fatalf("it moves after %v: %v", after, err)
 		}
+		for _, observer := range []string{"a/n0", "a/n1"} {
+			for _, failed := range []types.NodeId{"b/n2", "b/n3", "b/n4"} {
+				if n, known := c.Node(observer).(*real).Quorum.Node(failed); !known || n.Status == types.NODE_STATUS_UP {
+					t.Errorf("it moves after %v: %s has %s as %v; known: %v", after, observer, failed, n.Status, known)
+				}
+			}
+		}
 	}
 }
 

@@ -68,7 +68,7 @@ var swimMutants = []mutant{
 		"false"},
 	{"every packet counts as a response", "internal/bounds.TestANodeThatIsAloneLeavesQuorum/8_nodes", "swim/core.go",
 		"\tc.notePing(now, sender, p)\n", "\tc.notePing(now, sender, p)\n\tc.noteResponse(now)\n"},
-	{"replayed updates count at another member", ".TestARecordedMessageIsTakenByNobodyElse", "swim/packet.go",
+	{"replayed updates count at another member", "swim.TestUpdatesForAnotherProcessAreIgnored", "swim/packet.go",
 		"p.For != Mark(self.Name, self.Stamp.Life)", "p.For == 0 && self.Name != \"\""},
 
 	// The extensions, by the name of their file. The test that fails shows what each one is for.
