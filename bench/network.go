@@ -137,10 +137,11 @@ type carrier struct {
 	socket   net.PacketConn
 	packets  chan *memberlist.Packet
 	streams  chan net.Conn
+	closed   chan struct{} // by Shutdown, after which memberlist stops reading the other two
 }
 
 func newCarrier(h *host) (*carrier, error) {
-	c := &carrier{host: h, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
+	c := &carrier{host: h, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
 	var err error
 	if c.listener, err = h.Listen("tcp", ":7946"); err != nil {
 		return nil, err
@@ -160,7 +161,11 @@ func (c *carrier) read() {
 		if err != nil {
 			return
 		}
-		c.packets <- &memberlist.Packet{Buf: slices.Clone(b[:n]), From: from, Timestamp: time.Now()}
+		select {
+		case c.packets <- &memberlist.Packet{Buf: slices.Clone(b[:n]), From: from, Timestamp: time.Now()}:
+		case <-c.closed:
+			return
+		}
 	}
 }
 
@@ -170,7 +175,11 @@ func (c *carrier) accept() {
 		if err != nil {
 			return
 		}
-		c.streams <- conn
+		select {
+		case c.streams <- conn:
+		case <-c.closed:
+			return
+		}
 	}
 }
 
@@ -195,4 +204,10 @@ func (c *carrier) DialTimeout(addr string, timeout time.Duration) (net.Conn, err
 
 func (c *carrier) PacketCh() <-chan *memberlist.Packet { return c.packets }
 func (c *carrier) StreamCh() <-chan net.Conn           { return c.streams }
-func (c *carrier) Shutdown() error                     { c.host.crash(); return nil }
+
+// Shutdown is called once, by memberlist.
+func (c *carrier) Shutdown() error {
+	c.host.crash()
+	close(c.closed)
+	return nil
+}
