@@ -12,11 +12,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 // The order is part of the API, because programs keep lists of their own.
 func TestDelegatesHearEverythingInOrder(t *testing.T) {
+	synctest.Test(t, delegatesHearEverythingInOrder)
+}
+
+func delegatesHearEverythingInOrder(t *testing.T) {
 	w, p, q := new(wire), newProgram("red"), newProgram("blue")
 	a := w.start(t, "a", p.attach)
 	if !slices.Equal(p.heard, []string{"a joined with red"}) {
