@@ -2,13 +2,13 @@ module github.com/nekton-go/nekton/memberlist/replace
 
 go 1.23
 
-require github.com/nekton-go/nekton/memberlist v0.0.0-20261226073734-8782e648cc49
+require github.com/nekton-go/nekton/memberlist v0.0.0-20261226094953-bce89de0802b
 
 require (
 	github.com/golang/snappy v1.0.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
 	github.com/hashicorp/go-metrics v0.5.4 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
-	github.com/nekton-go/nekton v0.0.0-20261226073734-8782e648cc49 // indirect
+	github.com/nekton-go/nekton v0.0.0-20261226094953-bce89de0802b // indirect
 	golang.org/x/sync v0.10.0 // indirect
 )
