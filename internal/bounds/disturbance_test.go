@@ -125,7 +125,7 @@ func TestTheSurvivorsOfAMassCrashKeepEachOther(t *testing.T) {
 	for seed := range seeds(10, 300) {
 		c := settled(t, 10, seed)
 		c.kill(rand.New(rand.NewPCG(uint64(seed), 1)).Perm(10)[:8]...)
-		took = append(took, c.until(15*time.Second, "the survivors list only each other", c.agreed))
+		took = append(took, c.until(12*time.Second, "the survivors list only each other", c.agreed))
 		c.run(12 * time.Second)
 		if n := c.falseDeaths(); n > 0 || !c.agreed() {
 			t.Errorf("seed %d: %d false positives, agreed: %v", seed, n, c.agreed())

@@ -40,7 +40,7 @@ func TestALargeValueReachesAllWhoAskAtOnce(t *testing.T) {
 		c := start(t, 8, setting{seed: seed})
 		c.sim.Break(network.Fault{Rate: narrow})
 		c.publish(0, "large", strings.Repeat(" ", 80_000))
-		took = append(took, c.until(5*time.Minute, "all have it", c.fresh))
+		took = append(took, c.until(time.Minute, "all have it", c.fresh))
 	}
 	within(t, "all have 80 kB", took, 49*time.Second)
 }
