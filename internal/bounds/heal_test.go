@@ -14,7 +14,7 @@ func TestACutHealsAmongManyDead(t *testing.T) {
 	const wave = 50
 	for _, wire := range wires {
 		for _, size := range []struct{ nodes, side, waves int }{{2, 1, 2}, {3, 1, 2}, {8, 3, 2}, {64, 20, 1}} {
-			if size.nodes == 64 && !long() {
+			if size.nodes == 64 && wire == "on" && !long() {
 				continue
 			}
 			t.Run(fmt.Sprintf("%d from %d nodes, %d dead, Memberlist %s", size.side, size.nodes-size.side, wave*size.waves, wire),
