@@ -249,6 +249,31 @@ func TestARestartedProcessHandlesNoEarlierBroadcast(t *testing.T) {
 	})
 }
 
+// A paused member reads a broadcast long after it was sent, and is then the only one that can supply it.
+func TestAPausedMemberPassesNoEarlierBroadcastToANewProcess(t *testing.T) {
+	for _, pause := range []time.Duration{200 * time.Millisecond, 2 * time.Second, 20 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c, helper := nektontest.NewCluster(t, startQuietly, "a", "b", "c"), &cluster{T: t}
+			c.WaitAgreed()
+			time.Sleep(time.Second)
+			c.Pause("a")
+			c.Split([]string{"c"})
+			helper.broadcastNumbers(c.Running()["b"], 0, 5, 0)
+			time.Sleep(pause / 2)
+			c.Crash("b")
+			c.Split()
+			got := helper.countBroadcasts(c.Start("b"))[0]
+			time.Sleep(pause / 2)
+			c.Pause()
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if lost := c.Running()["b"].Stats().MessagesLost; len(*got) > 0 || lost > 0 {
+				t.Errorf("after a pause of %v, the new process has handled %v, and counted %d as lost", pause, *got, lost)
+			}
+		})
+	}
+}
+
 // Close waits until the broadcasts of the node are sent. If its second is too short for that, it says how many are lost.
 func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 	for _, test := range []struct {

@@ -151,7 +151,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
 	n.run = run{
 		open: true, core: core, values: values.New(cfg, n.Values),
-		broadcasts: broadcast.New(broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
+		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
 			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) }}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
 			horizon: life.Boot, supports: func(name string) bool { return n.Knows(name, tellsDepartures) }},

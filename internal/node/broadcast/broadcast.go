@@ -18,6 +18,7 @@ type Broadcaster struct {
 	self       string
 	rng        *rand.Rand
 	contacted  time.Duration // see Contacted; member.Never until then
+	clock      hybridClock
 	streams    map[uint64]*stream
 	serial     uint64 // of the latest entry
 	sender     sender
@@ -68,9 +69,10 @@ const (
 )
 
 // New returns a Broadcaster without messages.
-func New(cfg Config) *Broadcaster {
+func New(now time.Duration, cfg Config) *Broadcaster {
 	return &Broadcaster{
 		cfg: cfg, self: cfg.Protocol.Self.Name, rng: cfg.Protocol.Rand, contacted: member.Never, streams: map[uint64]*stream{},
+		clock:  hybridClock{start: startMillis(cfg.Protocol.Self.Stamp.Life), startedAt: now},
 		repair: repair{newcomers: map[string]newcomer{}},
 		rumors: newRumors(cfg.Protocol), order: order{sequences: map[uint64]*sequence{}, joined: member.Never},
 	}
@@ -203,12 +205,9 @@ func (b *Broadcaster) post(to member.Member, piece []byte) {
 	b.packets = append(b.packets, p)
 }
 
-// Contacted notes that a ping or a frame has arrived. No member can have listed this process before the first one, so it is owed
-// exactly the messages that were sent since then.
-func (b *Broadcaster) Contacted(now time.Duration) { b.contacted = min(b.contacted, now) }
-
 // Joined notes that another member has been listed. returned says that the same process had been declared failed.
-func (b *Broadcaster) Joined(now time.Duration, name string, returned bool) {
+func (b *Broadcaster) Joined(now time.Duration, name string, life member.Life, returned bool) {
+	b.clock.observe(life)
 	b.order.joined = min(b.order.joined, now)
 	switch {
 	case returned && b.sender.stream != nil:

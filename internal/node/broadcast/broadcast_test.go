@@ -187,16 +187,47 @@ func TestAFalseNumberSilencesNoSender(t *testing.T) {
 
 func TestANewProcessGetsExactlyWhatWasSentSinceItJoined(t *testing.T) {
 	for _, history := range []time.Duration{2 * time.Second, retentionTime + 5*time.Second} {
-		c := newCluster(t, 5)
-		sender := c.nodes[0]
-		c.loss = 0.2
-		c.stream(sender, 20, history)
-		first, restarted := sender.sent, c.start("n1")
-		c.stream(sender, 20, time.Second)
-		c.run(3 * time.Second)
-		if c.expect(restarted, sender, first, sender.sent); restarted.skipped > 0 {
-			t.Errorf("it has counted %d older messages as skipped", restarted.skipped)
+		for _, skew := range []time.Duration{0, -time.Hour, time.Hour} {
+			t.Run(fmt.Sprint("after ", history, " with a clock skew of ", skew), func(t *testing.T) {
+				c := newCluster(t, 5)
+				sender := c.nodes[0]
+				c.loss, c.skew = 0.2, skew
+				c.stream(sender, 20, history)
+				first, restarted := sender.sent, c.start("n1")
+				c.stream(sender, 20, time.Second)
+				c.run(3 * time.Second)
+				if c.expect(restarted, sender, first, sender.sent); restarted.skipped > 0 {
+					t.Errorf("it has counted %d older messages as skipped", restarted.skipped)
+				}
+			})
 		}
+	}
+}
+
+// Messages wait in the socket of a paused member while the sender stops and another process starts. By their ages, they are new.
+func TestAMessageThatWasDelayedInTransitStillPredatesANewProcess(t *testing.T) {
+	for name, test := range map[string]struct{ delay, partition time.Duration }{
+		"briefly":                          {delay: 300 * time.Millisecond},
+		"for long":                         {delay: time.Minute},
+		"and has expired since it arrived": {delay: time.Second, partition: retentionTime + 5*time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 2)
+			sender, paused := c.nodes[0], c.nodes[1]
+			c.latency = test.delay
+			c.stream(sender, 100, 100*time.Millisecond)
+			sender.down, c.latency = test.partition == 0, time.Millisecond
+			started := c.start("n2")
+			c.blocked = func(from, to *testNode) bool { return from == sender || to == sender || to == started }
+			c.run(test.delay + test.partition)
+			c.blocked = func(from, to *testNode) bool { return from == sender || to == sender }
+			started.Receive(c.now, started.view, paused.self, sender.sender.stream.headPiece(kindHead))
+			c.run(2 * retentionTime)
+			c.expect(paused, sender, 0, sender.sent)
+			if got := started.got[sender.self]; len(got) > 0 || started.skipped > 0 {
+				t.Errorf("the new process has delivered %v, and counted %d as skipped", got, started.skipped)
+			}
+		})
 	}
 }
 
@@ -305,7 +336,8 @@ func TestALeavingSenderIsFlushedOnlyWhenAMemberHasAll(t *testing.T) {
 // the receiver comes to rest.
 func FuzzPieces(f *testing.F) {
 	for kind := range kindFloor + 1 {
-		p := piece{kind: kind, stream: 7, seq: 3, age: time.Second, sender: "n2", text: []byte("text"), more: []uint64{4, 9}, expired: true}
+		p := piece{kind: kind, stream: 7, seq: 3, age: time.Second, clock: 1 << 40, sender: "n2", text: []byte("text"),
+			more: []uint64{4, 9}, expired: true}
 		f.Add(p.encode()[1:], (&piece{kind: kindData, stream: 7, seq: maxNumber}).encode()[1:])
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {

@@ -27,7 +27,8 @@ type cluster struct {
 	timers timers
 	bytes  int // sent by all
 
-	size    int // of the messages of stream, in bytes
+	size    int           // of the messages of stream, in bytes
+	skew    time.Duration // of the wall clock of the next process to start
 	latency time.Duration
 	loss    float64
 	blocked func(from, to *testNode) bool
@@ -45,7 +46,10 @@ type testNode struct {
 	skipped  uint64
 }
 
-const roundInterval = 200 * time.Millisecond
+const (
+	roundInterval = 200 * time.Millisecond
+	wallAtZero    = 50 * 365 * 24 * time.Hour // since 1970
+)
 
 func claimOf(name string) member.Claim {
 	h := member.Hash(name)
@@ -65,24 +69,24 @@ func newCluster(t *testing.T, size int) *cluster {
 // start starts a process, or restarts it. All members list it at once.
 func (c *cluster) start(name string) *testNode {
 	self := claimOf(name)
-	self.Stamp.Boot += uint64(c.now.Milliseconds()) << 8
+	self.Stamp.Boot += uint64((wallAtZero + c.now + c.skew).Milliseconds()) << 8
 	table := member.New(member.Config{MaxMembers: 2000, TombstoneTTL: time.Hour}, self)
 	n := &testNode{table: table, view: table.View(), got: map[string][]int{}, wakeAt: member.Never}
-	n.Broadcaster = New(Config{
+	n.Broadcaster = New(c.now, Config{
 		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: roundInterval,
 			ProbeTimeout: 500 * time.Millisecond},
 		MaxPiece: 1330, HasStreams: func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released },
 	})
 	n.Contacted(c.now)
-	n.Joined(c.now, "", false)
 	if old := c.byName[name]; old != nil {
 		old.down = true
 		c.nodes = slices.DeleteFunc(c.nodes, func(o *testNode) bool { return o == old })
 	}
 	for _, o := range c.nodes {
 		o.table.Apply(c.now, self, member.Own)
-		o.Joined(c.now, name, false)
+		o.Joined(c.now, name, self.Stamp.Life, false)
 		table.Apply(c.now, o.view.Self().Claim, member.Own)
+		n.Joined(c.now, o.self, o.view.Self().Stamp.Life, false)
 	}
 	c.nodes, c.byName[name] = append(c.nodes, n), n
 	c.after(time.Duration(c.rng.Int64N(int64(roundInterval))), func() { c.gossip(n, 0) })

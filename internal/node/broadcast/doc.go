@@ -9,6 +9,7 @@
 //	tree.go    the sender paces its messages, and each relay splits its part of the ring among its children
 //	stream.go  a receiver orders the messages, and retains them for others, bounded in bytes and time
 //	repair.go  members gossip how far they have each stream, and request what they lack
+//	start.go   a process passes over the messages from before its start
 //	piece.go   the wire format
 //
 // The tree follows from the membership ring, so it needs no upkeep and no state, unlike Plumtree's. A failed relay or a broken link

@@ -113,7 +113,7 @@ func (b *Broadcaster) mergeRumor(now time.Duration, view member.View, s *stream,
 		return
 	}
 	if !predates(view, s.sender) || s.done > 0 && !b.order.expectsBacklog(now) {
-		b.accept(now, s, seq, now, text)
+		b.accept(now, s, seq, sendTime{at: now}, text)
 	}
 	b.noteHead(now, s, s.sender, seq)
 }

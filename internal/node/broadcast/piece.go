@@ -9,11 +9,11 @@ import (
 
 // A piece is what members tell each other about a stream:
 //
-//	3 │ 0 data    │ stream 8 │ seq │ age │ limit 8 │ sender │ text
-//	3 │ 1 head    │ stream 8 │ seq                                  the member has all messages up to seq, or has skipped them
-//	3 │ 2 poll    │ stream 8 │ seq                                  a head of the stream's sender, which asks for a head in return
-//	3 │ 3 request │ stream 8 │ seq │ age │ distance │ distance …    for seq, and for each number so far after the previous one
-//	3 │ 4 floor   │ stream 8 │ seq │ age │ expired 1 │ sender       the member cannot supply the messages up to seq
+//	3 │ 0 data    │ stream 8 │ seq │ age │ clock │ limit 8 │ sender │ text
+//	3 │ 1 head    │ stream 8 │ seq                                       the member has all messages up to seq, or has skipped them
+//	3 │ 2 poll    │ stream 8 │ seq                                       a head of the stream's sender, which asks for a head in return
+//	3 │ 3 request │ stream 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
+//	3 │ 4 floor   │ stream 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
 //
 // An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
 // is the time since the requester was first contacted, or 0 if that is not told.
@@ -22,6 +22,7 @@ type piece struct {
 	stream  uint64
 	seq     uint64
 	age     time.Duration
+	clock   uint64 // see sendTime
 	limit   uint64 // the receiver forwards the message to the members between itself and this ring position
 	sender  string
 	text    []byte
@@ -40,15 +41,17 @@ const (
 )
 
 const (
-	maxNumber = 1 << 48 // of a seq or an age, so that no sum overflows
+	maxNumber = 1 << 48 // of a seq, an age or a clock, so that no sum overflows
 
 	// unusedHeader is the part of the header that the core reserves in each packet and that a packet without a probe does not need.
 	// It covers what a data piece has more than a rumor, so both carry the same text. Bytes.
-	unusedHeader = 24
+	unusedHeader = 32
 )
 
+func (p *piece) sendTime(now time.Duration) sendTime { return sendTime{now - p.age, p.clock} }
+
 func (p *piece) encode() []byte {
-	b := make([]byte, 0, 40+len(p.sender)+len(p.text)+len(p.more))
+	b := make([]byte, 0, 48+len(p.sender)+len(p.text)+len(p.more))
 	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, streamKind, p.kind), p.stream), p.seq)
 	if p.kind == kindHead || p.kind == kindPoll {
 		return b
@@ -56,7 +59,8 @@ func (p *piece) encode() []byte {
 	b = binary.AppendUvarint(b, min(uint64(p.age.Microseconds()), maxNumber))
 	switch p.kind {
 	case kindData:
-		b = append(fields.Append(binary.BigEndian.AppendUint64(b, p.limit), p.sender), p.text...)
+		b = binary.BigEndian.AppendUint64(binary.AppendUvarint(b, p.clock), p.limit)
+		b = append(fields.Append(b, p.sender), p.text...)
 	case kindRequest:
 		previous := p.seq
 		for _, seq := range p.more {
@@ -67,7 +71,7 @@ func (p *piece) encode() []byte {
 		if p.expired {
 			expired = 1
 		}
-		b = fields.Append(append(b, expired), p.sender)
+		b = fields.Append(append(binary.AppendUvarint(b, p.clock), expired), p.sender)
 	}
 	return b
 }
@@ -87,7 +91,7 @@ func parsePiece(b []byte) (p piece, ok bool) {
 	}
 	switch p.kind {
 	case kindData:
-		p.limit, p.sender = r.Uint64(), r.Text()
+		p.clock, p.limit, p.sender = number(), r.Uint64(), r.Text()
 		p.text = r.B
 	case kindRequest:
 		for seq := p.seq; len(r.B) > 0 && !r.Bad && len(p.more) < maxRequested-1; {
@@ -95,7 +99,7 @@ func parsePiece(b []byte) (p piece, ok bool) {
 			p.more = append(p.more, seq)
 		}
 	case kindFloor:
-		p.expired, p.sender = r.Byte() != 0, r.Text()
+		p.clock, p.expired, p.sender = number(), r.Byte() != 0, r.Text()
 	}
 	return p, !r.Bad && p.kind <= kindFloor
 }

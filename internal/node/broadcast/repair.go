@@ -22,15 +22,6 @@ type repair struct {
 	newcomers  map[string]newcomer
 }
 
-// A newcomer is a process that was listed while messages were retained. An age leaves out the time in transit, so a message from just
-// before the newcomer's start could seem to be owed to it. The messages that this node already had count as older by joinMargin.
-type newcomer struct {
-	since  time.Duration
-	serial uint64 // of the latest entry at that time
-}
-
-const joinMargin = time.Millisecond
-
 // A gap is the state of a stream in which messages up to its head are missing.
 type gap struct {
 	isOpen    bool
@@ -174,9 +165,9 @@ func (b *Broadcaster) serve(now time.Duration, view member.View, from string, re
 	}
 	age := func(e *entry) time.Duration {
 		if e.serial <= b.repair.newcomers[from].serial {
-			return now - e.sentAt + joinMargin
+			return now - e.sent.at + joinMargin
 		}
-		return now - e.sentAt
+		return now - e.sent.at
 	}
 	send := func(e *entry) {
 		p := e.piece(now)
@@ -192,7 +183,8 @@ func (b *Broadcaster) serve(now time.Duration, view member.View, from string, re
 		}
 	}
 	if f := s.floor; first <= f.seq {
-		b.post(to, (&piece{kind: kindFloor, stream: s.id, seq: f.seq, age: now - f.sentAt, expired: f.expired, sender: s.sender}).encode())
+		p := piece{kind: kindFloor, stream: s.id, seq: f.seq, age: now - f.sent.at, clock: f.sent.clock, expired: f.expired, sender: s.sender}
+		b.post(to, p.encode())
 	}
 	for _, seq := range append([]uint64{request.seq}, request.more...) {
 		i, logged := slices.BinarySearchFunc(s.log, seq, func(e *entry, seq uint64) int { return cmp.Compare(e.seq, seq) })
@@ -206,11 +198,11 @@ func (b *Broadcaster) serve(now time.Duration, view member.View, from string, re
 
 // receiveFloor stops waiting for messages that predate this process, or that have expired everywhere.
 func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *stream, p *piece) {
-	f := floor{p.seq, now - p.age, p.expired}
+	f := floor{p.seq, p.sendTime(now), p.expired}
 	switch {
 	case f.seq <= s.done:
 		return
-	case f.sentAt < b.contacted:
+	case b.predatesStart(f.sent):
 		b.advance(now, s, f.seq, false)
 	case f.expired:
 		b.skip(now, view, s, f.seq)

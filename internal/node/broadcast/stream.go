@@ -36,7 +36,7 @@ type stream struct {
 // A floor is the latest message that this node cannot supply, nor any before it.
 type floor struct {
 	seq     uint64
-	sentAt  time.Duration
+	sent    sendTime
 	expired bool // it was retained for the full time, so no other member has it either; otherwise it predates this process
 }
 
@@ -45,7 +45,7 @@ type entry struct {
 	stream *stream
 	seq    uint64
 	text   []byte
-	sentAt time.Duration // on this node's clock; late by the time that the message has spent in transit
+	sent   sendTime
 	serial uint64        // counts the messages that this node has sent or received
 	keptAt time.Duration // when it has entered the log
 }
@@ -67,9 +67,9 @@ const (
 	streamTTL  = 5 * time.Minute // after its sender is gone and its last piece has arrived; no member retains a message that long
 )
 
-func (b *Broadcaster) newEntry(s *stream, seq uint64, text []byte, sentAt time.Duration) *entry {
+func (b *Broadcaster) newEntry(s *stream, seq uint64, text []byte, sent sendTime) *entry {
 	b.serial++
-	return &entry{stream: s, seq: seq, text: text, sentAt: sentAt, serial: b.serial}
+	return &entry{stream: s, seq: seq, text: text, sent: sent, serial: b.serial}
 }
 
 func (e *entry) size() int { return len(e.text) + entryOverhead }
@@ -109,12 +109,12 @@ func (s *stream) undoFalseSkip(seq uint64, sentAt time.Duration) {
 }
 
 // accept takes a message that this node does not have, and delivers all that are due.
-func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sentAt time.Duration, text []byte) {
-	e := b.newEntry(s, seq, bytes.Clone(text), sentAt)
+func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sent sendTime, text []byte) {
+	e := b.newEntry(s, seq, bytes.Clone(text), sent)
 	switch {
-	case sentAt < b.contacted: // it was sent before this process could be a member, and so were its predecessors
+	case b.predatesStart(sent): // and so do its predecessors
 		b.advance(now, s, seq, false)
-		s.floor = floor{seq: seq, sentAt: sentAt}
+		s.floor = floor{seq: seq, sent: sent}
 	case seq == s.done+1:
 		b.deliver(now, e)
 		b.advance(now, s, seq, false)
@@ -180,7 +180,7 @@ func (r *retention) evict(now time.Duration) {
 		r.logged, e.stream.log = dropFirst(r.logged), dropFirst(e.stream.log)
 		r.loggedBytes -= e.size()
 		if e.seq > e.stream.floor.seq {
-			e.stream.floor = floor{e.seq, e.sentAt, true}
+			e.stream.floor = floor{e.seq, e.sent, true}
 		}
 	}
 }

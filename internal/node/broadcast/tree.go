@@ -37,7 +37,7 @@ func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byt
 		b.streams[id] = o.stream
 	}
 	o.last++
-	o.queue = append(o.queue, b.newEntry(o.stream, o.last, text, now))
+	o.queue = append(o.queue, b.newEntry(o.stream, o.last, text, sendTime{now, b.clock.read(now)}))
 	return o.last
 }
 
@@ -65,7 +65,8 @@ func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.D
 }
 
 func (e *entry) piece(now time.Duration) piece {
-	return piece{kind: kindData, stream: e.stream.id, seq: e.seq, age: now - e.sentAt, sender: e.stream.sender, text: e.text}
+	return piece{kind: kindData, stream: e.stream.id, seq: e.seq, age: now - e.sent.at, clock: e.sent.clock,
+		sender: e.stream.sender, text: e.text}
 }
 
 // receiveData handles a message from the tree, or one that was requested.
@@ -76,7 +77,7 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *stream
 	}
 	b.forward(view, *p, p.limit)
 	b.sender.charge(now, len(p.text)+entryOverhead)
-	b.accept(now, s, p.seq, now-p.age, p.text)
+	b.accept(now, s, p.seq, p.sendTime(now), p.text)
 	b.noteHead(now, s, from, p.seq)
 	if p.seq == s.gap.batchEnd {
 		s.gap.requestAt = now

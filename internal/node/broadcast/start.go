@@ -1,0 +1,53 @@
+package broadcast
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A sendTime says when a message was sent, so that a process can pass over the messages from before its start. It has two measures.
+// Neither can make a message seem older than a process that its sender had listed, and each covers the case that the other misses.
+type sendTime struct {
+	// at is on this node's clock, by the age that the message has arrived with. It needs no synchronized clocks, but is late by the time
+	// in transit, which includes the time in the socket of a paused relay.
+	at time.Duration
+
+	// clock is the sender's hybridClock, or 0 if the message has arrived as a rumor. Delays do not affect it, but it is late if a wall
+	// clock is ahead of this node's.
+	clock uint64
+}
+
+// predatesStart reports whether a message was sent before this process could be a member.
+func (b *Broadcaster) predatesStart(sent sendTime) bool {
+	return sent.at < b.contacted || sent.clock != 0 && sent.clock < b.clock.start
+}
+
+// Contacted notes that a ping or a frame has arrived. No member can have listed this process before the first one.
+func (b *Broadcaster) Contacted(now time.Duration) { b.contacted = min(b.contacted, now) }
+
+// A hybridClock is the wall clock in Unix milliseconds, but never before the start of a process that this node has listed. A sender
+// whose wall clock is behind therefore still dates its messages after the start of every receiver that it knows.
+type hybridClock struct {
+	start     uint64 // of this process
+	startedAt time.Duration
+	latest    uint64 // start of any process that was listed
+}
+
+func (c *hybridClock) read(now time.Duration) uint64 {
+	return min(max(c.start+uint64((now-c.startedAt).Milliseconds()), c.latest), maxNumber)
+}
+
+func (c *hybridClock) observe(life member.Life) { c.latest = max(c.latest, startMillis(life)) }
+
+// startMillis returns the start of a process by its own wall clock; see member.NewLife.
+func startMillis(life member.Life) uint64 { return min(life.Boot>>8, maxNumber) }
+
+// A newcomer is a process that was listed while messages were retained. A message from the millisecond of its start could seem to be
+// owed to it. The messages that this node already had count as older by joinMargin.
+type newcomer struct {
+	since  time.Duration
+	serial uint64 // of the latest entry at that time
+}
+
+const joinMargin = time.Millisecond
