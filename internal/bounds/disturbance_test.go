@@ -118,14 +118,14 @@ func TestManyCrashesAreDetectedAtOnce(t *testing.T) {
 }
 
 // When most members crash, all that a survivor asks may be among them. It must not conclude that it has lost the other survivors too.
-// In rare runs no survivor gets a relay's confirmation, and detection falls back to suspicions that hardly any member can confirm.
+// In rare runs no survivor gets a relay's confirmation, and detection falls back to the shortest suspicion timeout.
 func TestTheSurvivorsOfAMassCrashKeepEachOther(t *testing.T) {
 	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(10, 300) {
 		c := settled(t, 10, seed)
 		c.kill(rand.New(rand.NewPCG(uint64(seed), 1)).Perm(10)[:8]...)
-		took = append(took, c.until(12*time.Second, "the survivors list only each other", c.agreed))
+		took = append(took, c.until(6*time.Second, "the survivors list only each other", c.agreed))
 		c.run(12 * time.Second)
 		if n := c.falseDeaths(); n > 0 || !c.agreed() {
 			t.Errorf("seed %d: %d false positives, agreed: %v", seed, n, c.agreed())

@@ -113,6 +113,8 @@ var swimMutants = []mutant{
 		"\t\tcase m.State == Suspect:", "\t\tcase m.State != Left:"},
 	{"isolation: its conclusions are not withdrawn", "internal/bounds.TestWhoWasCutOffAccusesNobody", "swim/member/isolation.go",
 		"stands := m.State == Left ||", "stands := m.State >= Suspect ||"},
+	{"isolation: a refused connection is forgotten", "swim/member.TestARefusalIsVerifiedAfterIsolation", "swim/member/isolation.go",
+		"refused := m.Suspicion.Refused > 0", "refused := false"},
 	{"isolation: it is not detected", "internal/bounds.TestANodeThatIsAloneLeavesQuorum/8_nodes", "swim/isolation.go",
 		"c.cfg.Rules != Nekton ||", "true ||"},
 	{"isolation: its suspicions are disseminated", "internal/bounds.TestWhoWasCutOffAccusesNobody", "swim/isolation.go",

@@ -23,7 +23,8 @@ func (t *Table) Distrust(now time.Duration) (changes []Change) {
 }
 
 // TakeBack ends the isolation that began at since. This node's conclusions from that time were never sent, so they need no refutation:
-// suspects are alive again, and the dead are probed. Evidence of a crash does not depend on connectivity, and stands.
+// suspects are alive again, and the dead are probed. So is a suspect that has refused a connection, since the isolation does not explain
+// that. Evidence of a crash does not depend on connectivity, and stands.
 func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	t.CutOff = false
 	for _, m := range slices.Concat(t.suspects, t.tombstones) {
@@ -35,9 +36,13 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 			changes = append(changes, Change{Member: *m, Was: Suspect, Check: true})
 		case stands:
 		case m.State == Suspect:
+			refused := m.Suspicion.Refused > 0
 			change := t.setState(now, m, alive)
 			change.News = false
 			changes = append(changes, change)
+			if refused {
+				changes = append(changes, Change{Member: *m, Was: Alive, Check: true})
+			}
 		default:
 			m.From = "" // marks the death as withheld
 			changes = append(changes, Change{Member: Member{Claim: alive}, Meet: true})

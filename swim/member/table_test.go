@@ -384,6 +384,22 @@ func TestAWithheldDeathIsDisseminatedAfterIsolation(t *testing.T) {
 	}
 }
 
+// An isolation explains why a member did not respond, but not why it refused a connection.
+func TestARefusalIsVerifiedAfterIsolation(t *testing.T) {
+	tab := table("refusing", "silent")
+	tab.Distrust(time.Second)
+	tab.Refused(time.Second, "refusing")
+	var probed []string
+	for _, change := range tab.TakeBack(2*time.Second, time.Second) {
+		if change.Check {
+			probed = append(probed, change.Member.Name)
+		}
+	}
+	if !slices.Equal(probed, []string{"refusing"}) || len(tab.suspects) > 0 {
+		t.Errorf("%v are probed, and %d members are still suspect", probed, len(tab.suspects))
+	}
+}
+
 func TestTheCauseOfADeathIsRecorded(t *testing.T) {
 	tab := table("m")
 	tab.Apply(time.Second, claim("m", Suspect, 2), Gossip)
