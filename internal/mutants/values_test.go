@@ -2,6 +2,8 @@ package mutants
 
 // Bugs in the store and the encoding of values.
 var valuesMutants = []mutant{
+	{"a failed pull ends the backoff from other peers", "internal/node/values.TestAFailedPullEndsNoBackoff", "internal/node/values/pull.go",
+		"return b.ends <= now", "return true"},
 	{"an older value takes the place of a newer one", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",
 		"held.version >= version ||", "held.version < 0 ||"},
 	{"what was missed counts as known", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim"
@@ -13,14 +14,19 @@ import (
 // A pull is a push-pull that has requested large values. On a low-bandwidth link, concurrent pulls would all time out and lose what
 // they had transferred. So there is one at a time, for one batch of values.
 type pull struct {
-	dial        *swim.Dial // nil if none is under way
-	began       time.Duration
-	next        time.Duration  // the earliest time for another pull
-	batch       int            // bytes to request at a time
-	lastOwner   uint64         // ring position of the member whose metadata was requested last
-	failures    int            // consecutive pulls that have failed
-	failedPeer  netip.AddrPort // the peer of the last of them
-	backoffEnds time.Duration  // when that peer may be asked again
+	dial      *swim.Dial // nil if none is under way
+	began     time.Duration
+	next      time.Duration // the earliest time for another pull
+	batch     int           // bytes to request at a time
+	lastOwner uint64        // ring position of the member whose metadata was requested last
+	failures  int           // consecutive pulls that have failed
+	backoffs  []backoff     // from the peers of failed pulls. With only the latest, two peers would be asked by turns, without any pause
+}
+
+// A backoff says when a peer may be asked for large values again.
+type backoff struct {
+	peer netip.AddrPort
+	ends time.Duration
 }
 
 const (
@@ -45,7 +51,7 @@ func (p *pull) slowAt() time.Duration {
 
 // isBackingOff reports whether a peer must not be asked for large values yet.
 func (p *pull) isBackingOff(now time.Duration, peer netip.AddrPort) bool {
-	return peer == p.failedPeer && now < p.backoffEnds
+	return slices.ContainsFunc(p.backoffs, func(b backoff) bool { return b.peer == peer && now < b.ends })
 }
 
 func (p *pull) begin(now time.Duration, dial *swim.Dial) {
@@ -72,7 +78,8 @@ func (p *pull) fail(now time.Duration, dial *swim.Dial, members int, rng *rand.R
 	p.dial, p.batch = nil, max(p.batch/2, minBatch)
 	p.failures++
 	most := (now - p.began) * time.Duration(min(p.failures+min(members/4, maxFirstDelay), members)) // enough for all in turn
-	p.next, p.failedPeer, p.backoffEnds = now, dial.To, now+time.Duration(rng.Int64N(int64(most)+1))
+	p.backoffs = slices.DeleteFunc(p.backoffs, func(b backoff) bool { return b.ends <= now })
+	p.next, p.backoffs = now, append(p.backoffs, backoff{dial.To, now + time.Duration(rng.Int64N(int64(most)+1))})
 }
 
 // NextSource returns the address of a member that may have metadata that this node lacks. It is not valid if nothing is lacking, or
