@@ -2,8 +2,8 @@ package mutants
 
 // Bugs in a whole member without I/O, and in quorum.
 var nodeMutants = []mutant{
-	{"a released seed counts as having told the departures", "internal/node.TestANodeThatJoinedThroughAReleasedSeedAsksAnotherMember",
-		"internal/node/departures.go", "answered || ds.supports(answer.From.Name)", "answered || true"},
+	{"a silent seed counts as having told the departures", "internal/node.TestANodeWhoseSeedHasNotAnsweredAsksAgain",
+		"internal/node/departures.go", "answered || !open.Join", "answered || true"},
 	{"a suspect votes until it is dead", "internal/bounds.TestUnconfirmedSuspectsKeepNobodyInQuorum", "internal/node/voters.go",
 		"on.core.View().ShortestDeadline(name)", "member.Never"},
 	{"votes for other lists count", ".TestLogsOfBothSidesNameOtherVoters", "internal/node/voters.go",

@@ -197,8 +197,8 @@ func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names 
 			}
 		}
 	}
-	forAll := len(request) == 1
-	if forAll && (answered || ds.supports(answer.From.Name)) { // asking this peer again would not help, even if it has not answered
+	// A seed that is isolated, or runs an older version, does not answer. Later requests go to members that can, so one is enough.
+	if forAll := len(request) == 1; forAll && (answered || !open.Join) {
 		ds.horizon = min(ds.horizon, horizon)
 	}
 	before := len(ds.unmet)

@@ -131,13 +131,15 @@ func TestRequestsThatNobodyAnswersEnd(t *testing.T) {
 	}
 }
 
-func TestANodeThatJoinedThroughAReleasedSeedAsksAnotherMember(t *testing.T) {
-	n := lateStarter(t)
-	join := swim.Dial{To: address(2), First: swim.Frame{Kind: swim.FrameOpen, Join: true, State: askForAll}}
-	n.Frame(0, &join, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(2)}})
-	announceDepartures(n)
-	if requests := countRequests(n); requests != 1+5 {
-		t.Errorf("%d requests, want one for all and five by name", requests)
+func TestANodeWhoseSeedHasNotAnsweredAsksAgain(t *testing.T) {
+	for reason, seed := range map[string]int{"a released seed": 2, "an isolated seed": 1} {
+		n := lateStarter(t)
+		announceDepartures(n)
+		join := swim.Dial{To: address(seed), First: swim.Frame{Kind: swim.FrameOpen, Join: true, State: askForAll}}
+		n.Frame(0, &join, &swim.Frame{Kind: swim.FrameAnswer, From: repair.Row{Claim: claim(seed)}})
+		if requests := countRequests(n); requests != 1+5 {
+			t.Errorf("%s: %d requests, want one for all and five by name", reason, requests)
+		}
 	}
 }
 
