@@ -24,13 +24,14 @@ type candidate struct {
 	token    int64
 	began    moment        // when it sent the requests that its quorum of grants answered
 	latency  time.Duration // of its latest grant; zero if it has had none
+	isRetry  bool          // an earlier attempt of the same call has failed
 }
 
 // acquire retries until a quorum of voters grants the lease.
 func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*candidate, error) {
 	var stall stall
-	for {
-		c := &candidate{Leases: l, name: name, id: fmt.Sprintf("%016x", rand.Uint64()), ttl: ttl}
+	for isRetry := false; ; isRetry = true {
+		c := &candidate{Leases: l, name: name, id: fmt.Sprintf("%016x", rand.Uint64()), ttl: ttl, isRetry: isRetry}
 		err := c.try(ctx)
 		if err == nil {
 			return c, nil
@@ -84,22 +85,32 @@ func (c *candidate) try(ctx context.Context) error {
 	return err
 }
 
-// poll asks a single voter, which keeps waiting cheap while the lease is held. A voter asks itself. Other candidates all ask the same
-// voter, which lets one of them through. Only a prompt refusal of a held lease ends the attempt, so a failed voter delays it little.
+// poll asks a single voter, which keeps waiting cheap while the lease is held. Only a prompt refusal of a held lease ends the attempt,
+// so a failed voter delays it little.
 func (c *candidate) poll(ctx context.Context, voters []string) error {
-	voter := c.node.Name()
-	if !slices.Contains(voters, voter) {
-		first := int(crc32.ChecksumIEEE([]byte(c.name)) % uint32(len(voters)))
-		order := slices.Concat(voters[first:], voters[:first])
-		voter = order[max(0, slices.IndexFunc(order, func(name string) bool {
-			m, ok := c.node.Member(name)
-			return ok && m.State == nekton.Alive
-		}))]
-	}
 	ctx, cancel := context.WithTimeout(ctx, c.ttl/10)
 	defer cancel()
-	_, err := c.collect(ctx, voters, []string{voter})
+	_, err := c.collect(ctx, voters, []string{c.voterToPoll(voters)})
 	return err
+}
+
+// voterToPoll returns this node if it is a voter. Other candidates all get the same live voter, which lets one of them through.
+//
+// One voter can have a stale grant for a whole TTL: it has missed a release, or has read an abandoned request after a pause. So while
+// no member announces that it is the holder, all waiting candidates move on to the next voter ten times per TTL.
+func (c *candidate) voterToPoll(voters []string) string {
+	turn := uint64(crc32.ChecksumIEEE([]byte(c.name)))
+	if _, isAnnounced := c.node.LeaseHint(c.name); c.isRetry && !isAnnounced {
+		turn += uint64(c.clock().wall / (c.ttl / 10))
+	} else if slices.Contains(voters, c.node.Name()) {
+		return c.node.Name()
+	}
+	first := turn % uint64(len(voters))
+	order := slices.Concat(voters[first:], voters[:first])
+	return order[max(0, slices.IndexFunc(order, func(name string) bool {
+		m, ok := c.node.Member(name)
+		return ok && m.State == nekton.Alive
+	}))]
 }
 
 // tokenPause is how long a candidate waits before it uses its token. A token is one more than a clock reading in milliseconds, or than

@@ -4,6 +4,7 @@ package lease
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -354,6 +355,23 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 		}
 		slices.Sort(gaps)
 		t.Logf("%s, TTL %v: median %v, longest %v", test.name, test.ttl, gaps[len(gaps)/2], gaps[len(gaps)-1])
+	}
+}
+
+// A voter that resumes after a pause reads requests whose candidates have given up, and their releases may never arrive.
+func TestAStaleGrantOfOneVoterDoesNotBlockALease(t *testing.T) {
+	const ttl = 5 * time.Second
+	for _, voter := range []string{"a", "b", "c"} {
+		for _, candidate := range []string{voter, "w"} {
+			elect(t, "a b c", "a b c w", func(e *election) {
+				abandoned, _ := json.Marshal(request{Lease: "job", To: "abandoned", Term: ttl, Voters: e.voters})
+				if _, err := e.Running()["w"].Ask(e.ctx, voter, topic, abandoned); err != nil {
+					e.t.Fatal(err)
+				}
+				e.stand(ttl, candidate)
+				e.await(ttl*2/5+20*time.Millisecond, candidate) // two backoffs, and the turn of that voter between them
+			})
+		}
 	}
 }
 

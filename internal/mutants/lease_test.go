@@ -2,6 +2,8 @@ package mutants
 
 // Bugs in leader election.
 var leaseMutants = []mutant{
+	{"candidates always poll the same voter", "lease.TestAStaleGrantOfOneVoter", "lease/candidate.go",
+		"c.isRetry && !isAnnounced", "false && isAnnounced"},
 	{"a voter grants a lease to two", "lease.TestOneHolderThroughRandomFaults", "lease/lender.go",
 		"	case isTaken:", "	case isTaken && now.steady < 0:"},
 	{"a voter that has just started grants", "lease.TestExhaustivelyOneHolder", "lease/lender.go",
