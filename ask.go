@@ -103,7 +103,7 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 		case err == nil:
 			return reply{body: answer}, nil
 		case errors.Is(err, engine.ErrAnother):
-			_ = n.engine.Join(ctx, "", m.Addr) // a push-pull tells each side which process the other is
+			n.engine.Reconcile(ctx, name) // a push-pull tells each side which process the other is
 		case errors.As(err, &unsent):
 			if context.Cause(ctx) == errMemberGone {
 				return reply{}, ErrNoMember

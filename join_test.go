@@ -572,6 +572,29 @@ func TestAskDoesNotMergeClusters(t *testing.T) {
 	})
 }
 
+// The foreign process responds only after the member has returned at another address, so no member is listed at the old one any more.
+func TestAskDoesNotMergeClustersAfterTheMemberHasMoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &neighborhood{t: t}
+		x, old, y := s.start("app-0", "x0"), s.start("app-1", "reused", "x0"), s.start("web-0", "y0")
+		time.Sleep(5 * time.Second)
+		old.Kill()
+		heir := s.start("web-1", "reused", "y0")
+		time.Sleep(time.Millisecond)
+		s.network.Pause("reused")
+		asked := make(chan error)
+		go func() { _, err := x.Ask(t.Context(), "app-1", "topic", nil); asked <- err }()
+		time.Sleep(time.Millisecond)
+		moved := s.start("app-1", "elsewhere", "x0")
+		time.Sleep(10 * time.Millisecond)
+		s.network.Pause()
+		<-asked
+		time.Sleep(5 * time.Second)
+		s.expectCluster(x, moved)
+		s.expectCluster(y, heir)
+	})
+}
+
 func TestMembersThatRestartWithoutAReachableSeedAreTakenBack(t *testing.T) {
 	for _, pause := range []time.Duration{0, 10 * time.Second} {
 		t.Run(fmt.Sprint("alone, after ", pause), func(t *testing.T) {

@@ -53,8 +53,8 @@ func (e *Engine) dial(d swim.Dial) {
 	}
 }
 
-// Join runs a push-pull with the node at an address, whose name may be empty. It then waits until the newly learned members have acked
-// their verification ping, or failed to.
+// Join runs a push-pull with the node at an address, whose name may be empty. Unless a member has that address, it accepts a process of
+// any cluster, so the address must come from the application.
 func (e *Engine) Join(ctx context.Context, name string, addr netip.AddrPort) error {
 	d := swim.Dial{To: addr}
 	e.input(func(_ time.Duration, n *node.Node) {
@@ -65,7 +65,25 @@ func (e *Engine) Join(ctx context.Context, name string, addr netip.AddrPort) err
 	if d.First.Kind == 0 {
 		return net.ErrClosed
 	}
-	if err := e.runDial(ctx, &d); err != nil {
+	return e.pushPull(ctx, &d)
+}
+
+// Reconcile runs a push-pull with a live member, at the address that it has now. A process of another cluster is rejected there.
+func (e *Engine) Reconcile(ctx context.Context, name string) {
+	var d swim.Dial
+	e.input(func(_ time.Duration, n *node.Node) {
+		if m := n.Core().View().Get(name); m.State.Live() {
+			d = n.PushPull(m.Addr)
+		}
+	})
+	if d.First.Kind != 0 {
+		_ = e.pushPull(ctx, &d) // the caller's next request finds out
+	}
+}
+
+// pushPull runs a push-pull, and then waits until the newly learned members have acked their verification ping, or failed to.
+func (e *Engine) pushPull(ctx context.Context, d *swim.Dial) error {
+	if err := e.runDial(ctx, d); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.streams.Limits().Timeout)

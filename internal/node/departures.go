@@ -52,7 +52,7 @@ type departures struct {
 	asks     int                    // requests left for those
 	horizon  uint64                 // the boot of the oldest process whose departures we have, first-hand or not
 	askNext  time.Duration          // no request is made before
-	askPeer  netip.AddrPort         // where the next Ready sends a request, if valid
+	askPeer  string                 // the member to which the next Ready sends a request, if any
 	request  []byte
 }
 
@@ -124,7 +124,7 @@ func (ds *departures) maybeAsk(now time.Duration, name string) {
 	if !broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) && ds.unmet == nil {
 		return
 	}
-	ds.request, ds.askPeer, ds.askNext = []byte{departureRequest}, peer.Addr, now+ds.askDelay
+	ds.request, ds.askPeer, ds.askNext = []byte{departureRequest}, name, now+ds.askDelay
 	if broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) {
 		return
 	}
@@ -135,13 +135,19 @@ func (ds *departures) maybeAsk(now time.Duration, name string) {
 	}
 }
 
-// requestDepartures opens the push-pull that maybeAsk has prepared.
+// requestDepartures opens the push-pull that maybeAsk has prepared. It looks the address up only now: if the member has moved since
+// then, the core would take its former address for a seed, and accept a process of another cluster there.
 func (n *Node) requestDepartures(r *swim.Ready) {
-	if ds := &n.departures; ds.askPeer.IsValid() {
-		dial := n.core.PushPull(ds.askPeer)
-		dial.First.State = entries.Append(nil, entries.Departures, ds.request)
-		r.Dials, ds.askPeer, ds.request = append(r.Dials, dial), netip.AddrPort{}, nil
+	ds := &n.departures
+	if ds.askPeer == "" {
+		return
 	}
+	if peer := ds.view.Get(ds.askPeer); peer.State.Live() {
+		dial := n.core.PushPull(peer.Addr)
+		dial.First.State = entries.Append(nil, entries.Departures, ds.request)
+		r.Dials = append(r.Dials, dial)
+	}
+	ds.askPeer, ds.request = "", nil
 }
 
 // answer answers the request in the first frame of a push-pull. met has the members that have answered this node.

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -140,6 +141,22 @@ func TestANodeWhoseSeedHasNotAnsweredAsksAgain(t *testing.T) {
 		if requests := countRequests(n); requests != 1+5 {
 			t.Errorf("%s: %d requests, want one for all and five by name", reason, requests)
 		}
+	}
+}
+
+// A process of another cluster may have the member's former address.
+func TestARequestFollowsAMemberThatHasJustMoved(t *testing.T) {
+	n := lateStarter(t)
+	announceDepartures(n)
+	n.Receive(time.Second, address(1), &swim.Packet{From: "node-1", For: swim.Mark("a", lateLife), Print: n.Core().View().Fingerprint()})
+	moved := claim(1)
+	moved.Addr, moved.Stamp.Boot = address(7), 2
+	n.Frame(time.Second, &swim.Dial{To: moved.Addr}, &swim.Frame{Kind: swim.FrameAck, From: repair.Row{Claim: moved}})
+	var r swim.Ready
+	n.Ready(time.Second, &r, nil)
+	requests := slices.DeleteFunc(r.Dials, func(d swim.Dial) bool { _, asks := entries.Find(d.First.State, departuresEntry); return !asks })
+	if len(requests) != 1 || requests[0].To != moved.Addr || !requests[0].Verify {
+		t.Errorf("got the requests %+v, want one to %v whose peer is verified", requests, moved.Addr)
 	}
 }
 
