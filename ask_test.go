@@ -878,3 +878,25 @@ func TestStartRejectsInvalidHandlers(t *testing.T) {
 		t.Errorf("%d of 4 problems are reported: %v", got, err)
 	}
 }
+
+func TestABlockedWriteEndsWithTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, startQuietly, "a", "b")
+		c.WaitAgreed()
+		time.Sleep(time.Second)
+		a := c.Running()["a"]
+		c.Running()["b"].Handle("topic", func(nekton.Message) ([]byte, error) { return nil, nil })
+		if _, err := a.Ask(t.Context(), "b", "topic", nil); err != nil { // this leaves a kept connection
+			t.Fatal(err)
+		}
+		c.Pause("a")
+		defer c.Pause()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		_, err := a.Ask(ctx, "b", "topic", nil)
+		if took := time.Since(began); took != time.Second || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Ask has returned %v after %v, want the deadline after 1s", err, took)
+		}
+	})
+}

@@ -94,7 +94,7 @@ func (e *Engine) askOnKept(ctx context.Context, to endpoint, f *swim.Frame) ([]b
 	return r.body, r.err
 }
 
-// writeGrace is how long a write may continue after its caller has given up. Interrupting it costs the connection.
+// writeGrace is how long a write may continue after its caller has canceled it, within its deadline. An interruption costs the connection.
 const writeGrace = 20 * time.Millisecond
 
 // sendRequest writes a request. After an error the connection has ended, and the peer has not received the whole request.
@@ -102,9 +102,13 @@ func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame) er
 	written := make(chan struct{})
 	defer close(written)
 	defer context.AfterFunc(ctx, func() {
+		grace := writeGrace
+		if deadline, ok := ctx.Deadline(); ok {
+			grace = min(grace, time.Until(deadline))
+		}
 		select {
 		case <-written:
-		case <-time.After(writeGrace):
+		case <-time.After(grace):
 			c.end(context.Cause(ctx))
 		}
 	})()
