@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261226094953-bce89de0802b
+	github.com/nekton-go/nekton v0.0.0-20261226125728-3a49300213e1
 	gonum.org/v1/plot v0.17.0
 )
 
