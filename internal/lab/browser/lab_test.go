@@ -88,6 +88,14 @@ func (r *reader) sees(part, text string) {
 	}
 }
 
+// step goes to the next step, and waits until the card shows it. The page may have to ask the simulator first.
+func (r *reader) step() {
+	r.Helper()
+	const shown = `document.querySelector('#card').textContent`
+	r.do(chromedp.Evaluate[chromedp.Void](`void (window.shownBefore = `+shown+`)`), click("#next"),
+		chromedp.Poll[chromedp.Void](shown+` !== window.shownBefore`, chromedp.WithPollingTimeout(20*time.Second)))
+}
+
 func click(part string) chromedp.Action[chromedp.Void] { return chromedp.Click(chromedp.CSS(part)) }
 
 // Somebody kills a node, sees the suspicion spread, goes back to before that, and sends a link.
@@ -178,9 +186,9 @@ func comparesRules(r *reader) {
 	choose("swim")
 	r.sees("#card h2", "A slow member")
 	for range 30 { // until a has declared a healthy member dead
-		r.do(click("#next"))
+		r.step()
 		title, err := chromedp.Run(r.page, chromedp.Evaluate[string](`document.querySelector('#card h2').textContent`))
-		if err != nil || strings.Contains(title, "dead") {
+		if err != nil || strings.HasPrefix(title, "a declares") {
 			break
 		}
 	}
