@@ -27,7 +27,7 @@ type truth struct {
 	lastChange   time.Duration                 // ChangeVoters was under way
 	lastDisagree time.Duration                 // some node did not list exactly the running processes
 	lastQuorum   time.Duration                 // some node had quorum
-	lastConflict time.Duration                 // a stale voter list was in use, or its failed voters were still listed
+	lastConflict time.Duration                 // a stale voter list was in use
 	lastExposure time.Duration                 // conflicting voter lists had no contact
 	lastAmnesia  time.Duration                 // a process ended that was too young to be known to all, or while nodes disagreed
 
@@ -138,9 +138,6 @@ func (w *world) observe() {
 			o.voters, o.votersSince = voters, now
 		}
 		lists[fmt.Sprint(o.voters)] = true
-		if w.listsFailedRival(p) {
-			w.lastConflict = now
-		}
 		o.quorum = p.InMajority()
 		if o.quorum {
 			w.lastQuorum = now
@@ -153,13 +150,6 @@ func (w *world) observe() {
 		w.lastExposure = now
 	}
 	w.conflict = w.conflict && (len(lists) > 1 || w.changing > 0)
-}
-
-// listsFailedRival reports whether a node still has a conflict because it has not yet detected that a voter of the other list has failed.
-func (w *world) listsFailedRival(p *process) bool {
-	return !p.isOld() && slices.ContainsFunc(p.Members(), func(m nekton.Member) bool {
-		return !slices.Contains(w.runningNames(), m.Name) && slices.Contains(p.current.VoterList().Conflict, m.Name)
-	})
 }
 
 func (w *world) runningNames() (list []string) {
