@@ -34,6 +34,8 @@ type truth struct {
 	changing int  // calls of ChangeVoters that are under way
 	conflict bool // a process has started with a stale list, and the lists still differ
 
+	rivals []*process // that ended during a conflict, which goes on for the nodes that still list them
+
 	broadcasts []*broadcast
 	delivered  int // how many of them were checked for delivery
 	requests   []*request
@@ -63,7 +65,7 @@ func (w *world) noteDisturbances() {
 	if w.changing > 0 {
 		w.lastChange = now
 	}
-	if w.conflict {
+	if w.conflict || len(w.rivals) > 0 {
 		w.lastConflict = now
 	}
 	if slices.ContainsFunc(w.running(), (*process).isOld) {
@@ -102,6 +104,9 @@ func (w *world) noteStop(p *process) {
 		w.lastAmnesia = w.now()
 	}
 	w.lastChurn, w.lastDisagree = w.now(), w.now()
+	if w.conflict {
+		w.rivals = append(w.rivals, p)
+	}
 	if p.killed {
 		w.holders = slices.DeleteFunc(w.holders, func(h *holder) bool { return h.process == p })
 	}
@@ -150,6 +155,12 @@ func (w *world) observe() {
 		w.lastExposure = now
 	}
 	w.conflict = w.conflict && (len(lists) > 1 || w.changing > 0)
+	w.rivals = slices.DeleteFunc(w.rivals, func(rival *process) bool {
+		return rival.machine.process != nil && w.lastDisagree != now || !slices.ContainsFunc(running, func(p *process) bool {
+			_, listed := p.Member(rival.machine.name)
+			return listed
+		})
+	})
 }
 
 func (w *world) runningNames() (list []string) {
