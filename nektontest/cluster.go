@@ -143,16 +143,9 @@ func (c *Cluster[P]) differs() string {
 
 // end heals the network, and closes all instances.
 func (c *Cluster[P]) end() {
-	c.repair()
+	c.Heal()
 	for _, p := range c.running {
 		_ = p.program.Close()
 	}
 	c.ending.Wait()
-}
-
-// repair ends all faults of the network.
-func (c *Cluster[P]) repair() {
-	c.Pause()
-	c.Split()
-	c.Lose(0)
 }

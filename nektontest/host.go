@@ -92,23 +92,51 @@ func (h *host) LookupNetIP(_ context.Context, _, name string) ([]netip.Addr, err
 	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 }
 
+// InterfaceAddrs lists the addresses of a host that has two.
+func (h *host) InterfaceAddrs() (addrs []net.Addr, err error) {
+	if second, ok := h.secondAddr(); ok {
+		for _, ip := range []netip.Addr{h.addr, second} {
+			addrs = append(addrs, &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(9, 32)})
+		}
+	}
+	return addrs, nil
+}
+
+func (h *host) secondAddr() (netip.Addr, bool) {
+	h.network.mu.Lock()
+	defer h.network.mu.Unlock()
+	addr, ok := h.network.second[h.name]
+	return addr, ok
+}
+
 // Listen implements [nekton.Network].
 func (h *host) Listen(_, address string) (net.Listener, error) {
-	_, port, err := net.SplitHostPort(address)
+	name, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-	t, err := h.network.links.Listen(net.JoinHostPort(h.addr.String(), port))
+	ip := h.addr
+	second, hasTwo := h.secondAddr()
+	if hasTwo && name == second.String() {
+		ip = second
+	}
+	t, err := h.network.links.Listen(net.JoinHostPort(ip.String(), port))
 	if err != nil {
 		return nil, err
 	}
-	s := &socket{Transport: t, host: h, closed: make(chan struct{})}
+	s := &socket{Transport: t, host: h, addr: t.LocalAddr(), closed: make(chan struct{})}
+	if hasTwo && (name == "" || net.ParseIP(name).IsUnspecified()) {
+		if err := h.network.links.ListenAlso(t, second); err != nil {
+			return nil, errors.Join(err, t.Close())
+		}
+		s.addr = netip.AddrPortFrom(netip.IPv4Unspecified(), s.addr.Port())
+	}
 	if err := h.keep(s); err != nil {
 		return nil, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.nodes[t.LocalAddr().String()] = s
+	h.nodes[s.addr.String()] = s
 	return &listener{s}, nil
 }
 
@@ -155,6 +183,7 @@ func (h *host) connect(c net.Conn) (net.Conn, error) {
 type socket struct {
 	transport.Transport
 	host   *host
+	addr   netip.AddrPort // the wildcard address if it listens on two
 	once   sync.Once
 	closed chan struct{}
 }
@@ -166,7 +195,7 @@ func (s *socket) Close() error {
 
 type listener struct{ *socket }
 
-func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.LocalAddr()) }
+func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }
 
 func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Transport.Accept()
@@ -196,7 +225,7 @@ func (p *packets) WriteTo(b []byte, to net.Addr) (int, error) {
 	return len(b), p.WritePacket(b, transport.AddrOf(to))
 }
 
-func (p *packets) LocalAddr() net.Addr              { return net.UDPAddrFromAddrPort(p.Transport.LocalAddr()) }
+func (p *packets) LocalAddr() net.Addr              { return net.UDPAddrFromAddrPort(p.addr) }
 func (p *packets) SetDeadline(time.Time) error      { return errors.ErrUnsupported }
 func (p *packets) SetReadDeadline(time.Time) error  { return errors.ErrUnsupported }
 func (p *packets) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }

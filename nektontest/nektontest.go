@@ -1,5 +1,6 @@
 // Package nektontest tests applications that use nekton on an in-memory network, with fault injection: crashes, network partitions,
-// packet loss and paused processes. It works with testing/synctest, so hours of virtual time pass in seconds:
+// packet loss, paused processes, and gray failures such as latency or one broken [Link]. It works with testing/synctest, so hours
+// of virtual time pass in seconds:
 //
 //	synctest.Test(t, func(t *testing.T) {
 //		c := nektontest.NewCluster(t, newServer, "a", "b", "c") // you supply newServer(nekton.Config) (*server, error)
@@ -29,7 +30,7 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A Network is an in-memory network of named hosts. The zero value is ready to use.
+// A Network is an in-memory network of named hosts. The zero value is ready to use, and all methods are safe for concurrent use.
 type Network struct {
 	mu     sync.Mutex // guards what follows
 	links  *transport.Network
@@ -38,6 +39,8 @@ type Network struct {
 	found  func()                         // ends the current packet loss
 	group  map[string]int                 // each host's side of the partition; zero if Split did not name it
 	paused map[string]chan struct{}       // by host; closed when the host resumes
+	faults map[*linkFault]func()          // the faults of links, and what ends each
+	second map[string]netip.Addr          // by host; see AddAddress
 }
 
 // Host returns the named host's view of the network, for [nekton.Config.Network]. Other hosts can use the name as its hostname.
@@ -51,17 +54,61 @@ func (n *Network) Host(name string) nekton.Network {
 	}
 }
 
-// addr returns the address of a host. It is called with the lock held.
-func (n *Network) addr(name string) netip.Addr {
+// prepare initializes the zero value. It is called with the lock held.
+func (n *Network) prepare() {
 	if n.links == nil {
 		n.links, n.hosts, n.mend, n.found = transport.NewNetwork(), map[string]transport.Transport{}, func() {}, func() {}
+		n.faults, n.second = map[*linkFault]func(){}, map[string]netip.Addr{}
 	}
+}
+
+// addr returns the address of a host. It is called with the lock held.
+func (n *Network) addr(name string) netip.Addr {
+	n.prepare()
 	if n.hosts[name] == nil {
 		var ip [4]byte
 		binary.BigEndian.PutUint32(ip[:], 10<<24+uint32(len(n.hosts))+1)
 		n.hosts[name], _ = n.links.Listen(netip.AddrPortFrom(netip.AddrFrom4(ip), 0).String()) // there is always a free port
 	}
 	return n.hosts[name].LocalAddr().Addr()
+}
+
+// AddAddress gives a host a second IP address, and returns it. A node that starts there afterward listens on the wildcard address
+// and tells its peers about both, as on a machine with two interfaces. The host's name resolves to the first address, and the host
+// sends from that one. To make the second address unreachable, like that of a container bridge, name it in a [Link].
+func (n *Network) AddAddress(name string) netip.Addr {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	ip := n.addr(name).As4()
+	ip[1] |= secondAddress
+	n.second[name] = netip.AddrFrom4(ip)
+	return n.second[name]
+}
+
+// secondAddress is the bit in which the two addresses of a host differ: 10.0.0.1 and 10.128.0.1.
+const secondAddress = 128
+
+// firstAddress returns the first address of the host that has addr.
+func firstAddress(addr netip.Addr) netip.Addr {
+	if !addr.Is4() {
+		return addr
+	}
+	ip := addr.As4()
+	ip[1] &^= secondAddress
+	return netip.AddrFrom4(ip)
+}
+
+// Heal ends all faults of the network: the partition, packet loss, pauses, and the faults of links.
+func (n *Network) Heal() {
+	n.Pause()
+	n.Split()
+	n.Lose(0)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, mend := range n.faults {
+		mend()
+	}
+	clear(n.faults)
 }
 
 // Split partitions the network into groups of hosts that can reach only each other. Hosts that are in no group form one more group.
@@ -78,7 +125,9 @@ func (n *Network) Split(groups ...[]string) {
 	}
 	n.addr("")
 	n.mend()
-	n.mend = n.links.Cut(func(from, to netip.AddrPort) bool { return group[from.Addr()] != group[to.Addr()] })
+	n.mend = n.links.Cut(func(from, to netip.AddrPort) bool {
+		return group[firstAddress(from.Addr())] != group[firstAddress(to.Addr())]
+	})
 }
 
 // Lose sets the rate of UDP packet loss, from 0 to 1. TCP is not affected.

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -21,6 +22,7 @@ type Network struct {
 	dialed   sync.Cond  // on mu; signaled whenever a pending Dial may be over
 	mu       sync.Mutex // guards what follows, and all connections
 	net      *network.Network
+	timers   network.Virtual // orders the callbacks of the systemClock
 	nextPort uint16
 }
 
@@ -42,7 +44,8 @@ func (n *Network) wakeDials() {
 // firstPort is the first port assigned to a node that asks for port 0.
 const firstPort = 20000
 
-// systemClock is a network.Clock on real time. Both After and its callback run with mu held.
+// systemClock is a network.Clock on real time. Both After and its callback run with mu held. Callbacks run in the
+// order in which they are due, so that a fixed latency does not reorder datagrams.
 type systemClock struct{ n *Network }
 
 func (c systemClock) Now() time.Duration { return time.Since(c.n.began) }
@@ -52,10 +55,12 @@ func (c systemClock) After(d time.Duration, do func()) {
 		do()
 		return
 	}
+	timers := &c.n.timers
+	timers.After(c.Now()-timers.Now()+d, do)
 	time.AfterFunc(d, func() {
 		c.n.mu.Lock()
 		defer c.n.mu.Unlock()
-		do()
+		timers.Run(c.Now() - timers.Now())
 	})
 }
 
@@ -106,11 +111,29 @@ func (n *Network) Listen(addr string) (Transport, error) {
 			at = netip.AddrPortFrom(at.Addr(), n.nextPort)
 			n.nextPort = max(firstPort, n.nextPort+1)
 		}
-		if m.host, err = n.net.Start(at.String(), at, arrivals{m}); err == nil {
+		if m.host, err = n.net.Start(at.String(), at, arrivals{m, at}); err == nil {
 			return m, nil
 		}
 		if port != 0 || tries == math.MaxUint16 {
 			return nil, &AddrError{Addr: addr, Problem: cannotListen, Err: err}
 		}
 	}
+}
+
+// ListenAlso makes a node of this network reachable at a second IP address, on the same port, until it is closed. The node still
+// sends from its first address. The error is an *[AddrError].
+func (n *Network) ListenAlso(node Transport, ip netip.Addr) error {
+	at := netip.AddrPortFrom(ip.Unmap(), node.LocalAddr().Port())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m, ok := node.(*memNode)
+	if !ok || m.network != n || m.isClosed() {
+		return &AddrError{Addr: at.String(), Problem: cannotListen, Err: errors.New("the node is not listening on this network")}
+	}
+	host, err := n.net.Start(at.String(), at, arrivals{m, at})
+	if err != nil {
+		return &AddrError{Addr: at.String(), Problem: cannotListen, Err: err}
+	}
+	m.also = append(m.also, host)
+	return nil
 }

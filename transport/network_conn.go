@@ -23,6 +23,7 @@ const pipeBuffer = 64 << 10
 type memConn struct {
 	*Network
 	node   *memNode
+	local  netip.AddrPort
 	remote netip.AddrPort
 	stream *network.Stream
 
@@ -39,8 +40,8 @@ type memConn struct {
 
 var _ net.Conn = (*memConn)(nil)
 
-func newMemConn(m *memNode, remote netip.AddrPort) *memConn {
-	c := &memConn{Network: m.network, node: m, remote: remote}
+func newMemConn(m *memNode, local, remote netip.AddrPort) *memConn {
+	c := &memConn{Network: m.network, node: m, local: local, remote: remote}
 	c.changed.L = &c.mu
 	return c
 }
@@ -170,7 +171,7 @@ func (c *memConn) Close() error {
 	return nil
 }
 
-func (c *memConn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.node.host.Addr) }
+func (c *memConn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.local) }
 func (c *memConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.remote) }
 
 func (c *memConn) SetDeadline(t time.Time) error {

@@ -19,6 +19,7 @@ const networkQueue = 4096
 type memNode struct {
 	network  *Network
 	host     *network.Host
+	also     []*network.Host // its other addresses; guarded by the network's mu
 	packets  chan packet
 	accepted chan *memConn
 	counts   counters
@@ -32,8 +33,11 @@ type packet struct {
 	data []byte
 }
 
-// arrivals is the side of a memNode that the network calls.
-type arrivals struct{ *memNode }
+// arrivals is the side of a memNode that the network calls for traffic to one of its addresses.
+type arrivals struct {
+	*memNode
+	at netip.AddrPort
+}
 
 // Packet implements [network.Server].
 func (a arrivals) Packet(from *network.Host, data []byte) {
@@ -46,7 +50,7 @@ func (a arrivals) Packet(from *network.Host, data []byte) {
 
 // Accept implements [network.Server].
 func (a arrivals) Accept(s *network.Stream) network.Handler {
-	c := newMemConn(a.memNode, s.Addr())
+	c := newMemConn(a.memNode, a.at, s.Addr())
 	c.stream, c.open = s, true
 	select {
 	case a.accepted <- c:
@@ -106,7 +110,7 @@ func (m *memNode) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	if m.isClosed() {
 		return nil, net.ErrClosed
 	}
-	c := newMemConn(m, unmapped(to))
+	c := newMemConn(m, m.host.Addr, unmapped(to))
 	err := ctx.Err()
 	if err == nil {
 		err = c.dial(ctx)
@@ -139,6 +143,9 @@ func (m *memNode) Close() error {
 		m.network.mu.Lock()
 		defer m.network.mu.Unlock()
 		m.host.Close()
+		for _, h := range m.also {
+			h.Close()
+		}
 		close(m.closed)
 		for len(m.accepted) > 0 { // they will never be accepted
 			(<-m.accepted).stream.Reset()

@@ -22,120 +22,13 @@ type Network struct {
 	clock  Clock
 	rand   *rand.Rand
 	hosts  map[netip.AddrPort]*Host // the most recent host at each address
-	faults []*Fault
+	faults []*injected
+	opened uint64 // connections so far
 }
 
 // New returns an empty network. r is its only source of randomness.
 func New(clock Clock, r *rand.Rand) *Network {
 	return &Network{clock: clock, rand: r, hosts: map[netip.AddrPort]*Host{}}
-}
-
-// Traffic selects the kind of traffic that a [Fault] affects.
-type Traffic uint8
-
-// The kinds of traffic.
-const (
-	Everything Traffic = iota // all traffic
-	Packets                   // UDP datagrams
-	Streams                   // TCP connections
-	Entry                     // datagrams and new connections, as dropped by an ingress firewall; established connections are unaffected
-)
-
-// A Fault degrades some links of the network. If several faults affect a link, all of them apply.
-type Fault struct {
-	// Between selects the affected links. Nil selects all.
-	Between func(from, to *Host) bool
-	// Only restricts the fault to one kind of traffic. Above restricts it to datagrams and segments of at least that
-	// many bytes, which simulates an MTU black hole.
-	Only  Traffic
-	Above int
-	// Lose is the probability, from 0 to 1, that a datagram or segment is dropped. Segments are retransmitted, so
-	// partial loss only slows a connection down.
-	Lose float64
-	// Refuse makes new connections fail with "connection refused", as a router or firewall does on behalf of a host
-	// behind it.
-	Refuse bool
-	// Repeat is the probability that a datagram is duplicated.
-	Repeat float64
-	// Delay is the maximum additional latency. It is chosen at random for each transmission, so datagrams can be
-	// reordered.
-	Delay time.Duration
-	// Rate limits a host's TCP bandwidth in each direction, in bytes per second over all its connections. Zero means
-	// unlimited.
-	Rate int
-}
-
-func (f *Fault) concerns(from, to *Host, what Traffic, size int) bool {
-	return (f.Only == Everything || f.Only == what || f.Only == Entry && what == Packets) && size >= f.Above &&
-		(f.Between == nil || f.Between(from, to))
-}
-
-// Break injects a fault, which lasts until mend is called.
-func (n *Network) Break(f Fault) (mend func()) {
-	fault := &f
-	n.faults = append(n.faults, fault)
-	return func() { n.faults = slices.DeleteFunc(n.faults, func(o *Fault) bool { return o == fault }) }
-}
-
-// travel draws the latency of a transmission, and the number of copies that arrive.
-func (n *Network) travel(from, to *Host, what Traffic, size int) (took time.Duration, copies int) {
-	took, copies = n.Fastest, 1
-	if n.Slowest > n.Fastest {
-		took += time.Duration(n.rand.Int64N(int64(n.Slowest - n.Fastest)))
-	}
-	if from.off || to.off {
-		return 0, 0
-	}
-	for _, f := range n.faults {
-		if !f.concerns(from, to, what, size) {
-			continue
-		}
-		if f.Lose >= 1 || f.Lose > 0 && n.rand.Float64() < f.Lose {
-			return 0, 0
-		}
-		if f.Repeat > 0 && n.rand.Float64() < f.Repeat {
-			copies++
-		}
-		if f.Delay > 0 {
-			took += time.Duration(n.rand.Int64N(int64(f.Delay)))
-		}
-	}
-	return took, copies
-}
-
-// refuses reports whether a fault refuses connections on a link.
-func (n *Network) refuses(from, to *Host) bool {
-	return slices.ContainsFunc(n.faults, func(f *Fault) bool { return f.Refuse && f.concerns(from, to, Streams, 0) })
-}
-
-// shuts reports whether a fault drops this connection attempt.
-func (n *Network) shuts(from, to *Host) bool {
-	return slices.ContainsFunc(n.faults, func(f *Fault) bool {
-		return f.Only == Entry && f.concerns(from, to, Entry, 0) && n.rand.Float64() < f.Lose
-	})
-}
-
-// book reserves bandwidth on rate-limited links, and returns how long it takes until the bytes have arrived. Later
-// transmissions queue behind them.
-func (n *Network) book(from, to *Host, bytes int) (took time.Duration) {
-	rate := 0
-	for _, f := range n.faults {
-		if f.Rate > 0 && f.concerns(from, to, Streams, 0) {
-			rate = f.Rate
-		}
-	}
-	if rate == 0 {
-		return 0
-	}
-	now, takes := n.clock.Now(), time.Duration(bytes)*time.Second/time.Duration(rate)
-	from.sends = max(now, from.sends) + takes
-	to.gets = max(from.sends, to.gets+takes)
-	return to.gets - now
-}
-
-// Reaches reports whether the link from one host to another is free of faults that drop all traffic.
-func (n *Network) Reaches(from, to *Host) bool {
-	return !slices.ContainsFunc(n.faults, func(f *Fault) bool { return f.Lose >= 1 && f.concerns(from, to, Everything, 0) })
 }
 
 // A Server is the process on a host. The network calls it when traffic arrives.
@@ -193,7 +86,7 @@ func (h *Host) Stop() {
 func (h *Host) Exit() {
 	h.Close()
 	for _, s := range slices.Clone(h.streams) {
-		if s.flying || s.peer != nil && s.peer.flying {
+		if s.isSending() || s.peer != nil && s.peer.isSending() {
 			s.Reset()
 		} else {
 			s.Close()
@@ -233,7 +126,9 @@ func (h *Host) PowerOff() { h.server, h.off = nil, true }
 func (h *Host) Send(to netip.AddrPort, packet []byte) {
 	n := h.network
 	target := n.at(to)
-	took, copies := n.travel(h, target, Packets, len(packet))
+	way := hop{from: h, to: target, what: Packets, size: len(packet)}
+	took, copies := n.travel(way)
+	took += n.latency(way)
 	if target.server == nil {
 		copies = 0
 	}

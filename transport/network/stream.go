@@ -33,12 +33,15 @@ type Stream struct {
 	peer    *Stream        // the other end; nil until the connection is open
 	handler Handler
 
-	accepted bool // the other end has dialed
+	accepted bool   // the other end has dialed
+	number   uint64 // of the connection, from 1; zero until it is open
 
 	unsent [][]byte
 	last   error // delivered to the peer after unsent; nil while more data may follow
 	flying bool  // data is in flight; the rest waits, which preserves order
 	deaf   bool  // the handler receives no more events
+
+	delayed []func() // arrivals at the other end that wait for Fault.Latency, in order
 }
 
 const (
@@ -63,13 +66,15 @@ func (s *Stream) connect(again time.Duration) {
 	}
 	n := s.host.network
 	to := n.at(s.addr)
-	if n.refuses(s.host, to) {
+	syn, reply := hop{from: s.host, to: to, what: Streams}, hop{from: to, to: s.host, what: Streams, reply: true}
+	roundTrip := n.latency(syn) + n.latency(reply)
+	if n.refuses(syn) {
 		n.opens(s, n.Fastest, Refused)
-		n.clock.After(n.Fastest, func() { s.end(syscall.ECONNREFUSED) })
+		n.clock.After(n.Fastest+roundTrip, func() { s.end(syscall.ECONNREFUSED) })
 		return
 	}
-	there, arrives := n.travel(s.host, to, Streams, 0)
-	back, returns := n.travel(to, s.host, Streams, 0)
+	there, arrives := n.travel(syn)
+	back, returns := n.travel(reply)
 	if arrives == 0 || returns == 0 || n.shuts(s.host, to) {
 		n.opens(s, 0, Lost)
 		n.clock.After(again, func() { s.connect(2 * again) })
@@ -79,8 +84,8 @@ func (s *Stream) connect(again time.Duration) {
 	if to.server == nil {
 		fate = Refused
 	}
-	n.opens(s, there, fate)
-	n.clock.After(there+back, s.answered)
+	n.opens(s, there+n.latency(syn), fate)
+	n.clock.After(there+back+roundTrip, s.answered)
 }
 
 // answered is called when the remote OS has responded, whether or not a process listens.
@@ -96,7 +101,9 @@ func (s *Stream) answered() {
 		s.end(syscall.ECONNREFUSED)
 		return
 	}
-	s.peer = &Stream{host: to, addr: s.host.Addr, peer: s, accepted: true}
+	s.host.network.opened++
+	s.number = s.host.network.opened
+	s.peer = &Stream{host: to, addr: s.host.Addr, peer: s, accepted: true, number: s.number}
 	to.streams = append(to.streams, s.peer)
 	s.peer.handler = to.server.Accept(s.peer)
 	s.handler.Opened()
@@ -166,7 +173,7 @@ func (s *Stream) flush() {
 func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again time.Duration) {
 	n := s.host.network
 	part := min(segments, window)
-	took, lost := n.book(s.host, s.peer.host, part*size), 0
+	took, lost := n.book(s.hop(0), part*size), 0
 	if took > 0 && part < segments {
 		n.clock.After(took, func() {
 			switch {
@@ -181,31 +188,55 @@ func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again ti
 		return
 	}
 	for range segments {
-		t, copies := n.travel(s.host, s.peer.host, Streams, size)
+		t, copies := n.travel(s.hop(size))
 		if took = max(took, t); copies == 0 {
 			lost++
 		}
 	}
 	if n.Observe != nil && len(pieces) > 0 {
-		n.Observe(Passage{s.host, s.addr, Streams, took, Arrives, pieces}.orLost(lost > 0))
+		n.Observe(Passage{s.host, s.addr, Streams, took + n.latency(s.hop(size)), Arrives, pieces}.orLost(lost > 0))
 	}
 	if lost > 0 {
 		n.clock.After(again, func() { s.carry(pieces, last, lost, size, 2*again) })
 		return
 	}
 	n.clock.After(took, func() {
-		s.peer.arrive(pieces, last)
+		s.afterLatency(size, func() { s.peer.arrive(pieces, last) })
 		if s.flying = last != nil; last == nil {
 			s.flush()
 		}
 	})
 }
 
+// hop describes a segment from this end to the other.
+func (s *Stream) hop(size int) hop {
+	return hop{from: s.host, to: s.peer.host, what: Streams, size: size, reply: s.accepted, stream: s.number}
+}
+
+// afterLatency calls arrive once the fixed latency of a segment has passed. Later segments follow without waiting for it, and
+// stay in order if the latency changes.
+func (s *Stream) afterLatency(size int, arrive func()) {
+	n := s.host.network
+	latency := n.latency(s.hop(size))
+	if latency == 0 && len(s.delayed) == 0 {
+		arrive()
+		return
+	}
+	s.delayed = append(s.delayed, arrive)
+	n.clock.After(latency, func() {
+		first := s.delayed[0]
+		s.delayed = s.delayed[1:]
+		first()
+	})
+}
+
+func (s *Stream) isSending() bool { return s.flying || len(s.delayed) > 0 }
+
 // arrive passes chunks to the handler. If this end is closed, the sender gets a reset.
 func (s *Stream) arrive(pieces [][]byte, last error) {
 	for _, b := range pieces {
 		if s.deaf {
-			s.peer.end(syscall.ECONNRESET)
+			s.afterLatency(0, func() { s.peer.end(syscall.ECONNRESET) })
 			return
 		}
 		s.handler.Received(b)
