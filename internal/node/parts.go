@@ -1,12 +1,8 @@
 package node
 
 import (
-	"encoding/binary"
-	"net/netip"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
-	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -80,99 +76,6 @@ type knowledge struct {
 	life    member.Life
 	parts   Part
 	release string
-}
-
-// An account is what a member says about itself: the payload of an ack over UDP, or an entry over TCP. Most acks have only the
-// features. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does.
-//
-//	parts │ count │ address │ address … │ kind │ field │ kind │ field …
-type account struct {
-	parts    Part
-	addrs    []netip.AddrPort // the member's additional addresses
-	release  string
-	isFull   bool   // life and voters are set
-	life     uint32 // see swim.Mark
-	voters   voters.Version
-	pingSeq  uint32      // if not 0, the ack also carries a ping with this number
-	pingLife member.Life // the process that the ping is for
-}
-
-// Kinds of fields. Each field has its length before it, so readers skip kinds that they do not know. The text of a member is
-// shorter than maxField.
-const (
-	releaseField = 1
-	votersField  = 2 // life 4 │ number 4 │ hash 8
-	pingField    = 3 // seq 4 │ life
-
-	maxField = 64 // bytes
-)
-
-// ownAccount returns this node's full account.
-func (n *Node) ownAccount() account {
-	view := n.core.View()
-	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, isFull: true,
-		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.Version()}
-}
-
-// appendAccount appends this node's account to the state of a frame.
-func (n *Node) appendAccount(state []byte) []byte {
-	own := n.ownAccount()
-	return entries.Append(state, entries.Account, own.append(nil))
-}
-
-// appendBrief appends what each ack has.
-func (a *account) appendBrief(b []byte) []byte { return binary.AppendUvarint(b, uint64(a.parts)) }
-
-func (a *account) append(b []byte) []byte {
-	b = binary.AppendUvarint(a.appendBrief(b), uint64(len(a.addrs)))
-	for _, at := range a.addrs {
-		b = fields.AppendAddr(b, at)
-	}
-	if a.release != "" {
-		b = fields.Append(append(b, releaseField), a.release)
-	}
-	if a.isFull {
-		b = binary.BigEndian.AppendUint32(append(b, votersField, 16), a.life)
-		b = binary.BigEndian.AppendUint32(b, a.voters.Number)
-		b = binary.BigEndian.AppendUint64(b, a.voters.Hash)
-	}
-	if a.pingSeq != 0 {
-		ping := binary.BigEndian.AppendUint32(nil, a.pingSeq)
-		ping = binary.AppendUvarint(binary.AppendUvarint(ping, a.pingLife.Generation), a.pingLife.Boot)
-		b = fields.Append(append(b, pingField), ping)
-	}
-	return b
-}
-
-// parseAccount reads an account, as far as it is well formed. Link-local addresses get the zone in which they came.
-func parseAccount(b []byte, zone string) (a account) {
-	r := fields.Reader{B: b}
-	a.parts = Part(r.Number())
-	for n := r.Count(); n > 0 && !r.Bad; n-- {
-		a.addrs = append(a.addrs, fields.WithZone(r.Addr(), zone))
-	}
-	if r.Bad {
-		return account{parts: a.parts}
-	}
-	for len(r.B) > 0 && !r.Bad {
-		switch kind, field := r.Byte(), r.Text(); kind {
-		case releaseField:
-			if len(field) < maxField && member.Printable(field) {
-				a.release = field
-			}
-		case votersField:
-			r := fields.Reader{B: []byte(field)}
-			a.life, a.voters = r.Uint32(), voters.Version{Number: r.Uint32(), Hash: r.Uint64()}
-			a.isFull = !r.Bad
-		case pingField:
-			r := fields.Reader{B: []byte(field)}
-			seq, life := r.Uint32(), member.Life{Generation: r.Number(), Boot: r.Number()}
-			if !r.Bad {
-				a.pingSeq, a.pingLife = seq, life
-			}
-		}
-	}
-	return a
 }
 
 // learn notes what a member has said about itself.
