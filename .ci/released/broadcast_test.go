@@ -13,7 +13,7 @@ import (
 	today "github.com/nekton-go/nekton"
 )
 
-// Today's nodes send broadcasts as streams, and also gossip them while a released node is a member. Released nodes come and go while
+// Today's nodes also gossip their broadcasts while a node of the first two releases is a member. Released nodes come and go while
 // one node sends: today's nodes handle every message once and in order, and each released one those of its time.
 func TestBroadcastsSwitchMechanismsWithoutAGap(t *testing.T) {
 	play(t, func(c *cluster) {

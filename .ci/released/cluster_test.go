@@ -72,11 +72,11 @@ func (c *cluster) start(r release, name string, keys ...[]byte) node {
 	return c.startWith(r, today.Config{Name: name, Keys: keys}).node
 }
 
-// startWith is start with settings, of which it takes Name, Keys, Voters and Values.
+// startWith is start with settings, of which it takes Name, Keys, Voters, Values and Network.
 func (c *cluster) startWith(r release, cfg today.Config) *member {
 	c.Helper()
 	if r == old {
-		c.released(released.Config{Name: cfg.Name, Keys: cfg.Keys, Voters: cfg.Voters, Values: cfg.Values})
+		c.released(released.Config{Name: cfg.Name, Keys: cfg.Keys, Voters: cfg.Voters, Values: cfg.Values, Network: cfg.Network})
 	} else {
 		c.today(cfg)
 	}
@@ -106,7 +106,10 @@ func (c *cluster) today(cfg today.Config) *today.Node {
 // released is today for a node of the released commit.
 func (c *cluster) released(cfg released.Config) *released.Node {
 	c.Helper()
-	cfg.Network, cfg.Join, cfg.Logger = c.network.Host(cfg.Name), c.names(), c.logger(old)
+	if cfg.Network == nil {
+		cfg.Network = c.network.Host(cfg.Name)
+	}
+	cfg.Join, cfg.Logger = c.names(), c.logger(old)
 	n, err := released.Start(cfg)
 	if err != nil {
 		c.Fatal(err)

@@ -1,7 +1,7 @@
 //go:build go1.25
 
 // Package released tests today's nodes and command together with those of a released commit. The script run lists the commits,
-// and runs these tests once for each. Files with the build tag !fc4bf6f cover features that the first release lacks.
+// and runs these tests once for each. Build tags exclude a file from the releases that lack its features.
 package released
 
 import (

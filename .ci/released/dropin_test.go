@@ -13,7 +13,7 @@ import (
 
 // Queries and fast crash detection add fields to memberlist's wire protocol. They need the default transport, so this test uses real
 // sockets.
-func TestAReleasedDropInSkipsQueriesAndFastCrashDetection(t *testing.T) {
+func TestAReleasedDropInToleratesQueriesAndFastCrashDetection(t *testing.T) {
 	t.Setenv("NEKTON_FAST_CRASH_DETECTION", "1")
 	log, application := newJournal(t), &peer{heard: map[string]bool{}}
 	cfg := released.DefaultLANConfig()
@@ -48,7 +48,7 @@ func TestAReleasedDropInSkipsQueriesAndFastCrashDetection(t *testing.T) {
 	until(t, "all list each other", lists(4))
 
 	out, err := command(t, current, "doctor", "-label=", first.LocalNode().Address()).CombinedOutput()
-	if err != nil || !regexp.MustCompile(`(?s)Healthy: 3 members.*old.*`+unqueried).Match(out) {
+	if err != nil || !regexp.MustCompile(`(?s)`+dropInDiagnosis).Match(out) {
 		t.Errorf("%v\n%s", err, out)
 	}
 

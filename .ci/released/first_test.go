@@ -64,5 +64,5 @@ func TestVotersChangeWhenTheLastReleasedNodeIsReplaced(t *testing.T) {
 	})
 }
 
-// unqueried is what doctor says of a drop-in node of this release, whose acks cannot be told from memberlist's.
-const unqueried = "runs memberlist"
+// dropInDiagnosis is what doctor says of a cluster with a drop-in node of this release, whose acks cannot be told from memberlist's.
+const dropInDiagnosis = "Healthy: 3 members.*old.*runs memberlist"

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Only today's nodes keep connections for requests. A member is upgraded and rolled back at its address while both releases send to it.
+// The first two releases keep no connections for requests. A member is upgraded and rolled back at its address while both
+// releases send to it.
 func TestRequestsAreHandledOnceAcrossUpgradeAndRollback(t *testing.T) {
 	for _, keys := range [][][]byte{nil, {firstKey}} {
 		play(t, func(c *cluster) {

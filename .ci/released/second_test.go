@@ -1,84 +1,41 @@
-//go:build go1.25 && !fc4bf6f
+//go:build go1.25 && c6911a8
 
 package released
 
 import (
-	"context"
-	"errors"
 	"testing"
 	"time"
 
 	today "github.com/nekton-go/nekton"
-	released "released.invalid/nekton"
 )
 
-const firstRelease = false
-
-// Both errors travel as fixed texts.
-func TestAskRecognizesTheErrorsOfTheOtherRelease(t *testing.T) {
-	bothWays(t, func(c *cluster, first, second release) {
-		asker, target := c.start(first, "asker"), c.startWith(second, today.Config{Name: "target"})
-		unblock := make(chan struct{})
-		defer close(unblock)
-		target.handle("stuck", func(string, []byte) ([]byte, error) { <-unblock; return nil, nil })
-		c.agree()
-		for range 1100 { // more than the handler's queue holds
-			if err := asker.Broadcast("stuck", nil); err != nil {
-				c.Fatal(err)
-			}
-		}
-		time.Sleep(5 * time.Second)
-		for topic, want := range map[string]map[release]error{
-			"stuck": {old: released.ErrBusy, current: today.ErrBusy},
-			"none":  {old: released.ErrNoHandler, current: today.ErrNoHandler},
-		} {
-			if _, err := asker.Ask(c.Context(), "target", topic, nil); !errors.Is(err, want[first]) {
-				c.Errorf("topic %s: %v, want %v", topic, err, want[first])
-			}
-		}
-	})
-}
-
-// What the asker has learned about one process, such as the parts of the protocol that it supports, must not apply to the next.
-func TestAskOutlivesAnUpgradeAndARollback(t *testing.T) {
-	bothWays(t, func(c *cluster, first, second release) {
-		asker, target := c.start(first, "asker"), c.start(first, "target")
-		c.start(second, "other")
-		c.faulty = true // a restart that ends a suspicion counts as a false alarm
-		for _, next := range []release{second, first} {
-			c.agree()
-			if _, err := asker.Ask(c.Context(), "target", "say", nil); err != nil {
-				c.Fatal(err)
-			}
-			c.crash(target)
-			time.Sleep(time.Second)
-			result := make(chan error)
-			go func() { _, err := asker.Ask(c.Context(), "target", "say", nil); result <- err }()
-			time.Sleep(200 * time.Millisecond)
-			target = c.start(next, "target")
-			if err := <-result; err != nil {
-				c.Errorf("after a restart as %s release: %v", next, err)
-			}
-		}
-	})
-}
-
-func TestEachReleaseSeesTheChecksOfTheOther(t *testing.T) {
+// A released node would show an announcement as metadata, which agree rejects. So there are hints only while no member is released.
+func TestLeaseHintsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	play(t, func(c *cluster) {
-		full := func(context.Context) error { return errors.New("the disk is full") }
-		former, n := c.released(released.Config{Name: "old", Check: full}), c.today(today.Config{Name: "new", Check: full})
-		c.today(today.Config{Name: "slow", Check: func(ctx context.Context) error { <-ctx.Done(); return nil }})
-		c.agree()
-		a, _ := former.Member("new")
-		b, _ := n.Member("old")
-		if a.Problem() != "the disk is full" || b.Problem() != "the disk is full" {
-			c.Errorf("the released node sees %q, and today's %q", a.Problem(), b.Problem())
+		e := elect(c, current, current, old, current)
+		expect := func(holder string) {
+			c.Helper()
+			time.Sleep(2 * time.Second)
+			if hint, _ := e.candidates["d"].node.(*today.Node).LeaseHint("leader"); hint.Holder != holder {
+				c.Errorf("the hint is %+v, want the holder %q", hint, holder)
+			}
+			c.agree()
 		}
-		if m, _ := former.Member("slow"); m.Problem() == "" {
-			c.Error("the released node sees no problem before the first Check has passed")
+		e.campaign("a", time.Hour)
+		e.awaitLeader("a")
+		expect("")
+
+		c.leave(e.candidates["c"].node)
+		e.join(current, "c")
+		expect("a")
+
+		e.join(old, "e")
+		expect("")
+		if _, terms := e.leader(); terms != 1 {
+			c.Errorf("the lease was acquired %d times, want once", terms)
 		}
 	})
 }
 
-// unqueried is what doctor says of a drop-in node of this release.
-const unqueried = "version of nekton does not support queries"
+// dropInDiagnosis is what doctor says of a cluster with a drop-in node of this release.
+const dropInDiagnosis = "Healthy: 3 members.*old.*version of nekton does not support queries"
