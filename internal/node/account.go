@@ -12,7 +12,8 @@ import (
 )
 
 // An account is what a member says about itself: the payload of an ack over UDP, or an entry over TCP. Most acks have only the
-// features. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does.
+// features. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does. In an ack that
+// a relay forwards, parts are the relay's, and the rest is about the probed member.
 //
 //	parts │ count │ address │ address … │ kind │ field │ kind │ field …
 type account struct {
@@ -24,14 +25,26 @@ type account struct {
 	voters   voters.Version
 	pingSeq  uint32      // if not 0, the ack also carries a ping with this number
 	pingLife member.Life // the process that the ping is for
+	target   target
 }
 
-// Kinds of fields. Each field has its length before it, so readers skip kinds that they do not know. The text of a member is
+// A target is the process whose ack a relay has forwarded. Its name is empty if the relay has not passed its features on.
+type target struct {
+	name  string
+	life  member.Life
+	parts Part
+}
+
+// isForwarded reports whether an account has come with a relay's ack. Released relays announce only some of their features there.
+func (a *account) isForwarded() bool { return !a.isFull && (len(a.addrs) > 0 || a.target.name != "") }
+
+// Kinds of fields. Each field has its length before it, so readers skip kinds that they do not know. The release is
 // shorter than maxField.
 const (
 	releaseField = 1
 	votersField  = 2 // life 4 │ number 4 │ hash 8
 	pingField    = 3 // seq 4 │ life
+	targetField  = 4 // parts │ life │ name
 
 	maxField = 64 // bytes
 )
@@ -70,6 +83,11 @@ func (a *account) append(b []byte) []byte {
 		ping = binary.AppendUvarint(binary.AppendUvarint(ping, a.pingLife.Generation), a.pingLife.Boot)
 		b = fields.Append(append(b, pingField), ping)
 	}
+	if t := &a.target; t.name != "" {
+		field := binary.AppendUvarint(nil, uint64(t.parts))
+		field = binary.AppendUvarint(binary.AppendUvarint(field, t.life.Generation), t.life.Boot)
+		b = fields.Append(append(b, targetField), fields.Append(field, t.name))
+	}
 	return b
 }
 
@@ -98,6 +116,12 @@ func parseAccount(b []byte, zone string) (a account) {
 			seq, life := r.Uint32(), member.Life{Generation: r.Number(), Boot: r.Number()}
 			if !r.Bad {
 				a.pingSeq, a.pingLife = seq, life
+			}
+		case targetField:
+			r := fields.Reader{B: []byte(field)}
+			t := target{parts: Part(r.Number()), life: member.Life{Generation: r.Number(), Boot: r.Number()}, name: r.Text()}
+			if !r.Bad {
+				a.target = t
 			}
 		}
 	}

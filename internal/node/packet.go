@@ -36,7 +36,10 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.noteGoodbye(now, &p.Claims[i])
 	}
 	n.departures.watch(now, p)
-	if len(p.Probe.Payload) > 0 { // the core clears the payload of an ack that answers no ping of ours
+	solicited := len(p.Probe.Payload) > 0 // the core clears the payload of an ack that answers no ping of ours
+	if told.isForwarded() {
+		n.learnFromRelay(told.target, solicited)
+	} else if solicited {
 		n.learn(now, p.From, &told)
 	}
 	for _, piece := range slices.Backward(p.Pieces) { // the newest is first
@@ -71,19 +74,21 @@ func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
 	return hurry
 }
 
-// addAccount adds this node's account to an ack. A relayed ack gets the addresses of the probed member instead.
+// addAccount adds this node's account to an ack. A forwarded ack gets the addresses and features of the probed member instead.
 func (n *Node) addAccount(ack *probe.Message) {
-	own := account{parts: ours}
 	switch {
-	case ack.Name != "" && slices.Contains(n.firstPings, ack.Seq):
-		own = n.ownAccount()
+	case ack.Name == "":
+		forwarded := account{parts: n.parts(), addrs: ack.OtherAddrs}
+		if k := n.announcedBy(ack.Target); k.parts != 0 {
+			forwarded.target = target{ack.Target, k.life, k.parts}
+		}
+		ack.Payload = forwarded.append(nil)
+	case slices.Contains(n.firstPings, ack.Seq):
+		own := n.ownAccount()
 		own.pingSeq, own.pingLife = ack.Ask, ack.Life
 		ack.Payload = own.append(nil)
-	case ack.Name != "":
+	default:
 		ack.Payload = n.briefAccount
-	case len(ack.OtherAddrs) > 0:
-		own.addrs = ack.OtherAddrs
-		ack.Payload = own.append(nil)
 	}
 }
 

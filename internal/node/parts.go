@@ -8,8 +8,8 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A Part is an optional feature of wire protocol v2. A member announces its features in every ack. Anything that an older version
-// would reject is sent only to members that have announced the feature.
+// A Part is an optional feature of wire protocol v2. A member announces its features in every ack, and a relay passes them on with
+// the ack that it forwards. Anything that an older version would reject is sent only to members that have announced the feature.
 type Part uint64
 
 // Each feature is a bit, which is never reused.
@@ -37,7 +37,7 @@ func (n *Node) parts() Part {
 	return n.cfg.Parts | ours
 }
 
-// Knows reports whether a member has announced a feature. It is false until the member has answered a ping.
+// Knows reports whether a member has announced a feature. It is false until the member has answered a ping, directly or not.
 func (n *Node) Knows(name string, part Part) bool {
 	return n.open && part&^n.announcedBy(name).parts == 0
 }
@@ -97,4 +97,13 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 		announced = &a.voters
 	}
 	n.voting.Learn(now, &m, a.parts&tellsVoters != 0, announced)
+}
+
+// learnFromRelay notes the features of a process that has answered a relay. If the ack is solicited, the process may still be a
+// candidate for admission. Otherwise another relay was faster, which may have been of a release that passes on no features.
+func (n *Node) learnFromRelay(t target, solicited bool) {
+	order := t.life.Compare(n.core.View().Get(t.name).Stamp.Life)
+	if t.name != "" && n.known[t.name].life != t.life && (order == 0 || order > 0 && solicited) {
+		n.known[t.name], n.commonIsValid = knowledge{life: t.life, parts: t.parts}, false
+	}
 }

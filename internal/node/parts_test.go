@@ -150,3 +150,38 @@ func TestWhoIsSlowToIntroduceItselfHearsOfNewVoters(t *testing.T) {
 		t.Error("it does not hear of the change")
 	}
 }
+
+// The ack that a relay forwards has the features of the probed member, and says nothing about the relay's own.
+func TestAForwardedAckCarriesTheFeaturesOfTheTarget(t *testing.T) {
+	n, _ := amid(t, 2)
+	f := swim.Frame{Kind: swim.FrameAck, State: entries.Append(nil, entries.Account, binary.AppendUvarint(nil, uint64(oldPart|newPart)))}
+	f.From.Claim = claim(1)
+	n.Frame(0, &swim.Dial{To: address(1)}, &f)
+	forward := func(payload []byte) {
+		var r swim.Ready
+		if err := n.Ping(0, "node-2", address(2)); err != nil {
+			t.Fatal(err)
+		}
+		n.Ready(0, &r, nil)
+		ack := probe.Message{Kind: probe.Ack, Seq: r.Packets[len(r.Packets)-1].Probe.Seq, Payload: payload}
+		n.Receive(0, address(1), &swim.Packet{From: "node-1", Probe: ack})
+	}
+	about := func(life member.Life) []byte {
+		field := binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(newPart)), life.Generation), life.Boot)
+		field = append(field, "\x06node-2"...)
+		return append([]byte{1, 0, 4, byte(len(field))}, field...)
+	}
+
+	forward([]byte("\x01\x01\x06\x0a\x00\x00\x07\x1f\x0a")) // a released relay: some of its features, and an address
+	if !n.Knows("node-1", oldPart|newPart) || n.Knows("node-2", 1) {
+		t.Error("the features in a released relay's ack are believed")
+	}
+	forward(about(member.Life{}))
+	if n.Knows("node-2", newPart) {
+		t.Error("the features of an earlier process count for the listed one")
+	}
+	forward(about(claim(2).Stamp.Life))
+	if !n.Knows("node-2", newPart) || n.Knows("node-2", oldPart) || !n.Knows("node-1", oldPart|newPart) {
+		t.Error("the target's features are not learned, or the relay's are lost")
+	}
+}

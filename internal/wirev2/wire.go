@@ -50,7 +50,7 @@ func (w *Wire) PacketSize(p *swim.Packet) int {
 	const address, account = 19, 80 // what members say of themselves with acks
 	size := 64 + len(p.From) + len(p.Probe.Name) + len(p.Probe.Payload) + address*len(p.Probe.OtherAddrs)
 	if p.Probe.Kind == probe.Ack {
-		size += account
+		size += account + len(p.Probe.Target)
 	}
 	return size
 }
