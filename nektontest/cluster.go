@@ -20,14 +20,21 @@ type Program interface {
 	Close() error
 }
 
-// A Cluster runs an application on several hosts of a [Network]. It is not safe for concurrent use.
+// A Cluster runs an application on several hosts of a [Network]. [Cluster.Running], [Cluster.Connected] and the methods of the
+// Network may be called from any goroutine, and the others only from that of the test.
 type Cluster[P Program] struct {
 	Network
+	// OnCrash stops a crashed instance in place of its Close method, so that a crash skips the graceful shutdown. It must make the
+	// instance's goroutines exit, which includes calling [nekton.Node.Kill]. If it is nil, [Cluster.Crash] calls Close.
+	OnCrash func(P)
+	// Faults selects what [Cluster.RandomFaults] injects. Zero means [DefaultFaults].
+	Faults Kinds
+
 	t       testing.TB
 	start   func(nekton.Config) (P, error)
 	names   []string
-	running map[string]process[P]
-	ending  sync.WaitGroup // the Close calls of crashed processes
+	running map[string]process[P] // written by the test's goroutine, with the Network's lock held
+	ending  sync.WaitGroup        // the Close calls of crashed processes
 }
 
 type process[P Program] struct {
@@ -48,8 +55,8 @@ func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), n
 	return c
 }
 
-// Start starts the application on a new host, or restarts it on one where it has crashed. The test fails if it is already running
-// there.
+// Start starts the application on a new host, or restarts it on one where it has crashed or stopped. The test fails if it is
+// already running there.
 func (c *Cluster[P]) Start(name string) P {
 	c.t.Helper()
 	if _, runs := c.running[name]; runs {
@@ -63,20 +70,23 @@ func (c *Cluster[P]) Start(name string) P {
 	if err != nil {
 		c.t.Fatalf("nektontest: start %s: %v", name, err)
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.running[name] = process[P]{program, host}
 	return program
 }
 
 // Crash simulates a process crash on a host: the application's connections are closed, and nothing that it sends afterward is
-// delivered. Its Close method is then called in the background to stop its goroutines.
+// delivered. To stop its goroutines, Crash then calls [Cluster.OnCrash] and waits for it. Without OnCrash, it calls Close in the
+// background, so whatever Close does outside the network, such as flushing a buffer to a fake database, still happens.
 func (c *Cluster[P]) Crash(name string) {
 	c.t.Helper()
-	p, runs := c.running[name]
-	if !runs {
-		c.t.Fatalf("nektontest: %s is not running", name)
-	}
-	delete(c.running, name)
+	p := c.remove(name)
 	p.host.crash()
+	if c.OnCrash != nil {
+		c.OnCrash(p.program)
+		return
+	}
 	c.ending.Add(1)
 	go func() {
 		defer c.ending.Done()
@@ -84,8 +94,41 @@ func (c *Cluster[P]) Crash(name string) {
 	}()
 }
 
+// Stop shuts the application on a host down gracefully, and returns the error of its Close method. The test fails if it is not
+// running there.
+func (c *Cluster[P]) Stop(name string) error {
+	c.t.Helper()
+	p := c.remove(name)
+	defer p.host.crash() // the process exits
+	return p.program.Close()
+}
+
+// Restart stops the application on a host gracefully, and starts it again. An error of its Close method goes to the test's log.
+func (c *Cluster[P]) Restart(name string) P {
+	c.t.Helper()
+	if err := c.Stop(name); err != nil {
+		c.t.Logf("nektontest: restart %s: %v", name, err)
+	}
+	return c.Start(name)
+}
+
+// remove takes a process out of the running ones.
+func (c *Cluster[P]) remove(name string) process[P] {
+	c.t.Helper()
+	p, runs := c.running[name]
+	if !runs {
+		c.t.Fatalf("nektontest: %s is not running", name)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.running, name)
+	return p
+}
+
 // Running returns the running instances of the application by host name.
 func (c *Cluster[P]) Running() map[string]P {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	running := make(map[string]P, len(c.running))
 	for name, p := range c.running {
 		running[name] = p.program
@@ -94,21 +137,43 @@ func (c *Cluster[P]) Running() map[string]P {
 }
 
 // Connected returns the largest group of hosts that are running, are not paused, and can reach each other. An invariant can use it
-// to require availability while enough hosts are connected.
+// to require availability while enough hosts are connected. Two hosts do not count as connected while a cut, a firewall or an MTU
+// black hole lies between them, whichever direction and protocol it affects. Latency, partial loss and silenced connections do not
+// separate hosts.
 func (c *Cluster[P]) Connected() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	groups, largest := map[int][]string{}, []string{}
-	for _, name := range slices.Sorted(maps.Keys(c.running)) {
-		if c.paused[name] == nil {
-			g := c.group[name]
-			groups[g] = append(groups[g], name)
-			if len(groups[g]) > len(largest) {
-				largest = groups[g]
-			}
+	awake := slices.DeleteFunc(slices.Sorted(maps.Keys(c.running)), func(name string) bool { return c.paused[name] != nil })
+	return c.largestGroup(awake)
+}
+
+// largestGroup returns the largest subset of the sorted hosts in which all reach each other. Of two with the same size, it takes
+// the one whose last name sorts first. It is called with the lock held.
+func (n *Network) largestGroup(hosts []string) []string {
+	if len(hosts) == 0 {
+		return []string{}
+	}
+	others, last := hosts[:len(hosts)-1], hosts[len(hosts)-1]
+	reached := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return n.separates(last, other) })
+	with := append(n.largestGroup(reached), last)
+	if len(reached) == len(others) {
+		return with
+	}
+	if without := n.largestGroup(others); len(without) >= len(with) {
+		return without
+	}
+	return with
+}
+
+// separates reports whether some traffic between two hosts cannot get through. It is called with the lock held.
+func (n *Network) separates(a, b string) bool {
+	from, to := n.addr(a), n.addr(b)
+	for f := range n.faults {
+		if f.severs && (f.covers(from, to) || f.covers(to, from)) {
+			return true
 		}
 	}
-	return largest
+	return n.group[a] != n.group[b]
 }
 
 // WaitAgreed waits until membership has converged: every instance lists exactly the running hosts. The test fails if that takes

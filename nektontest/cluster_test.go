@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,5 +121,172 @@ func TestNektonAgreesAfterRandomFaults(t *testing.T) {
 		c.Crash("e") // and never comes back
 		c.Start("f")
 		c.RandomFaults(2, time.Hour, func() error { return nil })
+	})
+}
+
+// A buffering application flushes its writes in Close. It embeds the node, and so has a Kill method.
+type buffering struct {
+	*nekton.Node
+	flushed *atomic.Int32
+}
+
+func (b buffering) Close() error {
+	b.flushed.Add(1)
+	return b.Node.Close()
+}
+
+func TestACrashCallsCloseUnlessOnCrashIsSet(t *testing.T) {
+	var flushed atomic.Int32
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, func(config nekton.Config) (buffering, error) {
+			n, err := nekton.Start(config)
+			return buffering{n, &flushed}, err
+		}, "a", "b")
+		c.WaitAgreed()
+		c.Crash("a")
+		c.OnCrash = buffering.Kill
+		c.Crash("b")
+	})
+	if flushed.Load() != 1 {
+		t.Errorf("%d flushes, want only that of a", flushed.Load())
+	}
+}
+
+func TestStopAndRestartAreGraceful(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
+		c.Delay(link{}, 10*time.Millisecond, 20*time.Millisecond)
+		c.WaitAgreed()
+		time.Sleep(5 * time.Second)
+		events := make(chan string, 100)
+		go func() {
+			for e := range c.Running()["a"].Events(t.Context()) {
+				if e.Kind == nekton.Gone {
+					events <- fmt.Sprint(e.Member.Name, " ", e.Member.State)
+				}
+			}
+		}()
+		synctest.Wait()
+		before := c.Running()["b"]
+		if after := c.Restart("b"); after == before || after != c.Running()["b"] {
+			t.Error("Restart does not return the new instance")
+		}
+		time.Sleep(5 * time.Second)
+		if err := c.Stop("c"); err != nil {
+			t.Error(err)
+		}
+		c.WaitAgreed()
+		time.Sleep(time.Minute)
+		if n := len(events); n != 2 || <-events != "b left" || <-events != "c left" {
+			t.Errorf("a sees %d departures, want two graceful ones", n)
+		}
+		c.Cut(link{})
+		if c.Stop("b") == nil {
+			t.Error("Stop hides the error of Close")
+		}
+	})
+}
+
+func TestConnectedIsTheLargestGroupWithoutABrokenLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c", "d")
+		for _, test := range []struct {
+			want   string
+			inject func()
+		}{
+			{"abcd", func() { c.Silence(link{}); c.Drop(link{}, 0.5); c.Delay(link{}, time.Second, time.Second) }},
+			{"bc", func() { c.Split([]string{"a", "d"}) }},
+			{"acd", func() { c.Pause("b") }},
+			{"bcd", func() { c.Cut(link{From: "a", To: "b"}); c.LimitMTU(link{From: "a", To: "c", OneWay: true}, 1000) }},
+			{"abd", func() { c.Firewall(link{To: "c", OneWay: true, Only: nektontest.TCP}) }},
+			{"a", func() { c.Cut(link{Only: nektontest.UDP}) }},
+		} {
+			test.inject()
+			if got := strings.Join(c.Connected(), ""); got != test.want {
+				t.Errorf("connected are %s, want %s", got, test.want)
+			}
+			c.Heal()
+		}
+	})
+}
+
+// history returns the faults that RandomFaults injects in the given time.
+func history(t *testing.T, kinds nektontest.Kinds, duration time.Duration) string {
+	r := &recorder{}
+	synctest.Test(t, func(t *testing.T) {
+		r.TB = t
+		done, began := make(chan struct{}), time.Now()
+		c := nektontest.NewCluster(r, nekton.Start, "a", "b", "c")
+		go func() {
+			defer close(done)
+			c.Faults = kinds
+			c.RandomFaults(1, duration+time.Second, func() error {
+				if time.Since(began) < duration {
+					return nil
+				}
+				return errors.New("time is up")
+			})
+		}()
+		<-done
+	})
+	return r.failed
+}
+
+// A seed that a user has recorded keeps its meaning.
+func TestTheDefaultFaultsOfASeedDoNotChange(t *testing.T) {
+	const want = `
+      7.2s  pause [c]
+      7.4s  resume
+     26.8s  partition [b] from the rest
+     46.9s  pause [b]
+     53.3s  heal the partition
+     57.6s  resume
+   2m59.5s  crash [c]
+   3m34.7s  drop 23% of packets
+   3m40.1s  pause [b]
+   3m40.4s  resume
+   3m46.1s  stop dropping packets
+   4m51.1s  drop 6% of packets
+   4m55.6s  start [c]
+   5m43.3s  partition [a b c] from the rest
+   5m43.7s  heal the partition
+`
+	if got := history(t, 0, 6*time.Minute); !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant:%s", got, want)
+	}
+}
+
+func TestRandomFaultsInjectTheKindsThatAreAskedFor(t *testing.T) {
+	for kind, want := range map[nektontest.Kinds]string{
+		nektontest.Restarts:          `restart \w`,
+		nektontest.Latency:           `delay \* <-> . by .*ms`,
+		nektontest.BrokenLinks:       `cut \w <-> \w`,
+		nektontest.OneWayCuts:        `cut . -> .`,
+		nektontest.BlockedProtocols:  `firewall (UDP|TCP) \* <?-> \w`,
+		nektontest.HostLoss:          `drop \d+% on \* <-> \w`,
+		nektontest.SilentConnections: `silence the open connections on \* <-> \w`,
+		nektontest.MTUBlackHoles:     `drop packets above \d+ bytes on .* <-> \w`,
+	} {
+		got := history(t, kind, 5*time.Minute)
+		if !regexp.MustCompile(`time is up\n( *\S+  (end: )?` + want + `\n)+Run it again`).MatchString(got) {
+			t.Errorf("want only %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestNektonAgreesAfterFaultsOfAllKinds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c", "d")
+		c.Faults, c.OnCrash = nektontest.AllFaults, (*nekton.Node).Kill
+		go func() { // as a load generator would
+			for range 10_000 {
+				time.Sleep(100 * time.Millisecond)
+				c.Running()
+			}
+		}()
+		c.RandomFaults(3, 30*time.Minute, func() error { return nil })
+		if got := c.Connected(); len(got) != 4 {
+			t.Errorf("afterward, only %v are connected", got)
+		}
 	})
 }

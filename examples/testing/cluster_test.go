@@ -69,6 +69,21 @@ func (r registry) missing() string {
 	return ""
 }
 
+// Two members cannot reach each other, and all round trips take 40 to 60 ms. Metadata still arrives, by way of the third.
+func TestOneBrokenLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, newRegistry, "a", "b", "c")
+		c.Delay(nektontest.Link{}, 20*time.Millisecond, 30*time.Millisecond)
+		c.Cut(nektontest.Link{From: "a", To: "b"})
+		c.Restart("a") // the faults outlast the process
+		c.WaitAgreed()
+		b, _ := c.Running()["a"].Member("b")
+		if service, err := nekton.Get[string](b, "service"); service != "b" {
+			t.Errorf("a reads %q: %v", service, err)
+		}
+	})
+}
+
 // The invariant must hold throughout an hour of crashes, partitions, packet loss and pauses.
 func TestRandomFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
