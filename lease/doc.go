@@ -31,7 +31,8 @@
 //
 // The holder renews with every voter four times per TTL. It steps down when it has had no quorum of renewals for nine tenths of the
 // TTL. It does not renew while [nekton.Node.InMajority] is false, so a holder that nobody can reach steps down too. On a LAN, another
-// candidate, voter or not, takes over within 1.5 TTL of the holder's crash or last renewal.
+// candidate, voter or not, takes over within 1.5 TTL of the holder's crash or last renewal. A candidate asks for grants only when a quorum
+// has said that it would grant them, so one that reaches too few voters does not delay the others.
 //
 // For [MaxTerm] after its start or a change of its voter list, a voter only renews existing grants. So the first election of a new
 // cluster takes that long. Restart or replace voters one at a time, 15 seconds apart, or the lease has no holder for some seconds.
@@ -54,7 +55,7 @@
 //
 // # Algorithm
 //
-// The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no prepare phase: a vote is a grant, and a candidate
+// The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no ballots: a vote is a grant, and a candidate
 // that misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/leases.md has the
 // safety argument and describes the exhaustive check.
 package lease

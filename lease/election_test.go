@@ -4,7 +4,6 @@ package lease
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -358,19 +357,35 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 	}
 }
 
-// A voter that resumes after a pause reads requests whose candidates have given up, and their releases may never arrive.
+// One voter misses the release, while a candidate waits or before it stands.
 func TestAStaleGrantOfOneVoterDoesNotBlockALease(t *testing.T) {
-	const ttl = 5 * time.Second
+	const ttl = MaxTerm
 	for _, voter := range []string{"a", "b", "c"} {
 		for _, candidate := range []string{voter, "w"} {
-			elect(t, "a b c", "a b c w", func(e *election) {
-				abandoned, _ := json.Marshal(request{Lease: "job", To: "abandoned", Term: ttl, Voters: e.voters})
-				if _, err := e.Running()["w"].Ask(e.ctx, voter, topic, abandoned); err != nil {
-					e.t.Fatal(err)
-				}
-				e.stand(ttl, candidate)
-				e.await(ttl*2/5+20*time.Millisecond, candidate) // two backoffs, and the turn of that voter between them
-			})
+			for _, waits := range []bool{false, true} {
+				elect(t, "a b c", "a b c h w", func(e *election) {
+					e.route(func(_, to string, r request) (there, back time.Duration) {
+						if to == voter && r.Term == 0 {
+							return never, never
+						}
+						return 0, 0
+					})
+					err := e.Running()["h"].Hold(e.ctx, "job", ttl, func(context.Context, int64) error {
+						if waits {
+							e.stand(ttl, candidate)
+						}
+						time.Sleep(ttl/4 + time.Millisecond) // until just after a renewal
+						return nil
+					})
+					if err != nil {
+						t.Fatal(err)
+					}
+					if !waits {
+						e.stand(ttl, candidate)
+					}
+					e.await(ttl*2/5+20*time.Millisecond, candidate) // two backoffs, and the turn of that voter between them
+				})
+			}
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 
 func (c *candidate) renewOnce(ctx context.Context, voters []string, renewals chan<- renewal) {
 	began := c.clock()
-	for v := range c.ask(ctx, voters, voters, c.ttl) {
+	for v := range c.ask(ctx, c.request(voters, c.ttl), voters) {
 		if v.err != nil {
 			continue
 		}

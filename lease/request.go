@@ -22,6 +22,10 @@ type request struct {
 	Voters []string      // the sender's voter list
 }
 
+// pollTerm is the TTL of a poll, which asks whether a voter would grant a lease. Voters of all releases judge it like any request, and
+// their grant is too short to block a candidate.
+const pollTerm = time.Nanosecond
+
 // A reply is a grant. A refusal is an error of the handler.
 type reply struct {
 	Number int64 // the next holder's token must be higher than this

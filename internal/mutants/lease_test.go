@@ -2,8 +2,14 @@ package mutants
 
 // Bugs in leader election.
 var leaseMutants = []mutant{
-	{"candidates always poll the same voter", "lease.TestAStaleGrantOfOneVoter", "lease/candidate.go",
-		"c.isRetry && !isAnnounced", "false && isAnnounced"},
+	{"candidates always poll the same voter", "lease.TestAStaleGrantOfOneVoter", "lease/poll.go",
+		"; !isAnnounced {", "; false && isAnnounced {"},
+	{"a candidate that cannot win takes grants", "lease.TestCandidatesThatCannotWin", "lease/candidate.go",
+		"if err := c.pollAll(ctx, voters.Names); err != nil {", "if err := ctx.Err(); err != nil {"},
+	{"a round waits as long as its grants last", "lease.TestACandidateThatLosesItsQuorum", "lease/candidate.go",
+		"c.ttl/5+4*c.latency", "c.ttl"},
+	{"a voter gets its own vote first", "lease.TestOfTwoVotersThatCampaignTogether", "lease/vote.go",
+		"time.After(c.latency / 2)", "time.After(0)"},
 	{"a voter grants a lease to two", "lease.TestOneHolderThroughRandomFaults", "lease/lender.go",
 		"	case isTaken:", "	case isTaken && now.steady < 0:"},
 	{"a voter that has just started grants", "lease.TestExhaustivelyOneHolder", "lease/lender.go",
@@ -17,7 +23,7 @@ var leaseMutants = []mutant{
 			"if !slices.Equal(l.seen, voters.Names) { l.seen, l.readyAt = voters.Names, now.steady+MaxTerm }\nvoters.StableFor = MaxTerm\n"},
 	{"the second round ignores the quiet period", "lease.TestLender", "lease/lender.go",
 		"!l.current(now, key).hasToken:", "l.current(now, key).to == \"\":"},
-	{"a lease needs half of the voters", "lease.TestOneHolderThroughRandomFaults", "lease/candidate.go",
+	{"a lease needs half of the voters", "lease.TestOneHolderThroughRandomFaults", "lease/vote.go",
 		"granted > len(asked)/2", "granted >= len(asked)/2"},
 	{"a holder uses the whole TTL", "lease.TestAHolderThatWakesTooLateHasLostTheLease", "lease/candidate.go",
 		"return c.ttl - c.ttl/10", "return c.ttl"},

@@ -1,0 +1,61 @@
+package lease
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// pollAll returns nil if a quorum would grant the lease, like the pre-vote of Raft. So a candidate that cannot win takes no grants away
+// from one that can: it reaches too few voters, or too few that are past their quiet period, or is too slow for two rounds.
+func (c *candidate) pollAll(ctx context.Context, voters []string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.usable()/2)
+	defer cancel()
+	began := time.Now()
+	if err := c.poll(ctx, voters, voters); err != nil {
+		return err
+	}
+	c.latency = time.Since(began)
+	return nil
+}
+
+// pollOne asks a single voter, which keeps waiting cheap while the lease is held. Only a prompt refusal of a held lease ends the attempt,
+// so a failed voter delays it little.
+func (c *candidate) pollOne(ctx context.Context, voters []string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.ttl/10)
+	defer cancel()
+	return c.poll(ctx, voters, []string{c.voterToPoll(voters)})
+}
+
+// poll returns nil if more than half of the asked voters would grant the lease.
+func (c *candidate) poll(ctx context.Context, voters, asked []string) error {
+	r := c.request(voters, pollTerm)
+	r.To = newID() // under the candidate's own ID, a delayed poll would cut a grant short
+	_, err := c.collect(ctx, r, asked, c.ttl/10)
+	if err == nil {
+		time.Sleep(time.Microsecond) // for the grant of the poll to expire, also in virtual time
+	}
+	return err
+}
+
+// voterToPoll returns this node if it is a voter, and otherwise a live voter that depends on the lease.
+//
+// One voter can have a stale grant for a whole TTL: it has missed a release, or has read an abandoned request after a pause. So while
+// no member announces that it is the holder, a waiting candidate moves on to the next voter ten times per TTL.
+func (c *candidate) voterToPoll(voters []string) string {
+	turn := uint64(crc32.ChecksumIEEE([]byte(c.name)))
+	if _, isAnnounced := c.node.LeaseHint(c.name); !isAnnounced {
+		turn += uint64(c.clock().wall / (c.ttl / 10))
+	} else if slices.Contains(voters, c.node.Name()) {
+		return c.node.Name()
+	}
+	first := turn % uint64(len(voters))
+	order := slices.Concat(voters[first:], voters[:first])
+	return order[max(0, slices.IndexFunc(order, func(name string) bool {
+		m, ok := c.node.Member(name)
+		return ok && m.State == nekton.Alive
+	}))]
+}

@@ -1,0 +1,52 @@
+//go:build go1.25
+
+package lease
+
+import (
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// A route decides how long one request of package lease takes to a voter, and its answer back. Other traffic is not affected, so
+// membership stays healthy however bad the routes are. It is called concurrently.
+type route func(from, voter string, r request) (there, back time.Duration)
+
+// never is the delay of a request or an answer that is lost.
+const never = 2 * MaxTerm
+
+// intercept makes a voter's requests follow the route. Requests overtake each other, and arrive even if their sender has given up.
+func (l *Leases) intercept(done <-chan struct{}, route route) {
+	arrives := func(delay time.Duration) bool {
+		select {
+		case <-time.After(delay):
+			return delay < never
+		case <-done:
+			return false
+		}
+	}
+	l.node.HandleConcurrently(topic, 200, func(m nekton.Message) ([]byte, error) {
+		var r request
+		if err := json.Unmarshal(m.Body, &r); err != nil {
+			return nil, err
+		}
+		there, back := route(m.From, l.node.Name(), r)
+		if !arrives(there) {
+			return nil, errors.New("the request was lost")
+		}
+		answer, err := l.handle(m)
+		if !arrives(back) {
+			return nil, errors.New("the answer was lost")
+		}
+		return answer, err
+	})
+}
+
+// route sets the routes of all running nodes.
+func (e *election) route(route route) {
+	for _, node := range e.Running() {
+		node.intercept(e.ctx.Done(), route)
+	}
+}

@@ -1,0 +1,101 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"sync"
+	"time"
+)
+
+// A vote is a voter's answer: a grant, or the reason why there is none.
+type vote struct {
+	voter string
+	token int64
+	err   error
+}
+
+// request returns the candidate's request for a grant with that TTL.
+func (c *candidate) request(voters []string, ttl time.Duration) request {
+	r := request{To: c.id, Term: ttl, Number: c.token, Voters: voters}
+	r.Lease, r.Exact = encodeName(c.name)
+	return r
+}
+
+// ask sends a request to some voters, and yields their answers as they arrive.
+func (c *candidate) ask(ctx context.Context, r request, asked []string) iter.Seq[vote] {
+	return func(yield func(vote) bool) {
+		var group sync.WaitGroup
+		defer group.Wait()
+		ctx, cancel := context.WithTimeout(ctx, c.usable())
+		defer cancel()
+		votes := make(chan vote, len(asked))
+		for _, voter := range asked {
+			group.Add(1)
+			go func() { defer group.Done(); votes <- c.askVoter(ctx, r, voter) }()
+		}
+		for range asked {
+			if !yield(<-votes) {
+				return
+			}
+		}
+	}
+}
+
+// askVoter sends a request to one voter.
+//
+// In round 1, a candidate that is a voter asks itself when the request should reach the others, so that the earliest candidate is first
+// everywhere. Otherwise all that start within the one-way latency would get their own votes, and none a quorum.
+func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote {
+	if _, ok := c.node.Member(voter); !ok {
+		return vote{voter: voter, err: fmt.Errorf("voter %q is not a live member", voter)}
+	}
+	if isFirstRound := r.Term == c.ttl && r.Number == 0; isFirstRound && voter == c.node.Name() {
+		select {
+		case <-time.After(c.latency / 2):
+		case <-ctx.Done():
+		}
+	}
+	body, _ := json.Marshal(r) // a request can always be encoded
+	body, err := c.node.Ask(ctx, voter, topic, body)
+	var answer reply
+	if err == nil {
+		err = json.Unmarshal(body, &answer)
+	}
+	return vote{voter, answer.Number, err}
+}
+
+// collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.
+//
+// Competing candidates can split the live voters between them. So after a refusal of a held lease, the remaining voters get only the
+// grace period, or as long again as the refusal took, and a failed voter cannot keep all candidates waiting.
+func (c *candidate) collect(ctx context.Context, r request, asked []string, grace time.Duration) (highest int64, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cutoff := time.AfterFunc(c.ttl, cancel)
+	defer cutoff.Stop()
+	began, granted, refused := time.Now(), 0, 0
+	var held error
+	for v := range c.ask(ctx, r, asked) {
+		if v.err == nil {
+			highest = max(highest, v.token)
+			granted++
+		} else {
+			err = join(err, v.err)
+			refused++
+		}
+		if held == nil && isHeld(v.err) {
+			held = v.err
+			cutoff.Reset(max(grace, time.Since(began)))
+		}
+		if granted > len(asked)/2 {
+			return highest, nil
+		}
+		if refused >= (len(asked)+1)/2 {
+			break
+		}
+	}
+	return 0, cmp.Or(held, err)
+}
