@@ -11,8 +11,8 @@ import (
 )
 
 // InMajority reports whether this node has quorum: more than half of [Config.Voters] are alive, can reach this node and have the
-// same voter list. The node counts itself if it is a voter. It is false without voters, and while another voter list has a quorum
-// too: see [VoterList.Conflict]. It is cheap enough to call for every request.
+// same voter list. The node counts itself if it is a voter. It is false without voters, and during a conflict with another voter
+// list: see [VoterList.Conflict]. It is cheap enough to call for every request.
 //
 // It is not a lock. After a network partition, the minority side takes seconds to notice, and longer in a larger cluster, while the
 // majority side carries on; docs/benchmarks.md has the measured times. If a split brain of that length would do lasting harm, use
@@ -24,11 +24,14 @@ type VoterList struct {
 	// Names are the voters, sorted.
 	Names []string
 	// StableFor is how long the node has had these voters without a conflict, by the monotonic clock. Every change resets it, including
-	// a change back to an earlier list. It is zero while another list has a quorum.
+	// a change back to an earlier list. It is zero while the nodes of another list with a quorum may still grant leases.
 	StableFor time.Duration
-	// Conflict is another voter list for which live members have formed a quorum for three seconds or more, or nil. Stale configuration
-	// or [Node.SetVoters] can cause that. A node with a conflict has no quorum and grants no leases, so if two lists have enough
-	// voters each, both sides stop until [Node.ChangeVoters] or a restart gives them one list.
+	// Conflict is another voter list that stops this node, or nil: live members have formed a quorum for it for three seconds or more.
+	// Stale configuration or [Node.SetVoters] can cause that. A node with a conflict has no quorum and grants no leases, until
+	// [Node.ChangeVoters] or a restart gives both sides one list.
+	//
+	// If both lists have a quorum, the nodes with the longer one have no conflict, and go on. Both sides stop if the lists are equally
+	// long, or a voter of the shorter one runs a version that does not detect conflicts.
 	Conflict []string
 }
 

@@ -201,6 +201,7 @@ func TestTwoVoterListsNeverBothKeepQuorum(t *testing.T) {
 		{"overlapping lists", []string{"n0 n1 n2", "n0 n1 n2", "n2 n3 n4", "n2 n3 n4", "n2 n3 n4"}, ""},
 		{"each its own voter, and a non-voter", []string{"n0", "n1", "n0"}, ""},
 		{"a voter without a list counts for both", []string{"n0 n2", "n1 n2", ""}, ""},
+		{"a shorter list, with a non-voter", []string{"n0 n1", "n0 n1", "n2", "n2"}, "n0 n1"},
 		{"a stale minority", []string{"n0 n1 n2", "n0 n1 n2", "n1 n2 n3"}, "n0 n1"},
 		{"a stale half", []string{"n0", "n0 n1"}, "n0"},
 	} {
@@ -234,12 +235,12 @@ func TestAConflictIsFoundWhenAPartitionHeals(t *testing.T) {
 		}
 		c.Split()
 		c.until(time.Minute, "the partition has healed", func() bool { return c.all(3) })
-		c.until(10*time.Second, "no node has quorum", func() bool { return c.withQuorum() == "" })
-		if got := c.nodes[0].VoterList(); !slices.Equal(got.Conflict, []string{"n2"}) || got.StableFor != 0 {
+		c.until(10*time.Second, "only the longer list has quorum", func() bool { return c.withQuorum() == "n0 n1" })
+		if got := c.nodes[2].VoterList(); !slices.Equal(got.Conflict, []string{"n0", "n1", "n2"}) || got.StableFor != 0 {
 			c.Errorf("got %+v", got)
 		}
-		c.nodes[2].Kill()
-		c.until(10*time.Second, "the conflict has ended", func() bool { return c.withQuorum() == "n0 n1" })
+		c.nodes[1].Kill()
+		c.until(20*time.Second, "the conflict has ended", func() bool { return c.nodes[2].InMajority() && !c.nodes[0].InMajority() })
 	})
 }
 

@@ -94,6 +94,10 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
 				"call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters", "voters", node.VoterList(), "other", rival)
 		}
+		if loser := node.LosingVoters(); loser != nil {
+			add("a shorter voter list has a quorum too; its nodes stop, and this node goes on; "+
+				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.VoterList(), "other", loser)
+		}
 		view := core.View()
 		if core.CutOff() || view.Others() == view.Suspects() {
 			answers.since = now

@@ -43,7 +43,7 @@ type Answer struct {
 
 	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Older nodes omit it.
 	MissingVoters []string `json:"missingVoters,omitempty"`
-	// ConflictingVoters is another voter list that a quorum of its own members has. While there is one, this node has no quorum.
+	// ConflictingVoters is another voter list with a quorum, for which this node has given up its own: see nekton.VoterList.Conflict.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
 	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Older nodes omit it, and so do summaries and

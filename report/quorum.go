@@ -153,7 +153,7 @@ func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 			notes = append(notes, s.quorumAtRisk(g))
 		case g.quorum:
 		case len(g.rival) > 0:
-			problems = append(problems, conflictingLists(g))
+			problems = append(problems, conflictingLists(g, groups))
 		case len(sidesWithQuorum) == 0:
 			problems = append(problems, s.quorumLost(g, g.missing))
 		case sidesWithQuorum[g.side]: // on other sides, the partition explains it
@@ -176,12 +176,20 @@ func (s *survey) quorumAtRisk(g *group) Finding {
 	return f
 }
 
-func conflictingLists(g *group) Finding {
+func conflictingLists(g *group, groups []*group) Finding {
 	const what = "Quorum lost on %s: conflicting Voters. The list there is {%s}, but {%s} has a quorum of live members"
-	return Finding{
+	f := Finding{
 		Kind: QuorumLost, Members: g.names, What: fmt.Sprintf(what, commaList(g.names), commaList(g.voters), commaList(g.rival)),
 		Do: "give all nodes the same list: call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters",
 	}
+	otherGoesOn := slices.ContainsFunc(groups, func(other *group) bool { return other.quorum && slices.Equal(other.voters, g.rival) })
+	switch {
+	case len(g.rival) > len(g.voters) && otherGoesOn:
+		f.What += ". The longer list goes on"
+	case len(g.rival) < len(g.voters) && len(g.present) >= g.needed():
+		f.What += ". The longer list stops too, because nodes on one of the sides run an older release"
+	}
+	return f
 }
 
 func (s *survey) quorumLost(g *group, about []string) Finding {

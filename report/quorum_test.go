@@ -72,11 +72,18 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 		{name: "a partition into equal halves", voters: all[:4], outside: true, quorum: "none",
 			fault: func(w *world) { leave("n5")(w); w.Split(all[:2]) },
 			want:  []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
-		{name: "conflicting voter lists", voters: all[:3], quorum: "none",
+		{name: "equally long voter lists", voters: all[:2], quorum: "none",
 			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
 			want: []string{
-				"Quorum lost on n1,n2,n3: conflicting Voters. The list there is {n1,n2,n3}, but {n4,n5}",
-				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2,n3}",
+				"Quorum lost on n1,n2,n3: conflicting Voters. The list there is {n1,n2}, but {n4,n5}",
+				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2}",
+				"Configuration mismatch: Voters is n4,n5 on n4",
+			}},
+		{name: "a shorter voter list", voters: all[:3], quorum: "n1,n2,n3 (3 of 3 voters)",
+			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
+			want: []string{
+				"Quorum lost on n4,n5: conflicting Voters. The list there is {n4,n5}, but {n1,n2,n3} has a quorum of live members. " +
+					"The longer list goes on",
 				"Configuration mismatch: Voters is n4,n5 on n4 (10.0.0.4:7946), n5 (10.0.0.5:7946), but n1,n2,n3 on n1,n2,n3",
 			}},
 		{name: "a partition without voters", fault: split(all[3:]), outside: true, healthy: true, // until a second look confirms it

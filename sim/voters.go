@@ -99,10 +99,10 @@ func (p *process) runsWith(name string) bool {
 	return q != nil && q.runs() && slices.Equal(q.voters(), p.voters())
 }
 
-// hasRival reports whether another voter list than that of a process has a quorum. Such a conflict costs the process its own.
+// hasRival reports whether another voter list, at least as long as that of a process, has a quorum. That costs the process its own.
 func (p *process) hasRival() bool {
 	return slices.ContainsFunc(p.cluster.up(), func(q *process) bool {
-		if slices.Equal(q.voters(), p.voters()) {
+		if slices.Equal(q.voters(), p.voters()) || len(q.voters()) < len(p.voters()) {
 			return false
 		}
 		alive, all := q.majority()

@@ -73,6 +73,10 @@ var nodeMutants = []mutant{
 	{"conflicting voter lists keep their quorum", ".TestTwoVoterListsNeverBothKeepQuorum", "quorum/count.go", " && !m.rivaled", ""},
 	{"no quiet period follows a conflict", "lease.TestAQuietPeriodFollowsAConflict", "internal/node/voters/conflict.go",
 		"		v.stableSince = now //", "		//"},
+	{"the winner of a conflict does not wait for the loser", ".TestNoLeaseIsGrantedUntilThoseOfTheLoserMustHaveEnded",
+		"internal/node/voters/loser.go", "v.losersStopAt = now + noticeTime + settleTime", "v.losersStopAt = now"},
+	{"a longer list goes on beside an older release", "internal/node/voters.TestWhichSideOfAConflictStops",
+		"internal/node/voters/conflict.go", "Live() && !detects(name)", "Live() && !detects(name) && false"},
 	{"a non-member changes the voters", "internal/node.TestOnlyAListedLiveMemberChangesVoters", "internal/node/exchange.go",
 		"	if sender.State.Live() {", "	if true {"},
 }

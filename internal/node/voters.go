@@ -52,6 +52,12 @@ func (n *Node) VoterList() []string { return n.voting.List() }
 // ConflictingVoters is voters.Voting.Conflict.
 func (n *Node) ConflictingVoters() []string { return n.voting.Conflict() }
 
+// LosingVoters is voters.Voting.Loser.
+func (n *Node) LosingVoters() []string { return n.voting.Loser() }
+
+// IsOutranked is voters.Voting.IsOutranked. An event of kind Published follows each change of the result.
+func (n *Node) IsOutranked(name string) bool { return n.voting.IsOutranked(name) }
+
 // VotersStableFor is voters.Voting.StableFor.
 func (n *Node) VotersStableFor(now time.Duration) time.Duration { return n.voting.StableFor(now) }
 
@@ -80,6 +86,9 @@ func (n *Node) followVoting(now time.Duration) {
 	}
 	if out.Recount {
 		n.recountAt = now
+	}
+	for _, name := range out.Rejudged {
+		n.emit(now, Event{Kind: Published, Name: name})
 	}
 }
 
@@ -116,10 +125,14 @@ func (n *Node) updateQuorum(now time.Duration) (pinged bool) {
 	return pinged
 }
 
+// detectsConflicts means that a member gives up its quorum for a rival voter list. Commit 702c98e7 is the first release that does, and the
+// first that announces this bit.
+const detectsConflicts = broadcastStreams
+
 // countVotes tells the quorum machine which live voters do not count for this node, and whether another list has a quorum.
 func (n *Node) countVotes(now time.Duration) {
 	view := n.peers()
-	conflict, next := n.voting.CheckConflict(now, view)
+	conflict, next := n.voting.CheckConflict(now, view, func(name string) bool { return n.Knows(name, detectsConflicts) })
 	n.Quorum.HandleApart(now, func(id types.NodeId) bool {
 		m := view.Get(string(id))
 		until := min(n.reachableUntil(now, id), n.voting.DissentsAt(&m))
@@ -130,6 +143,7 @@ func (n *Node) countVotes(now time.Duration) {
 	})
 	n.Quorum.HandleConflict(now, conflict)
 	n.recountAt = next
+	n.followVoting(now)
 }
 
 // reachableUntil returns until when a listed peer can be counted on, on either wire protocol. One that does not list us cannot. A

@@ -79,6 +79,7 @@ func (v *Voting) consider(now time.Duration, view member.View, p *proposal) prop
 	order := p.ballot.compare(held.ballot)
 	switch {
 	case p.kind == kindQuery:
+		v.storeList(p.names)
 	case order == 0 && p.round >= held.latest:
 		held.latest, held.until = p.round, now+promiseTime
 		if p.kind != kindPromise && p.round > held.first {

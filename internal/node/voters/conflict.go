@@ -9,12 +9,13 @@ import (
 )
 
 // Voter lists that were not derived from each other by ChangeVoters can each have a quorum: stale configuration, or SetVoters, can
-// give a, b the list {a, b, c} while d, e have {c, d, e}. A node that sees a quorum for a rival list gives up its own quorum. Both
-// sides apply the rule, so neither has to know which list is right, and one side that notices is enough.
+// give a, b the list {a, b, c} while d, e have {c, d, e}. The other list is a loser if its nodes are sure to stop for ours (loser.go), and
+// otherwise a rival, for which this node gives up its own quorum. docs/leases.md has the rules K1 to K4, and the safety argument.
 type conflict struct {
 	rival      []string      // another list that has a quorum of live members; nil if there is none
 	rivalSince time.Duration // since when there has been a rival without interruption
 	confirmed  bool          // the rival has outlasted settleTime, so it is not a step of ChangeVoters
+	losers
 
 	lists        map[uint64][]string // other members' lists, by hash
 	listsMissing bool                // a member may have a list that is not in lists
@@ -24,7 +25,7 @@ type conflict struct {
 // maxLists is how many lists of other members a node stores.
 const maxLists = 1 << 8
 
-// Conflict returns another voter list that has a quorum of live members, or nil. While there is one, this node has no quorum.
+// Conflict returns a confirmed rival list, or nil. While there is one, this node has no quorum.
 func (v *Voting) Conflict() []string {
 	if !v.confirmed {
 		return nil
@@ -32,17 +33,19 @@ func (v *Voting) Conflict() []string {
 	return v.rival
 }
 
-// StableFor returns how long this node has had its voter list without a conflict. It is zero while another list has a quorum.
+// StableFor returns how long this node has had its voter list without a conflict. It is zero while there is a rival, and
+// until the voters of a loser have stopped.
 func (v *Voting) StableFor(now time.Duration) time.Duration {
 	if v.rival != nil {
 		return 0
 	}
-	return now - v.stableSince
+	return max(0, now-max(v.stableSince, v.losersStopAt))
 }
 
-// CheckConflict looks for a rival list. It reports whether there is a conflict, and when to call it again.
-func (v *Voting) CheckConflict(now time.Duration, view member.View) (conflict bool, next time.Duration) {
-	rival := v.findRival(view)
+// CheckConflict judges the other lists. detects reports whether a member is known to detect conflicts. CheckConflict reports whether there
+// is a conflict, and when to call it again.
+func (v *Voting) CheckConflict(now time.Duration, view member.View, detects func(name string) bool) (conflict bool, next time.Duration) {
+	rival, losing := v.judgeLists(view, detects)
 	switch {
 	case rival != nil && v.rival == nil:
 		v.rivalSince = now
@@ -51,38 +54,49 @@ func (v *Voting) CheckConflict(now time.Duration, view member.View) (conflict bo
 	}
 	confirmAt := v.rivalSince + settleTime
 	v.rival, v.confirmed = rival, rival != nil && now >= confirmAt
-	if rival != nil && !v.confirmed {
+	hasCalls := v.followLosers(now, view, losing)
+	switch {
+	case hasCalls:
+		return v.confirmed, now
+	case rival != nil && !v.confirmed:
 		return false, confirmAt
 	}
 	return v.confirmed, member.Never
 }
 
-// findRival returns a list other than ours that has a quorum, or nil.
-func (v *Voting) findRival(view member.View) []string {
+// judgeLists sorts the other lists that have a quorum into rivals, of which it returns the longest, and losers (K1).
+func (v *Voting) judgeLists(view member.View, detects func(name string) bool) (rival []string, losing []uint64) {
 	if len(v.list) == 0 || len(v.lists) == 0 {
-		return nil
+		return nil, nil
 	}
+	mayGoOn := func(name string) bool { return name != v.self && view.Get(name).State.Live() && !detects(name) }
 	for _, hash := range slices.Sorted(maps.Keys(v.lists)) {
-		if hash != v.version.Hash && v.hasQuorum(view, hash, v.lists[hash]) {
-			return v.lists[hash]
+		switch list := v.lists[hash]; {
+		case hash == v.version.Hash || !v.hasQuorum(view, hash, list):
+		case len(list) < len(v.list) && !slices.ContainsFunc(list, mayGoOn) && v.hasQuorum(view, v.version.Hash, v.list):
+			losing = append(losing, hash)
+		case len(list) > len(rival):
+			rival = list
 		}
 	}
-	return nil
+	return rival, losing
 }
 
-// hasQuorum reports whether more than half of another list's voters are alive and count for it. Voters that announce no list count for
-// every list, but at least one voter must have this one: only voters announce changes, so a non-voter's hash may be out of date.
+// hasQuorum reports whether more than half of a list's voters are alive and count for it. Voters that announce no list count for every
+// list, but at least one voter must have this one: only voters announce changes, so a non-voter's hash may be out of date.
 func (v *Voting) hasQuorum(view member.View, hash uint64, list []string) bool {
 	having, neutral := 0, 0
 	for _, name := range list {
 		m := view.Get(name)
-		if !m.State.Live() || name == v.self {
-			continue
+		theirs := v.peerOf(&m).version.Hash
+		if name == v.self {
+			theirs = v.version.Hash
 		}
-		switch v.peerOf(&m).version.Hash {
-		case hash:
+		switch {
+		case !m.State.Live():
+		case theirs == hash:
 			having++
-		case 0:
+		case theirs == 0:
 			neutral++
 		}
 	}

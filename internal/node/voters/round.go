@@ -122,10 +122,9 @@ func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, stat
 	switch {
 	case answered && c.fetches:
 		v.storeList(p.names)
-	case c.change == nil:
-	case !answered && v.peerOf(&m).supports: // it does not list us yet
+	case !answered && c.state != nil && v.peerOf(&m).supports: // it does not list us yet
 		c.retry(now)
-	case c.change == v.change:
+	case c.change != nil && c.change == v.change:
 		c.change.noteAnswer(c.to, &p, answered)
 	}
 }

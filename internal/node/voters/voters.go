@@ -11,7 +11,7 @@
 // quorums of L and M have a voter in common.
 //
 //	voters.go    this node's list, and those that members announce
-//	conflict.go  two unrelated lists that both have a quorum
+//	conflict.go  two unrelated lists that both have a quorum; loser.go has the side that goes on
 //	change.go    reconfiguration, with its promises; plan.go chooses its steps
 //	round.go     a request to many members over TCP
 package voters
@@ -68,8 +68,9 @@ type peer struct {
 
 // An Outcome is what the caller has to pass on to its count of the quorum.
 type Outcome struct {
-	Lists   [][]string // that this node has taken, in order
-	Recount bool       // the result of DissentsAt or CheckConflict may have changed
+	Lists    [][]string // that this node has taken, in order
+	Recount  bool       // the result of DissentsAt or CheckConflict may have changed
+	Rejudged []string   // members for which the result of IsOutranked may have changed
 }
 
 // settleTime is how long a voter still counts after its list or ours has changed. A change reaches all members within this time, so
@@ -81,7 +82,8 @@ func New(self string) *Voting { return &Voting{self: self} }
 
 // Open begins a run, in which no member is known yet. The list stays.
 func (v *Voting) Open(rng *rand.Rand) {
-	v.run = run{rng: rng, peers: map[string]peer{}, calls: map[uint32]call{}, conflict: conflict{lists: map[uint64][]string{}}}
+	v.run = run{rng: rng, peers: map[string]peer{}, calls: map[uint32]call{}}
+	v.lists, v.yielders = map[uint64][]string{}, map[string]yielder{}
 }
 
 // TakeOutcome returns what the inputs since the last call have caused.
@@ -125,6 +127,7 @@ func (v *Voting) Set(now time.Duration, view member.View, names []string) {
 	v.list, v.version = list, Version{v.version.Number + 1, Hash(list)}
 	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
 	v.out.Lists = append(v.out.Lists, list)
+	clear(v.yielders)
 	for name, p := range v.peers {
 		p.compare(now, previous, v.version.Hash, p.version.Hash)
 		v.peers[name] = p
@@ -173,6 +176,7 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 		v.rounds = append(v.rounds, &round{pending: []string{m.Name}})
 	}
 	v.peers[m.Name] = p
+	v.noteYielder(now, m.Name, p)
 	if isNew {
 		differs := announced != nil && announced.Hash != v.version.Hash // it may have met us long before we met it
 		v.Joined(now, m.Name, metBefore || differs)
@@ -194,11 +198,16 @@ func (v *Voting) Gone(name string) {
 		p.wasGone = true
 		v.peers[name] = p
 	}
+	if y, ok := v.yielders[name]; ok {
+		y.isGone = true
+		v.yielders[name] = y
+	}
 }
 
 // Forget drops what is known of members that are no longer in the table.
 func (v *Voting) Forget(view member.View) {
 	maps.DeleteFunc(v.peers, func(name string, _ peer) bool { return view.Get(name).State == member.Unknown })
+	maps.DeleteFunc(v.yielders, func(name string, _ yielder) bool { return view.Get(name).State == member.Unknown })
 }
 
 // peerOf returns what a member's current process has announced.
@@ -230,21 +239,25 @@ func (v *Voting) DissentsAt(m *member.Member) time.Duration {
 	return member.Never
 }
 
-// OtherLists returns the lists of the live members that dissent, by member, as far as they are known.
-//
-// A non-voter does not announce a new list, so its list may have changed along with ours. It is left out until it has answered since
-// then, and each call asks one such member.
+// isListCurrent reports whether a member still has the list that it has announced. A non-voter does not announce a new list, so its list
+// may have changed along with ours, unless it has answered since then.
+func (v *Voting) isListCurrent(m *member.Member) bool {
+	p := v.peerOf(m)
+	_, isVoter := slices.BinarySearch(v.lists[p.version.Hash], m.Name)
+	return isVoter || v.version.Number == 1 || p.announcedAt >= v.stableSince+settleTime
+}
+
+// OtherLists returns the lists of the live members that dissent, by member, as far as they are known. Each call asks one of the members
+// whose list may be out of date.
 func (v *Voting) OtherLists(now time.Duration, view member.View) map[string][]string {
 	lists := map[string][]string{}
 	var unverified []string
 	for m := range view.All() {
-		p := v.peerOf(&m)
-		list := v.lists[p.version.Hash]
+		list := v.lists[v.peerOf(&m).version.Hash]
 		if list == nil || !m.State.Live() || now < v.DissentsAt(&m) {
 			continue
 		}
-		_, isVoter := slices.BinarySearch(list, m.Name)
-		if isVoter || v.version.Number == 1 || p.announcedAt >= v.stableSince+settleTime {
+		if v.isListCurrent(&m) {
 			lists[m.Name] = list
 		} else {
 			unverified = append(unverified, m.Name)

@@ -16,7 +16,8 @@ type cluster map[string]*testNode
 
 type testNode struct {
 	*Voting
-	view member.View
+	table *member.Table
+	view  member.View
 }
 
 // newCluster starts the members that are the keys, with the values as their voters.
@@ -28,7 +29,7 @@ func newCluster(lists map[string][]string) cluster {
 	c := cluster{}
 	for name, list := range lists {
 		table := member.New(member.Config{MaxMembers: 10}, claim(name))
-		c[name] = &testNode{New(name), table.View()}
+		c[name] = &testNode{New(name), table, table.View()}
 		c[name].Set(0, table.View(), list)
 		c[name].Open(rand.New(rand.NewPCG(1, 2)))
 		for other := range lists {
@@ -119,10 +120,10 @@ func TestTwoListsWithAQuorumAreAConflictOnBothSides(t *testing.T) {
 	c.settle(t, 0)
 	for name, want := range map[string][]string{"a": cde, "d": abc} {
 		n := c[name]
-		if conflict, next := n.CheckConflict(0, n.view); conflict || next != settleTime {
+		if conflict, next := n.CheckConflict(0, n.view, allDetect); conflict || next != settleTime {
 			t.Errorf("%s at first: conflict %v, next check at %v", name, conflict, next)
 		}
-		if conflict, _ := n.CheckConflict(settleTime, n.view); !conflict || !slices.Equal(n.Conflict(), want) {
+		if conflict, _ := n.CheckConflict(settleTime, n.view, allDetect); !conflict || !slices.Equal(n.Conflict(), want) {
 			t.Errorf("%s: conflict %v with %v, want %v", name, conflict, n.Conflict(), want)
 		}
 	}
