@@ -40,17 +40,36 @@ func (h *history) noteLocked(line string) {
 	h.lines = append(h.lines, fmt.Sprintf("%9.3f  %s", h.now().Seconds(), line))
 }
 
-// check records that the assumptions of an invariant held, and a violation if the invariant did not.
+// check records that the case of an invariant has occurred, and a violation if the invariant does not hold.
 func (h *history) check(name invariant, holds bool, format string, args ...any) {
+	h.count(name)
+	h.verify(name, holds, format, args...)
+}
+
+// count records that the case of an invariant has occurred: something happened that a wrong library would get wrong.
+func (h *history) count(name invariant) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.checked[name]++
-	if holds || slices.ContainsFunc(h.violations, func(v violation) bool { return v.invariant == name }) {
+}
+
+// verify records a violation if an invariant does not hold. It does not count as a check.
+func (h *history) verify(name invariant, holds bool, format string, args ...any) {
+	if holds || !*withUnproven && slices.Contains(unprovenInvariants(), name) {
 		return
 	}
-	what := fmt.Sprintf(format, args...)
-	h.noteLocked(fmt.Sprintf("VIOLATION of %s: %s", name, what))
-	h.violations = append(h.violations, violation{name, what, len(h.lines)})
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.violates(name) {
+		what := fmt.Sprintf(format, args...)
+		h.noteLocked(fmt.Sprintf("VIOLATION of %s: %s", name, what))
+		h.violations = append(h.violations, violation{name, what, len(h.lines)})
+	}
+}
+
+// violates needs the lock while the run is under way.
+func (h *history) violates(name invariant) bool {
+	return slices.ContainsFunc(h.violations, func(v violation) bool { return v.invariant == name })
 }
 
 func (h *history) text(lines int) string {

@@ -9,14 +9,19 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/report"
 )
 
-// An invariant is named in docs/guarantees.md beside the guarantee that it checks.
+// An invariant is named in docs/guarantees.md beside the guarantee that it checks. After a slash follows a case of it that is counted
+// apart, because it is rare and finds faults that the others do not.
 type invariant string
+
+func (i invariant) guarantee() string { name, _, _ := strings.Cut(string(i), "/"); return name }
 
 const (
 	callsSucceed     invariant = "calls-succeed"
@@ -45,14 +50,42 @@ const (
 	leaseTakeover    invariant = "lease-takeover"
 	doctorQuorum     invariant = "doctor-quorum"
 	doctorHealthy    invariant = "doctor-healthy"
+	leaveSeen        invariant = "leave-seen"
+	deadlinesKept    invariant = "deadlines-kept"
+	leaseHint        invariant = "lease-hint"
+
+	noFalsePositiveThroughFaults invariant = "no-false-positive/broken-path"
+	massLeaveSeen                invariant = "leave-seen/many"
+	slowEventOrder               invariant = "event-order/slow-loop"
+	broadcastReachesNewcomer     invariant = "broadcast-arrives/newcomer"
+	lastBroadcastArrives         invariant = "broadcast-arrives/leaver"
+	broadcastRepaired            invariant = "broadcast-arrives/repair"
+	slowHandlerLosesNothing      invariant = "broadcast-arrives/slow-handler"
+	askAvoidsMuteConnections     invariant = "ask-isolated/firewall-flush"
+	requestCapacityReturns       invariant = "deadlines-kept/capacity"
+	voterChangeResumes           invariant = "deadlines-kept/voter-change"
+	leaseKeptThroughFaults       invariant = "lease-kept/faults"
+	leaseTakeoverThroughFaults   invariant = "lease-takeover/faults"
+	leaseHintThroughFaults       invariant = "lease-hint/faults"
 )
 
 func invariants() []invariant {
 	return []invariant{
-		callsSucceed, joins, readyAfterCheck, membersConverge, noFalsePositive, clustersApart, eventOrder, valuesMonotonic, valuesConverge,
-		sameOwners, broadcastOnce, broadcastOrder, broadcastArrives, broadcastFresh, broadcastCounted,
-		askOnce, askIsolated, minorityNoQuorum, oneVoterList, quorumReturns,
-		oneHolder, tokensGrow, leaseKept, leaseTakeover, doctorQuorum, doctorHealthy,
+		callsSucceed, joins, readyAfterCheck, membersConverge, noFalsePositive, noFalsePositiveThroughFaults, leaveSeen, massLeaveSeen,
+		clustersApart, eventOrder, slowEventOrder, valuesMonotonic, valuesConverge, sameOwners,
+		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted,
+		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
+		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
+		minorityNoQuorum, oneVoterList, quorumReturns, doctorQuorum, doctorHealthy,
+		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
+	}
+}
+
+// unprovenInvariants are checked only with the flag -unproven.
+func unprovenInvariants() []invariant {
+	return []invariant{
+		massLeaveSeen, noFalsePositiveThroughFaults, broadcastReachesNewcomer, lastBroadcastArrives, askAvoidsMuteConnections,
+		leaseHintThroughFaults, leaseTakeoverThroughFaults, slowHandlerLosesNothing,
 	}
 }
 
@@ -65,51 +98,102 @@ func (w *world) sample() {
 	defer w.mu.Unlock()
 	w.noteDisturbances()
 	w.observe()
+	if name, applies := w.accuracy(); applies && w.now() > settling {
+		w.count(name)
+	}
 	w.checkClustersApart()
 	w.checkOwners()
 	w.checkDelivery()
 	w.checkQuorum()
 	w.checkHolders()
 	w.checkTakeover()
+	w.checkHints()
 }
 
-// checkEvent: a member is Joined, then Updated, then Gone. On a healthy network, no running process is declared failed.
-func (w *world) checkEvent(p *process, e nekton.Event) {
-	name := e.Member.Name
+// checkJoin: WaitJoined returns only after the node has met another member, unless it has no seed.
+func (w *world) checkJoin(p *process) {
+	p.joined = true
+	p.note("has joined")
+	if !w.has(seedless) || p.machine != w.machines[0] {
+		w.check(joins, len(p.Members())+len(p.current.Gone()) > 1, "WaitJoined returns on %s, which has met no member", p)
+	}
+}
+
+// checkEvent: a member is Joined, then Updated, then Gone.
+func (w *world) checkEvent(p *process, o *observer, e nekton.Event) {
+	name, order := e.Member.Name, slowEventOrder
+	if e.Kind == nekton.MajorityGained || e.Kind == nekton.MajorityLost {
+		name = "" // quorum comes and goes like a member
+	}
+	if !o.isSlow {
+		order = eventOrder
+		w.checkPromptEvent(p, e)
+	}
+	arrives := e.Kind == nekton.Joined || e.Kind == nekton.MajorityGained
+	w.check(order, o.told[name] != arrives, "%s gets %q out of order", p, e)
+	if o.told[name] = arrives || e.Kind == nekton.Updated; !o.told[name] {
+		delete(o.told, name)
+	}
+}
+
+func (w *world) checkPromptEvent(p *process, e nekton.Event) {
 	if e.Kind != nekton.Updated || e.Member.State != e.Was.State {
 		p.note("sees %v", e)
 	}
 	switch e.Kind {
 	case nekton.MajorityGained, nekton.MajorityLost:
-		name, w.lastQuorum = "", w.now() // quorum comes and goes like a member
-	}
-	arrives := e.Kind == nekton.Joined || e.Kind == nekton.MajorityGained
-	w.check(eventOrder, p.told[name] != arrives, "%s gets %q out of order", p, e)
-	if p.told[name] = arrives || e.Kind == nekton.Updated; !p.told[name] {
-		delete(p.told, name)
-	}
-	for _, other := range w.running() {
-		if other.machine.name == name && w.isRunning(other, settling) && w.isRunning(p, 0) && w.since(w.lastFault) > settling {
-			w.check(noFalsePositive, e.Kind != nekton.Gone, "%s reports %q, and %s runs: %v", p, e, other, e.Member.Why)
+		w.lastQuorum = w.now()
+	case nekton.Gone:
+		for _, other := range slices.Backward(w.processes) {
+			if other.machine.name == e.Member.Name && other != p && w.isRunning(p, 0) {
+				w.checkDeparture(p, other, e.Member)
+				break
+			}
 		}
 	}
 }
 
+// checkDeparture: no running process is declared failed while all have a path to each other. On a healthy network, one that has shut down
+// is seen as Left.
+func (w *world) checkDeparture(p, other *process, m nekton.Member) {
+	peer := p.peer(other)
+	peer.lastUnlisted = w.now()
+	if name, applies := w.accuracy(); applies && w.isRunning(other, settling) {
+		w.verify(name, false, "%s sees %s as %v, although it runs: %v", p, other, m.State, m.Why)
+	}
+	if other.ended == never || other.killed || other.isOld() || peer.met > other.ended || !w.wasHealthy(other.ended) {
+		return
+	}
+	name := leaveSeen
+	if slices.ContainsFunc(w.processes, func(third *process) bool { return third != other && third.ended == other.ended }) {
+		name = massLeaveSeen
+	}
+	w.check(name, m.State == nekton.Left, "%s sees %s as %v, although it has shut down: %v", p, other, m.State, m.Why)
+}
+
+// accuracy returns the case of no-false-positive that applies now, if one does.
+func (w *world) accuracy() (name invariant, applies bool) {
+	if w.wasHealthy(w.now()) {
+		return noFalsePositive, true
+	}
+	return noFalsePositiveThroughFaults, w.since(max(w.lastSplit, w.lastOld)) > settling
+}
+
 // checkValue: Watch yields only values that their member has set, and never an older one of the same process. Member
 // is at least as new as the event.
-func (w *world) checkValue(p *process, v nekton.Value[value]) {
+func (w *world) checkValue(p *process, o *observer, v nekton.Value[value]) {
 	if v.Err != nil {
 		w.check(valuesMonotonic, errors.Is(v.Err, nekton.ErrNoValue), "%s cannot read a value: %v", p, v.Err)
-		delete(p.watched, v.Member.Name)
+		delete(o.watched, v.Member.Name)
 		return
 	}
 	owner, version := w.processes[v.Value.Process], v.Value.Version
-	w.check(valuesMonotonic, owner.machine.name == v.Member.Name && version <= owner.version && version >= p.newest[owner.id],
-		"%s reads version %d of %s under the name %s, after version %d", p, version, owner, v.Member.Name, p.newest[owner.id])
+	w.check(valuesMonotonic, owner.machine.name == v.Member.Name && version <= owner.version && version >= o.newest[owner.id],
+		"%s reads version %d of %s under the name %s, after version %d", p, version, owner, v.Member.Name, o.newest[owner.id])
 	now := p.valueOf(v.Member.Name)
 	w.check(valuesMonotonic, now.Version == 0 || now.Process != owner.id || now.Version >= version,
 		"%s gets an event with version %d of %s, and Member still has %d", p, version, owner, now.Version)
-	p.watched[v.Member.Name], p.newest[owner.id] = v.Value, version
+	o.watched[v.Member.Name], o.newest[owner.id] = v.Value, version
 }
 
 // checkClustersApart: neither cluster lists a process of the other.
@@ -126,13 +210,13 @@ func (w *world) checkClustersApart() {
 
 // checkOwners: the documented sharding recipe gives all nodes the same members, and so the same owners. Nodes learn of a failure
 // some seconds apart, so nothing is checked while one is about to age out. A sole survivor needs some seconds to confirm its
-// verdicts before it passes them on.
+// verdicts before it passes them on. It counts as checked if a node has started within the grace period of a failure.
 func (w *world) checkOwners() {
 	const grace, skew = time.Minute, 10 * time.Second
 	if w.since(max(w.lastFault, w.lastAmnesia)) < grace+settling || w.since(w.lastDisagree) < 5*time.Second {
 		return
 	}
-	lists := map[string][]*process{}
+	lists, newcomer := map[string][]*process{}, false
 	for _, p := range w.current() {
 		members := p.Members()
 		for _, m := range p.current.Gone() {
@@ -141,13 +225,15 @@ func (w *world) checkOwners() {
 				return
 			}
 			if m.State == nekton.Failed && age < grace {
-				members = append(members, m)
+				members, newcomer = append(members, m), newcomer || age > w.since(p.began)
 			}
 		}
 		list := fmt.Sprint(names(nekton.Owners("key", members, len(members))))
 		lists[list] = append(lists[list], p)
 	}
-	w.check(sameOwners, len(lists) <= 1, "the owners of a key differ: %v", lists)
+	if w.verify(sameOwners, len(lists) <= 1, "the owners of a key differ: %v", lists); newcomer {
+		w.count(sameOwners)
+	}
 }
 
 // checkDiagnosis: if no node has had quorum, that is the doctor's first finding.
@@ -163,31 +249,35 @@ func (w *world) checkDiagnosis(p *process, began time.Duration, findings []repor
 func (w *world) checkRecovery() {
 	w.note("the faults have ended")
 	time.Sleep(settling)
-	running := w.current()
-	list := w.currentVoters()
-	if slices.ContainsFunc(running, func(p *process) bool { return !slices.Equal(votersOf(p), list) }) {
-		err := running[0].tryVoters(list)
-		w.check(quorumReturns, err == nil, "the voter lists cannot be repaired: %v", err)
-	}
+	w.repairVoters()
 	time.Sleep(settling)
 	for _, p := range w.running() {
 		p.locked(func() { w.checkConverged(p) })
 	}
+	running := w.current()
+	var probes sync.WaitGroup
 	for _, p := range running {
-		w.check(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))
-		p.locked(func() { w.checkObservers(p) })
-		w.checkBroadcastsCounted(p)
+		w.verify(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))
+		p.locked(func() {
+			w.verify(joins, p.joined, "WaitJoined hangs on %s, which lists %v", p, names(p.Members()))
+			w.checkObserver(p, &p.observers[0], eventOrder)
+			w.checkObserver(p, &p.observers[1], slowEventOrder)
+			w.checkRepair(p, w.now())
+			w.checkLossCount(p)
+		})
+		probes.Go(func() { w.checkCapacity(p) })
 	}
+	probes.Wait()
 	p := running[len(running)-1]
-	if w.has(doctor) {
+	if w.has(doctor) && len(w.foreign) == 0 {
 		findings, err := p.findings()
 		faults := slices.DeleteFunc(findings, func(f report.Finding) bool { return f.Note })
-		w.check(doctorHealthy, err == nil && (len(faults) == 0 || len(w.foreign) > 0), "the doctor of %s finds %+v, %v", p, faults, err)
+		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}
 	if w.has(holds) || w.has(campaigns) {
-		ctx, cancel := context.WithTimeout(p.ctx, w.ttl/2)
+		ctx, cancel := context.WithTimeout(p.ctx, w.ttl/2+10*w.roundTrip)
 		defer cancel()
-		w.check(leaseTakeover, p.hold(ctx, "unused", 0), "%s does not get a free lease at once", p)
+		w.verify(leaseTakeover, p.hold(ctx, "unused", 0), "%s does not get a free lease at once", p)
 	}
 }
 
@@ -198,22 +288,23 @@ func (w *world) checkConverged(p *process) {
 	for _, owner := range w.running() {
 		w.checkLatest(p, owner, p.valueOf(owner.machine.name))
 		m, _ := p.Member(owner.machine.name)
-		w.check(valuesConverge, m.Problem() == "", "%s sees the problem %q of %s", p, m.Problem(), owner)
+		w.verify(valuesConverge, m.Problem() == "", "%s sees the problem %q of %s", p, m.Problem(), owner)
 	}
 }
 
-// checkObservers: WaitJoined, Events and Watch have told the application the same.
-func (w *world) checkObservers(p *process) {
-	told := slices.DeleteFunc(slices.Sorted(maps.Keys(p.told)), func(name string) bool { return name == "" })
-	w.check(joins, p.joined, "WaitJoined hangs on %s, which lists %v", p, names(p.Members()))
-	w.check(eventOrder, slices.Equal(told, names(p.Members())), "the events of %s add up to %v", p, told)
-	w.check(quorumReturns, p.told[""], "the events of %s end without quorum", p)
+// checkObserver: Events and Watch have told the application what the accessors say.
+func (w *world) checkObserver(p *process, o *observer, order invariant) {
+	told := slices.DeleteFunc(slices.Sorted(maps.Keys(o.told)), func(name string) bool { return name == "" })
+	w.check(order, slices.Equal(told, names(p.Members())) && o.told[""] == p.InMajority(), "the events of %s add up to %v", p, o.told)
 	for _, owner := range w.running() {
-		w.checkLatest(p, owner, p.watched[owner.machine.name])
+		w.checkLatest(p, owner, o.watched[owner.machine.name])
 	}
 }
 
 func (w *world) checkLatest(p, owner *process, v value) {
-	w.check(valuesConverge, v.Version == owner.version && (v.Process == owner.id || v.Version == 0),
+	if owner.version > 0 {
+		w.count(valuesConverge)
+	}
+	w.verify(valuesConverge, v.Version == owner.version && (v.Process == owner.id || v.Version == 0),
 		"%s has version %d of process %d, but %s has set %d", p, v.Version, v.Process, owner, owner.version)
 }

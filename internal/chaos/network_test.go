@@ -3,102 +3,137 @@
 package chaos
 
 import (
-	"bytes"
-	"context"
-	"math"
-	"math/rand/v2"
-	"net"
-	"net/netip"
-	"sync/atomic"
-	"syscall"
+	"fmt"
+	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
 )
 
-// links are the faults that nektontest lacks: latency, and connections that break at any byte.
-type links struct {
-	latency  time.Duration // the most that a packet or a write takes
-	breaking atomic.Bool
+// A quality says how well one protocol works on one path.
+type quality int
+
+const (
+	perfect  quality = iota // all arrives, if with latency
+	impaired                // some is lost
+	dead
+)
+
+// A fault is one fault of the network: how to inject it, and what it does to which paths.
+type fault struct {
+	what     string
+	quality  quality
+	links    []nektontest.Link
+	side     []string // if it is a partition
+	stateful bool     // it spares the connections that the other end has dialed
+	apply    func() (undo func())
+	undo     func()
 }
 
-func (l *links) delay() time.Duration {
-	if l.latency == 0 {
-		return 0
+// onLinks returns the fault that apply injects on each of the links.
+func onLinks(what string, q quality, apply func(nektontest.Link) func(), links ...nektontest.Link) *fault {
+	return &fault{what: fmt.Sprint(what, " on ", links), quality: q, links: links, apply: func() func() {
+		var undos []func()
+		for _, l := range links {
+			undos = append(undos, apply(l))
+		}
+		return func() {
+			for _, undo := range undos {
+				undo()
+			}
+		}
+	}}
+}
+
+func (f *fault) String() string { return f.what }
+
+// hits reports whether the fault affects the datagrams that one host sends to another, and the connections that it dials.
+func (f *fault) hits(from, to string) (udp, tcp bool) {
+	if slices.Contains(f.side, from) != slices.Contains(f.side, to) {
+		return true, true
 	}
-	return rand.N(l.latency)
-}
-
-// wrap gives a connection a number of bytes after which it breaks, if connections are breaking then.
-func (l *links) wrap(c net.Conn, err error) (net.Conn, error) {
-	if err != nil {
-		return nil, err
+	for _, l := range f.links {
+		udp = udp || l.Only != nektontest.TCP && covers(l, from, to)
+		tcp = tcp || l.Only != nektontest.UDP && (covers(l, from, to) || !f.stateful && covers(l, to, from))
 	}
-	wrapped := &conn{Conn: c, links: l}
-	wrapped.left.Store(int64(math.Exp2(13 * rand.Float64())))
-	return wrapped, nil
+	return udp, tcp
 }
 
-// A network is a host of nektontest behind the links.
-type network struct {
-	nekton.Network
-	*links
+func covers(l nektontest.Link, from, to string) bool {
+	matches := func(from, to string) bool { return (l.From == "" || l.From == from) && (l.To == "" || l.To == to) }
+	return matches(from, to) || !l.OneWay && matches(to, from)
 }
 
-func (n network) LookupNetIP(ctx context.Context, family, host string) ([]netip.Addr, error) {
-	return n.Network.(interface {
-		LookupNetIP(context.Context, string, string) ([]netip.Addr, error)
-	}).LookupNetIP(ctx, family, host)
+// A path is the network from one machine to another.
+type path struct {
+	udp, tcp quality // of the datagrams that the first sends, and of the connections that it dials
+
+	lastTCPFault time.Duration // tcp was not perfect
+	lastUnlinked time.Duration // neither protocol was perfect in both directions
+	lastSilenced time.Duration // a firewall forgot the open connections
+	lastContact  time.Duration // both ran, and some traffic could pass between them, if only through others
 }
 
-func (n network) Dial(ctx context.Context, protocol, address string) (net.Conn, error) {
-	return n.wrap(n.Network.Dial(ctx, protocol, address))
+func (w *world) path(from, to *machine) *path { return &w.paths[from.index][to.index] }
+
+func (w *world) hasUDP(a, b *machine) bool {
+	return w.path(a, b).udp == perfect && w.path(b, a).udp == perfect
 }
 
-func (n network) Listen(protocol, address string) (net.Listener, error) {
-	l, err := n.Network.Listen(protocol, address)
-	return listener{l, n.links}, err
+// areLinked reports whether UDP or TCP works in both directions.
+func (w *world) areLinked(a, b *machine) bool {
+	return w.hasUDP(a, b) || w.path(a, b).tcp == perfect && w.path(b, a).tcp == perfect
 }
 
-func (n network) ListenPacket(protocol, address string) (net.PacketConn, error) {
-	p, err := n.Network.ListenPacket(protocol, address)
-	return packetConn{p, n.links}, err
-}
-
-type listener struct {
-	net.Listener
-	*links
-}
-
-func (l listener) Accept() (net.Conn, error) { return l.wrap(l.Listener.Accept()) }
-
-type packetConn struct {
-	net.PacketConn
-	*links
-}
-
-func (p packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
-	if p.latency == 0 {
-		return p.PacketConn.WriteTo(b, to)
+// eachPath calls f for the paths between different machines.
+func (w *world) eachPath(f func(from, to *machine, p *path)) {
+	for _, from := range w.machines {
+		for _, to := range w.machines {
+			if from != to {
+				f(from, to, w.path(from, to))
+			}
+		}
 	}
-	packet := bytes.Clone(b)
-	time.AfterFunc(p.delay(), func() { _, _ = p.PacketConn.WriteTo(packet, to) })
-	return len(b), nil
 }
 
-type conn struct {
-	net.Conn
-	*links
-	left atomic.Int64 // bytes that can still be written
+// ratePaths derives the quality of all paths from the faults. It needs the world's lock.
+func (w *world) ratePaths() {
+	w.eachPath(func(from, to *machine, p *path) {
+		p.udp, p.tcp = perfect, perfect
+		for _, f := range w.faults {
+			udp, tcp := f.hits(from.host, to.host)
+			if udp {
+				p.udp = max(p.udp, f.quality)
+			}
+			if tcp {
+				p.tcp = max(p.tcp, f.quality)
+			}
+		}
+	})
 }
 
-func (c *conn) Write(b []byte) (int, error) {
-	time.Sleep(c.delay())
-	left := c.left.Add(-int64(len(b)))
-	if left >= 0 || !c.breaking.Load() {
-		return c.Conn.Write(b)
-	}
-	n, _ := c.Conn.Write(b[:max(0, int64(len(b))+left)])
-	_ = c.Close()
-	return n, syscall.ECONNRESET
+func (w *world) inject(f *fault) {
+	w.note("network: + %v", f)
+	w.change(func() { w.faults = append(w.faults, f); w.ratePaths() })
+	f.undo = f.apply()
+}
+
+func (w *world) heal(f *fault) {
+	w.note("network: - %v", f)
+	f.undo()
+	w.change(func() { w.faults = slices.DeleteFunc(w.faults, func(o *fault) bool { return o == f }); w.ratePaths() })
+}
+
+// silence lets a firewall forget the open connections of a link.
+func (w *world) silence(l nektontest.Link) {
+	w.note("network: a firewall forgets the connections on %v", l)
+	w.change(func() {
+		w.lastFault = w.now()
+		w.eachPath(func(from, to *machine, p *path) {
+			if covers(l, from.host, to.host) {
+				p.lastSilenced = w.now()
+			}
+		})
+	})
+	w.cluster.Silence(l)
 }

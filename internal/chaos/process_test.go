@@ -20,11 +20,10 @@ import (
 )
 
 const (
-	valueKey       = "state"
-	broadcastTopic = "news"
-	fastTopic      = "fast"
-	slowTopic      = "slow"
-	slowHandler    = 20 * time.Millisecond // so that 900 requests overload a member
+	valueKey = "state"
+
+	patient      = 20 * time.Second // the time limit of a call without a short deadline
+	longestStall = 15 * time.Second
 )
 
 // A process is an application that uses every feature of the library. It reports what it does and sees to the invariants.
@@ -40,6 +39,7 @@ type process struct {
 	status   http.Handler
 	handling atomic.Int32 // calls of the slow handler
 	passed   atomic.Bool  // its health check has passed once
+	resumes  atomic.Int64 // when its stall ends
 
 	ctx   context.Context
 	end   context.CancelFunc
@@ -47,16 +47,25 @@ type process struct {
 
 	// The world's lock guards what follows.
 	killed     bool
-	joined     bool                     // WaitJoined has returned nil
-	version    int                      // of its value
-	watched    map[string]value         // by member, as Watch has yielded them
-	newest     map[int]int              // the newest version that Watch has yielded, by process
-	told       map[string]bool          // the members, as Events has yielded them
-	handled    map[*broadcast]bool      // the broadcasts of others
-	latest     map[*process]*broadcast  // of each sender, in the order of sending
-	candidates map[string]int           // calls of Hold that wait, by lease
-	observed   observation              // by the last sample
-	waitedFrom map[string]time.Duration // by lease: since when nothing keeps it from acquiring the lease
+	ended      time.Duration                // when it was killed, or began to shut down
+	joined     bool                         // WaitJoined has returned nil
+	version    int                          // of its value
+	observers  [2]observer                  // a prompt one, and one that is slow and stalls
+	sent       []*broadcast                 // its own
+	handled    map[*broadcast]time.Duration // those of others, and when
+	latest     map[origin]*broadcast        // in the order of sending
+	gaveUpOn   *machine                     // the target of the latest request that reached its deadline
+	candidates map[string]int               // calls of Hold that wait, by lease
+	waitedFrom map[string]time.Duration     // by lease: since when nothing keeps it from acquiring the lease
+	observed   observation
+}
+
+// An observer is a loop over Events and one over Watch.
+type observer struct {
+	isSlow  bool
+	told    map[string]bool  // the members, as Events has yielded them
+	watched map[string]value // by member, as Watch has yielded them
+	newest  map[int]int      // the newest version that Watch has yielded, by process
 }
 
 // A node has the methods that the application uses in every release.
@@ -95,9 +104,13 @@ type value struct {
 
 func newProcess(w *world, m *machine, how startup) *process {
 	p := &process{
-		w: w, machine: m, id: len(w.processes), began: w.now(), how: how,
-		watched: map[string]value{}, newest: map[int]int{}, told: map[string]bool{}, handled: map[*broadcast]bool{},
-		latest: map[*process]*broadcast{}, candidates: map[string]int{}, waitedFrom: map[string]time.Duration{},
+		w: w, machine: m, id: len(w.processes), began: w.now(), ended: never, how: how,
+		handled: map[*broadcast]time.Duration{}, latest: map[origin]*broadcast{},
+		candidates: map[string]int{}, waitedFrom: map[string]time.Duration{},
+		observed: observation{admitted: never, peers: map[*process]*peer{}},
+	}
+	for i := range p.observers {
+		p.observers[i] = observer{isSlow: i > 0, told: map[string]bool{}, watched: map[string]value{}, newest: map[int]int{}}
 	}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	return p
@@ -143,29 +156,78 @@ func (p *process) start(c nekton.Config) (err error) {
 	for topic, handler := range p.handlers() {
 		p.current.Handle(topic, handler)
 	}
-	p.spawn(func() {
-		if p.current.WaitJoined(p.ctx) == nil {
-			p.locked(func() { p.joined = true; p.note("has joined") })
-		}
-	})
+	p.current.HandleConcurrently(wideTopic, laneCapacity, func(nekton.Message) ([]byte, error) { time.Sleep(wideHandler); return nil, nil })
+	p.spawn(p.waitJoined)
+	p.observe(&p.observers[0], func() {})
+	p.observe(&p.observers[1], func() { p.work(p.how.perEvent) })
+	return nil
+}
+
+func (p *process) waitJoined() {
+	p.callWithin(p.how.joinDeadline, "WaitJoined", func(ctx context.Context) { _ = p.current.WaitJoined(ctx) })
+	if p.current.WaitJoined(p.ctx) == nil {
+		p.locked(func() { p.w.checkJoin(p) })
+	}
+}
+
+func (p *process) observe(o *observer, work func()) {
 	p.spawn(func() {
 		for e := range p.current.Events(p.ctx) {
-			p.locked(func() { p.w.checkEvent(p, e) })
+			p.locked(func() { p.w.checkEvent(p, o, e) })
+			work()
 		}
 	})
 	p.spawn(func() {
 		for v := range nekton.Watch[value](p.ctx, p.current, valueKey) {
-			p.locked(func() { p.w.checkValue(p, v) })
+			p.locked(func() { p.w.checkValue(p, o, v) })
+			work()
 		}
 	})
-	return nil
+}
+
+// stall blocks the slow handlers and the slow observer for some time.
+func (p *process) stall(lasts time.Duration) {
+	p.note("stalls for %v", lasts.Round(time.Millisecond))
+	p.resumes.Store(int64(p.w.now() + lasts))
+}
+
+// work takes some time, and longer while the application stalls.
+func (p *process) work(takes time.Duration) {
+	sleep(p.ctx, takes+max(0, time.Duration(p.resumes.Load())-p.w.now()))
+}
+
+// callWithin makes a blocking call with a deadline, which it must keep.
+func (p *process) callWithin(limit time.Duration, name string, call func(context.Context)) {
+	ctx, cancel := context.WithTimeout(p.ctx, limit)
+	defer cancel()
+	began := time.Now()
+	call(ctx)
+	if took := time.Since(began); took >= limit {
+		p.w.check(deadlinesKept, took <= limit+time.Millisecond, "%s returns after %v on %s, with a limit of %v", name, took, p, limit)
+	}
+}
+
+// query makes the blocking calls that no other workload makes.
+func (p *process) query(to *machine, limit time.Duration) {
+	if p.isOld() {
+		return
+	}
+	p.note("pings %s and queries all, limit %v", to, limit)
+	p.spawn(func() {
+		p.callWithin(limit, "Ping", func(ctx context.Context) { _, _ = p.current.Ping(ctx, to.name, "") })
+		p.callWithin(limit, "report.AskAll", func(ctx context.Context) { _, _ = report.AskAll(ctx, p.current) })
+		p.callWithin(limit, "AskAll", func(ctx context.Context) {
+			for range p.current.AskAll(ctx, p.Members(), wideTopic, nil) {
+			}
+		})
+	})
 }
 
 // handlers are the application's handlers, by topic.
 type handlers map[string]func(nekton.Message) ([]byte, error)
 
 func (p *process) handlers() handlers {
-	return handlers{broadcastTopic: p.handleBroadcast, fastTopic: p.handleRequest, slowTopic: p.handleRequest}
+	return handlers{newsTopic: p.handleBroadcast, workTopic: p.handleBroadcast, fastTopic: p.handleRequest, slowTopic: p.handleRequest}
 }
 
 // Close shuts the application down in the documented order: it releases its leases, and then leaves.
@@ -190,7 +252,7 @@ func (p *process) isReady() bool {
 }
 
 func (p *process) probeReadiness() {
-	if p.w.has(healthChecks) && !p.isOld() {
+	if p.w.has(healthChecks) && !p.isOld() && !p.passed.Load() {
 		p.w.check(readyAfterCheck, !p.isReady() || p.passed.Load(), "%s is ready before its first health check has passed", p)
 	}
 }
@@ -206,91 +268,6 @@ func (p *process) set(padding int) {
 func encodeIndex(i int) []byte { return binary.AppendUvarint(nil, uint64(i)) }
 
 func decodeIndex(b []byte) int { i, _ := binary.Uvarint(b); return int(i) }
-
-func (p *process) broadcast() {
-	var index int
-	p.locked(func() { index = p.w.noteBroadcast(p) })
-	p.note("broadcasts %d", index)
-	err := p.Broadcast(broadcastTopic, encodeIndex(index))
-	p.w.check(callsSucceed, err == nil, "%s: %v", p, err)
-}
-
-func (p *process) handleBroadcast(m nekton.Message) ([]byte, error) {
-	p.locked(func() { p.w.checkBroadcast(p, m) })
-	return nil, nil
-}
-
-func (p *process) ask(to *machine, topic string, count int) {
-	p.note("sends %d %s requests to %s", count, topic, to)
-	for range count {
-		var index int
-		p.locked(func() { index = p.w.noteRequest(p, to, topic) })
-		p.spawn(func() {
-			response, err := p.Ask(p.ctx, to.name, topic, encodeIndex(index))
-			if p.ctx.Err() == nil {
-				p.locked(func() { p.w.checkResponse(index, response, err) })
-			}
-		})
-	}
-}
-
-func (p *process) handleRequest(m nekton.Message) ([]byte, error) {
-	p.w.mu.Lock()
-	r := p.w.requests[decodeIndex(m.Body)]
-	r.handlers = append(r.handlers, p)
-	p.w.mu.Unlock()
-	if m.Topic == slowTopic {
-		p.w.check(askOnce, p.handling.Add(1) == 1, "%s handles two requests of one topic at once", p)
-		time.Sleep(slowHandler)
-		p.handling.Add(-1)
-	}
-	return m.Body, nil
-}
-
-// campaign waits for a lease for some time, and keeps it for another. If again is set, it repeats that.
-func (p *process) campaign(name string, lasts, keep time.Duration, again bool) {
-	p.note("campaigns for %s for %v", name, lasts.Round(time.Millisecond))
-	p.spawn(func() {
-		ctx, cancel := context.WithTimeout(p.ctx, lasts)
-		defer cancel()
-		for p.hold(ctx, name, keep); again && sleep(ctx, time.Second); {
-			p.hold(ctx, name, keep)
-		}
-	})
-}
-
-func (p *process) hold(ctx context.Context, name string, keep time.Duration) (held bool) {
-	p.locked(func() { p.candidates[name]++ })
-	err := p.leases.Hold(ctx, name, p.w.ttl, func(ctx context.Context, token int64) error {
-		h := &holder{process: p, lease: name, token: token}
-		held = true
-		p.locked(func() { p.candidates[name]--; p.w.checkAcquisition(h) })
-		sleep(ctx, keep)
-		p.locked(func() { p.w.checkEnd(h, errors.Is(context.Cause(ctx), lease.ErrLost)) })
-		time.Sleep(p.w.ttl / 20) // a holder has a tenth of the TTL to stop
-		p.locked(func() { p.w.noteRelease(h) })
-		return nil
-	})
-	if !held {
-		p.locked(func() { p.candidates[name]--; p.note("gives up waiting: %v", err) })
-	}
-	return held
-}
-
-func (p *process) changeVoters(list []string) {
-	p.spawn(func() { _ = p.tryVoters(list) })
-}
-
-func (p *process) tryVoters(list []string) error {
-	ctx, cancel := context.WithTimeout(p.ctx, 20*time.Second)
-	defer cancel()
-	p.note("calls ChangeVoters%v", list)
-	p.w.change(func() { p.w.changing++ })
-	err := p.current.ChangeVoters(ctx, list...)
-	p.w.change(func() { p.w.changing-- })
-	p.note("returns from ChangeVoters%v: %v", list, err)
-	return err
-}
 
 // findings does what nekton doctor does: it asks all members twice, and keeps what both rounds show.
 func (p *process) findings() ([]report.Finding, error) {

@@ -14,11 +14,3 @@ type release struct {
 	lacks  []feature // that the release does not have, or in which it has known faults
 	start  func(nekton.Config, handlers) (node, leases, error)
 }
-
-// command returns how to run this kind of world.
-func (w *world) command() string {
-	if w.old != nil {
-		return "RELEASES=" + w.old.commit + " .ci/released/run chaos"
-	}
-	return "go test ./internal/chaos"
-}

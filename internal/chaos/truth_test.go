@@ -13,28 +13,30 @@ import (
 const (
 	sampleEvery = 250 * time.Millisecond
 	longAgo     = -time.Hour
+	never       = 1000 * time.Hour
+	maxMachines = 12
 )
 
 // truth is what has really happened. The invariants derive from it whether their assumptions hold. Times count from the start of the
 // run, and each "last" is the latest moment at which something was so. All methods in this file need the world's lock.
 type truth struct {
-	lastFault    time.Duration                 // the network had a fault
-	lastLoss     time.Duration                 // it lost packets or broke connections
-	lastApart    map[[2]*machine]time.Duration // it separated these two
-	lastContact  map[[2]*machine]time.Duration // both ran, and could reach each other
-	lastOld      time.Duration                 // a process of the old release ran
-	lastChurn    time.Duration                 // a process started or ended
-	lastChange   time.Duration                 // ChangeVoters was under way
-	lastDisagree time.Duration                 // some node did not list exactly the running processes
-	lastQuorum   time.Duration                 // some node had quorum
-	lastConflict time.Duration                 // a stale voter list was in use
-	lastExposure time.Duration                 // conflicting voter lists had no contact
-	lastAmnesia  time.Duration                 // a process ended that was too young to be known to all, or while nodes disagreed
+	paths [maxMachines][maxMachines]path
 
-	changing int  // calls of ChangeVoters that are under way
-	conflict bool // a process has started with a stale list, and the lists still differ
+	lastFault    time.Duration // the network had a fault
+	lastSplit    time.Duration // two processes had neither a link, nor a third that both reach over UDP
+	lastOld      time.Duration // a process of the old release ran
+	lastChurn    time.Duration // a process started or ended
+	lastChange   time.Duration // ChangeVoters was under way
+	lastDisagree time.Duration // some node did not list exactly the running processes
+	lastQuorum   time.Duration // some node had quorum
+	lastConflict time.Duration // a stale voter list was in use
+	lastExposure time.Duration // conflicting voter lists had no contact
+	lastAmnesia  time.Duration // a process ended that was too young to be known to all, or while nodes disagreed
 
-	rivals []*process // that ended during a conflict, which goes on for the nodes that still list them
+	changes  int        // calls of ChangeVoters that have begun
+	changing int        // and those that are under way
+	conflict bool       // a process has started with a stale list, and the lists still differ
+	rivals   []*process // that ended during a conflict, which goes on for the nodes that still list them
 
 	broadcasts []*broadcast
 	delivered  int // how many of them were checked for delivery
@@ -44,21 +46,48 @@ type truth struct {
 }
 
 func newTruth() truth {
-	return truth{
-		lastFault: longAgo, lastLoss: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
-		lastOld: longAgo, lastApart: map[[2]*machine]time.Duration{}, lastContact: map[[2]*machine]time.Duration{},
-		lastHolder: map[string]*holder{},
+	t := truth{
+		lastFault: longAgo, lastSplit: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
+		lastOld: longAgo, lastHolder: map[string]*holder{},
 	}
+	for i := range t.paths {
+		for j := range t.paths[i] {
+			t.paths[i][j] = path{lastTCPFault: longAgo, lastUnlinked: longAgo, lastSilenced: longAgo}
+		}
+	}
+	return t
 }
 
-// An observation is what the last sample saw of a process.
+// An observation is what the samples have seen of a process.
 type observation struct {
 	voters      []string
 	votersSince time.Duration
 	quorum      bool
+	admitted    time.Duration // when all running processes first listed it
+	peers       map[*process]*peer
+}
+
+// A peer is what one process has had to do with another.
+type peer struct {
+	met          time.Duration // when it first listed this very process, and was listed by it
+	lastUnlisted time.Duration
+	contacts     []span        // in which the two were linked, and listed each other
+	lastOverdue  time.Duration // when it sent the latest request that got no response in time
+}
+
+type span struct{ from, to time.Duration }
+
+func (p *process) peer(other *process) *peer {
+	if p.observed.peers[other] == nil {
+		p.observed.peers[other] = &peer{met: never, lastUnlisted: p.w.now(), lastOverdue: longAgo}
+	}
+	return p.observed.peers[other]
 }
 
 func (w *world) since(t time.Duration) time.Duration { return w.now() - t }
+
+// wasHealthy reports whether the network has been healthy, as docs/guarantees.md defines it, from the given time on.
+func (w *world) wasHealthy(from time.Duration) bool { return w.lastFault < from-settling }
 
 func (w *world) noteDisturbances() {
 	now := w.now()
@@ -71,24 +100,49 @@ func (w *world) noteDisturbances() {
 	if slices.ContainsFunc(w.running(), (*process).isOld) {
 		w.lastOld = now
 	}
-	if w.faults.lossy() {
-		w.lastLoss = now
-	}
-	if w.faults.any() {
+	if slices.ContainsFunc(w.faults, func(f *fault) bool { return f.quality != perfect }) {
 		w.lastFault = now
 	}
-	if w.faults.any() && w.conflict {
+	if w.lastFault == now && w.conflict {
 		w.lastExposure = now
 	}
-	for _, a := range w.machines {
-		for _, b := range w.machines {
-			if !w.faults.connects(a, b) {
-				w.lastApart[[2]*machine{a, b}] = now
-			} else if a.process != nil && b.process != nil {
-				w.lastContact[[2]*machine{a, b}] = now
+	w.notePaths()
+}
+
+func (w *world) notePaths() {
+	now := w.now()
+	var group [maxMachines]int // machines between which some traffic can pass have the same number
+	for i := range group {
+		group[i] = i
+	}
+	w.eachPath(func(from, to *machine, p *path) {
+		linked := w.areLinked(from, to)
+		if p.tcp != perfect {
+			p.lastTCPFault = now
+		}
+		if !linked {
+			p.lastUnlinked = now
+		}
+		if from.process == nil || to.process == nil {
+			return
+		}
+		isRelay := func(m *machine) bool { return m.process != nil && w.hasUDP(from, m) && w.hasUDP(m, to) }
+		if !linked && !slices.ContainsFunc(w.machines, isRelay) {
+			w.lastSplit = now
+		}
+		if a, b := group[from.index], group[to.index]; a != b && min(p.udp, p.tcp) != dead {
+			for i := range group {
+				if group[i] == b {
+					group[i] = a
+				}
 			}
 		}
-	}
+	})
+	w.eachPath(func(from, to *machine, p *path) {
+		if group[from.index] == group[to.index] {
+			p.lastContact = now
+		}
+	})
 }
 
 // noteStart is called before a process starts. Its list is stale unless all running nodes have it, and keep it.
@@ -103,7 +157,7 @@ func (w *world) noteStop(p *process) {
 	if w.since(p.began) < 5*time.Second || w.since(w.lastDisagree) < 5*time.Second && w.lastChurn != w.now() {
 		w.lastAmnesia = w.now()
 	}
-	w.lastChurn, w.lastDisagree = w.now(), w.now()
+	p.ended, w.lastChurn, w.lastDisagree = w.now(), w.now(), w.now()
 	if w.conflict {
 		w.rivals = append(w.rivals, p)
 	}
@@ -117,21 +171,30 @@ func (w *world) isRunning(p *process, atLeast time.Duration) bool {
 	return p != nil && p.machine.process == p && w.since(p.began) >= atLeast
 }
 
-// wereConnected reports whether two processes have run, with a faultless link between them, for the given time.
-func (w *world) wereConnected(a, b *process, atLeast time.Duration) bool {
-	return w.isRunning(a, atLeast) && w.isRunning(b, atLeast) && w.since(w.lastLoss) >= atLeast &&
-		w.since(w.lastApart[[2]*machine{a.machine, b.machine}]) >= atLeast
+// reachedSince returns since when one running process has listed another, and TCP to it has had no fault.
+func (w *world) reachedSince(from, to *process) time.Duration {
+	switch {
+	case !w.isRunning(from, 0) || !w.isRunning(to, 0):
+		return never
+	case from == to:
+		return from.began
+	}
+	return max(from.peer(to).met, from.peer(to).lastUnlisted, w.path(from.machine, to.machine).lastTCPFault)
 }
 
-// isMajority reports whether more than half of p's voters satisfy a condition.
-func (w *world) isMajority(p *process, satisfies func(voter *machine) bool) bool {
-	count := 0
+// majoritySince returns since when more than half of p's voters have satisfied a condition, given since when each of them has.
+func (w *world) majoritySince(p *process, since func(voter *machine) time.Duration) time.Duration {
+	var times []time.Duration
 	for _, m := range w.machines {
-		if slices.Contains(p.observed.voters, m.name) && satisfies(m) {
-			count++
+		if slices.Contains(p.observed.voters, m.name) {
+			times = append(times, since(m))
 		}
 	}
-	return 2*count > len(p.observed.voters)
+	if len(times) == 0 { // it has not been observed yet
+		return never
+	}
+	slices.Sort(times)
+	return times[len(times)/2]
 }
 
 // observe reads the state of all nodes.
@@ -151,23 +214,57 @@ func (w *world) observe() {
 			w.lastDisagree = now
 		}
 	}
+	w.observePeers(running)
 	if w.conflict && (w.lastDisagree == now || w.changing > 0) {
 		w.lastExposure = now
 	}
 	w.conflict = w.conflict && (len(lists) > 1 || w.changing > 0)
 	w.rivals = slices.DeleteFunc(w.rivals, func(rival *process) bool {
-		return rival.machine.process != nil && w.lastDisagree != now || !slices.ContainsFunc(running, func(p *process) bool {
+		return !slices.ContainsFunc(running, func(p *process) bool {
 			_, listed := p.Member(rival.machine.name)
-			return listed
+			return listed && (rival.machine.process == nil || !p.lists(rival.machine.process))
 		})
 	})
 }
 
-func (w *world) runningNames() (list []string) {
-	for _, p := range w.running() {
-		list = append(list, p.machine.name)
+func (w *world) observePeers(running []*process) {
+	now := w.now()
+	for i, a := range running {
+		for _, b := range running[:i] {
+			ab, ba := a.peer(b), b.peer(a)
+			if !a.lists(b) || !b.lists(a) {
+				ab.lastUnlisted, ba.lastUnlisted = now, now
+				continue
+			}
+			ab.met, ba.met = min(ab.met, now), min(ba.met, now)
+			from := max(ab.met, ab.lastUnlisted, ba.lastUnlisted, w.path(a.machine, b.machine).lastUnlinked)
+			if last := len(ab.contacts) - 1; last >= 0 && ab.contacts[last].from == from {
+				ab.contacts[last].to = now
+			} else if from < now {
+				ab.contacts = append(ab.contacts, span{from, now})
+			}
+			ba.contacts = ab.contacts
+		}
 	}
-	return list
+	for _, p := range running {
+		isStranger := func(other *process) bool {
+			return other != p && other.peer(p).lastUnlisted == now && other.peer(p).met != now
+		}
+		if p.observed.admitted == never && len(running) > 1 && !slices.ContainsFunc(running, isStranger) {
+			p.observed.admitted = now
+		}
+	}
+}
+
+// lists reports whether p lists the other process, and not just an earlier one of the same name.
+func (p *process) lists(other *process) bool {
+	m, listed := p.Member(other.machine.name)
+	isNew := m.State == nekton.Alive && m.Since.Sub(p.w.began) >= other.began
+	return listed && (p == other || p.isOld() || isNew || p.peer(other).met != never)
+}
+
+func (w *world) runningNames() []string {
+	return namesOf(slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return m.process == nil }))
 }
 
 func names(members []nekton.Member) (list []string) {

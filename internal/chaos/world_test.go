@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,18 +24,18 @@ const seeds = 2
 // invariants are checked. Only the goroutine of the test executes steps, so it may read without the lock what only steps write.
 type world struct {
 	history
-	seed        uint64
-	old         *release // nil if all processes run the current code
-	features    []feature
-	machines    []*machine
-	firstVoters []string
-	ttl         time.Duration // of all leases
-	links       links
-	cluster     *nektontest.Cluster[nektontest.Program]
-	launch      func(nekton.Config) (nektontest.Program, error) // what the next host runs
+	selection
+	features               featureList
+	machines               []*machine
+	firstVoters            []string
+	ttl                    time.Duration // of all leases
+	fastestTrip, roundTrip time.Duration // the shortest and the longest round trip
+	breaking               atomic.Bool   // connections break at any byte
+	cluster                *nektontest.Cluster[nektontest.Program]
+	launch                 func(nekton.Config) (nektontest.Program, error) // what the next host runs
 
 	mu        sync.Mutex // guards what follows, and the changing fields of machines and processes
-	faults    faults
+	faults    []*fault
 	processes []*process // all that ever ran
 	foreign   []*nekton.Node
 	truth
@@ -42,34 +43,20 @@ type world struct {
 
 // A machine is a member's place in the cluster. Its process comes and goes.
 type machine struct {
-	name, host string
-	process    *process // nil while none runs
-	offline    bool     // the host has failed, and refuses nothing
-	keyStep    int      // how many steps of key rotation it has made
+	index            int
+	name, host       string
+	hasSecondAddress bool
+	process          *process // nil while none runs
+	powerOn          func()   // not nil while the host has failed, and refuses nothing
+	keyStep          int      // how many steps of key rotation it has made
 }
 
 func (m *machine) String() string { return m.name }
 
-// faults are those of the network.
-type faults struct {
-	side, paused []*machine // one side of a partition; those that stand still
-	loss         float64
-	breaking     bool
-}
-
-func (f *faults) any() bool { return len(f.side)+len(f.paused) > 0 || f.lossy() }
-
-func (f *faults) lossy() bool { return f.loss > 0 || f.breaking }
-
-// connects reports whether two machines can reach each other, if only with losses.
-func (f *faults) connects(a, b *machine) bool {
-	return a == b || slices.Contains(f.side, a) == slices.Contains(f.side, b) && !slices.Contains(f.paused, a) && !slices.Contains(f.paused, b)
-}
-
-func newWorld(t *testing.T, seed uint64, old *release) *world {
-	w := &world{seed: seed, old: old, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
+func newWorld(t *testing.T, s selection) *world {
+	w := &world{selection: s, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
 	w.cluster = nektontest.NewCluster(t, func(c nekton.Config) (nektontest.Program, error) {
-		c.Network = network{c.Network, &w.links}
+		c.Network = breakingHost{c.Network.(host), &w.breaking}
 		return w.launch(c)
 	})
 	return w
@@ -80,10 +67,15 @@ func (w *world) has(f feature) bool { return slices.Contains(w.features, f) }
 // run executes the plan while the invariants are sampled, and then checks that the cluster recovers.
 func (w *world) run() {
 	steps := plan(w)
-	w.note("%d nodes, voters %v, TTL %v, latency %v, with %q", len(w.machines), w.firstVoters, w.ttl, w.links.latency, w.features)
+	w.note("%d nodes, voters %v, TTL %v, round trip %v to %v, with %v", len(w.machines), w.firstVoters, w.ttl, w.fastestTrip, w.roundTrip,
+		w.features)
 	for _, m := range w.machines {
 		w.cluster.Host(m.host) // so that its name resolves from the start
+		if m.hasSecondAddress {
+			w.note("%s has the second address %v", m, w.cluster.AddAddress(m.host))
+		}
 	}
+	w.cluster.Delay(nektontest.Link{}, w.fastestTrip/2, w.roundTrip/2)
 	ctx, stop := context.WithCancel(context.Background())
 	var sampler sync.WaitGroup
 	sampler.Go(func() {
@@ -98,9 +90,7 @@ func (w *world) run() {
 	w.checkRecovery()
 	stop()
 	sampler.Wait()
-	for _, p := range w.running() {
-		w.stop(p.machine, crash)
-	}
+	w.stop(crash, 0, w.machines...)
 	for _, p := range w.processes {
 		_ = p.Close()
 	}
@@ -109,8 +99,10 @@ func (w *world) run() {
 
 // sleep reports whether ctx is still alive afterwards.
 func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
 	select {
-	case <-time.After(d):
+	case <-timer.C:
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
@@ -139,18 +131,20 @@ func (w *world) current() []*process { return slices.DeleteFunc(w.running(), (*p
 
 // A startup is what the plan has drawn for one start of a process.
 type startup struct {
-	staleVoters []string      // nil: the operator has kept the configuration up to date
-	firstCheck  time.Duration // until the health check passes
-	publishes   bool          // it calls Set right after Start
-	old         bool          // it runs the old release
+	staleVoters  []string      // nil: the operator has kept the configuration up to date
+	firstCheck   time.Duration // until the health check passes
+	joinDeadline time.Duration // of its first call of WaitJoined
+	perEvent     time.Duration // that its slow observer takes
+	publishes    bool          // it calls Set right after Start
+	old          bool          // it runs the old release
 }
 
 func (w *world) start(m *machine, how startup) {
 	if m.process != nil {
 		return
 	}
-	w.change(func() { m.offline = false })
-	w.applyFaults()
+	m.restorePower()
+	how.old = how.old && m != w.machines[0]
 	voters := w.currentVoters()
 	if how.staleVoters != nil {
 		voters = how.staleVoters
@@ -200,50 +194,51 @@ type ending string
 const (
 	crash       ending = "crashes"
 	shutdown    ending = "shuts down"
+	farewell    ending = "broadcasts and shuts down"
 	hostFailure ending = "loses power"
 )
 
-func (w *world) stop(m *machine, how ending) {
-	p := m.process
-	if p == nil {
-		return
-	}
-	p.note("%s", how)
-	w.change(func() {
-		m.process, m.offline, p.killed = nil, how == hostFailure, how != shutdown
-		w.noteStop(p)
-	})
-	w.applyFaults()
-	if how == shutdown {
-		_ = p.Close()
-	}
-	w.cluster.Crash(m.host)
-}
-
-func (w *world) changeFaults(change func(*faults)) {
-	w.change(func() { change(&w.faults) })
-	f := w.faults
-	w.note("network: partitioned %v, paused %v, loss %.0f %%, connections break: %v", f.side, f.paused, 100*f.loss, f.breaking)
-	w.applyFaults()
-}
-
-func (w *world) applyFaults() {
-	hosts := func(machines []*machine) (names []string) {
-		for _, m := range machines {
-			names = append(names, m.host)
+// stop ends the processes of some machines. Shutdowns run concurrently, and call Close within spread.
+func (w *world) stop(how ending, spread time.Duration, machines ...*machine) {
+	graceful := how == shutdown || how == farewell
+	var stopped []*machine
+	var closing sync.WaitGroup
+	for i, m := range machines {
+		p := m.process
+		if p == nil {
+			continue
 		}
-		return names
-	}
-	groups := [][]string{hosts(w.faults.side)}
-	for _, m := range w.machines {
-		if m.offline {
-			groups = append(groups, []string{m.host})
+		p.note("%s", how)
+		w.change(func() {
+			if !p.isOld() {
+				w.checkRepair(p, w.now()-3*retention)
+			}
+			m.process, p.killed = nil, !graceful
+			w.noteStop(p)
+		})
+		if stopped = append(stopped, m); how == hostFailure {
+			m.powerOn = w.cluster.Cut(nektontest.Link{To: m.host})
+		}
+		if graceful {
+			closing.Go(func() {
+				if time.Sleep(spread * time.Duration(i) / time.Duration(len(machines))); how == farewell {
+					p.broadcast(newsTopic, 0)
+				}
+				p.note("has closed: %v", p.Close())
+			})
 		}
 	}
-	w.cluster.Split(groups...)
-	w.cluster.Pause(hosts(w.faults.paused)...)
-	w.cluster.Lose(w.faults.loss)
-	w.links.breaking.Store(w.faults.breaking)
+	closing.Wait()
+	for _, m := range stopped {
+		w.cluster.Crash(m.host)
+	}
+}
+
+func (m *machine) restorePower() {
+	if m.powerOn != nil {
+		m.powerOn()
+		m.powerOn = nil
+	}
 }
 
 // keys returns the keyring of a machine: (old), (old, new), (new, old), (new), and so on.
@@ -267,16 +262,16 @@ func (w *world) advanceKeys(m *machine) {
 
 // evict crashes the process of a machine, and moves the machine to a new address.
 func (w *world) evict(m *machine) {
-	w.stop(m, crash)
-	w.change(func() { m.host, m.offline = m.name+"-moved", false })
-	w.applyFaults()
+	w.stop(crash, 0, m)
+	m.restorePower()
+	w.change(func() { m.host = m.name + "-moved"; w.ratePaths() })
 }
 
 // startForeign starts another cluster with the default Config, one member of which gets the address of host. A foreign process
 // with the former member's name cannot be told from it while it is alone, so it gets that name only if nothing can delay its join.
 func (w *world) startForeign(host string, sameName bool) {
 	name := "foreign-guest"
-	if sameName && !slices.ContainsFunc([]feature{latency, partitions, packetLoss, pauses, brokenConnections}, w.has) {
+	if sameName && !slices.ContainsFunc(append(networkFaults(), latency), w.has) {
 		name = host
 	}
 	w.note("another cluster starts, with %s at the former address of %s", name, host)

@@ -1,0 +1,220 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// The workload and the invariants of Broadcast. The methods of the world need its lock.
+
+const (
+	newsTopic   = "news" // its handler takes no time
+	workTopic   = "work" // its handler takes workHandler, and stalls with the application
+	workHandler = time.Millisecond
+
+	retention = 30 * time.Second
+	// catchUp is how much of the retention a member may need to learn of a gap, and to fetch it.
+	catchUp = 10 * time.Second
+)
+
+// A series is a number of broadcasts at a steady rate.
+type series struct {
+	topic       string
+	count, size int
+	pause       time.Duration
+}
+
+type broadcast struct {
+	index int
+	from  *process
+	topic string
+	at    time.Duration
+}
+
+func (b *broadcast) String() string {
+	return fmt.Sprintf("broadcast %d (%s, sent by %s at %.3f)", b.index, b.topic, b.from, b.at.Seconds())
+}
+
+func (p *process) broadcastAll(s series) {
+	p.note("begins %d broadcasts of %d bytes on %s, %v apart", s.count, s.size, s.topic, s.pause)
+	p.spawn(func() {
+		for i := 0; i < s.count && p.ctx.Err() == nil; i++ {
+			if p.broadcast(s.topic, s.size); s.pause > 0 {
+				sleep(p.ctx, s.pause)
+			}
+		}
+	})
+}
+
+// broadcast holds the lock throughout, so that the indexes are in the order of sending.
+func (p *process) broadcast(topic string, size int) {
+	p.locked(func() {
+		b := &broadcast{index: len(p.w.broadcasts), from: p, topic: topic, at: p.w.now()}
+		err := p.Broadcast(topic, append(encodeIndex(b.index), make([]byte, size)...))
+		if p.w.check(callsSucceed, err == nil, "%s: %v", p, err); err == nil {
+			p.w.broadcasts, p.sent = append(p.w.broadcasts, b), append(p.sent, b)
+		}
+	})
+}
+
+func (p *process) handleBroadcast(m nekton.Message) ([]byte, error) {
+	p.locked(func() { p.w.checkBroadcast(p, m) })
+	if m.Topic == workTopic {
+		p.work(workHandler)
+	}
+	return nil, nil
+}
+
+// An origin is a sender and a topic. Topics are handled concurrently, so only the broadcasts of one origin have an order.
+type origin struct {
+	from  *process
+	topic string
+}
+
+// checkBroadcast: a process handles a broadcast at most once, never its own, never one from before its start, and in the
+// order of sending.
+func (w *world) checkBroadcast(p *process, m nekton.Message) {
+	b := w.broadcasts[decodeIndex(m.Body)]
+	w.check(broadcastOnce, !p.hasHandled(b) && b.from != p && m.From == b.from.machine.name,
+		"%s handles %v from %s; it had before: %v", p, b, m.From, p.hasHandled(b))
+	p.handled[b] = w.now()
+	if w.lastOld < b.at-settling {
+		w.verify(broadcastFresh, b.at >= p.began-time.Millisecond, "%s handles %v, from %v before its start", p, b, p.began-b.at)
+	}
+	key := origin{b.from, b.topic}
+	latest := p.latest[key]
+	if latest != nil && !p.isOld() && !b.from.isOld() {
+		w.check(broadcastOrder, latest.index < b.index, "%s handles %v after %d", p, b, latest.index)
+	}
+	if latest == nil || latest.index < b.index {
+		p.latest[key] = b
+	}
+	if latest == nil && b.from.sentBetween(p.began-retention, p.began) {
+		w.count(broadcastFresh)
+	}
+}
+
+func (p *process) hasHandled(b *broadcast) bool { _, ok := p.handled[b]; return ok }
+
+// sentBetween reports whether the process has sent a broadcast in that time.
+func (p *process) sentBetween(from, to time.Duration) bool {
+	i, _ := slices.BinarySearchFunc(p.sent, from, func(b *broadcast, at time.Duration) int { return int(b.at - at) })
+	return i < len(p.sent) && p.sent[i].at < to
+}
+
+// isOwed reports whether a broadcast was sent after the members, and so its sender, had listed the process.
+func isOwed(b *broadcast, p *process) bool {
+	return b.from != p && max(p.observed.admitted, p.peer(b.from).met) <= b.at
+}
+
+// checkDelivery: on a healthy network, every member gets a broadcast within two seconds, whatever its other handlers do, and also if the
+// sender has shut down meanwhile. Beside an old release, membership has to be stable.
+func (w *world) checkDelivery() {
+	const within = 2 * time.Second
+	running := w.running()
+	for ; w.delivered < len(w.broadcasts) && w.since(w.broadcasts[w.delivered].at) >= within; w.delivered++ {
+		b := w.broadcasts[w.delivered]
+		unstable := w.lastOld > b.at-settling && w.lastDisagree > b.at-within
+		if b.topic != newsTopic || !w.wasHealthy(b.at) || b.from.killed || unstable {
+			continue
+		}
+		for _, p := range running {
+			if !isOwed(b, p) {
+				continue
+			}
+			name := broadcastArrives
+			switch {
+			case b.from.ended != never:
+				name = lastBroadcastArrives
+			case b.at < p.began+retention && b.from.sentBetween(p.began-time.Second, p.began):
+				name = broadcastReachesNewcomer
+			}
+			w.check(name, p.hasHandled(b), "%s has not got %v", p, b)
+		}
+	}
+}
+
+// supplier returns a process that had a broadcast, and was in contact with p for catchUp while it was retained.
+func (w *world) supplier(b *broadcast, p *process) *process {
+	for other, peer := range p.observed.peers {
+		since, has := other.handled[b]
+		if other == b.from {
+			since, has = b.at, true
+		}
+		if has && slices.ContainsFunc(peer.contacts, func(c span) bool { return min(c.to, b.at+retention)-max(c.from, since) >= catchUp }) {
+			return other
+		}
+	}
+	return nil
+}
+
+// checkRepair: a process has handled every broadcast from before the given time that another could supply.
+func (w *world) checkRepair(p *process, before time.Duration) {
+	if w.lastOld != longAgo {
+		return
+	}
+	for _, b := range w.broadcasts {
+		at, handled := p.handled[b]
+		if b.at >= before || !isOwed(b, p) || handled && at-b.at < 2*time.Second {
+			continue
+		}
+		name := broadcastRepaired
+		if handled && b.topic == workTopic {
+			name = slowHandlerLosesNothing
+		}
+		if from := w.supplier(b, p); from != nil {
+			w.check(name, handled, "%s has lost %v, although %s had it, and was in contact for %v", p, b, from, catchUp)
+		}
+	}
+}
+
+// checkLossCount runs after the faults have ended. MessagesLost has at least the gaps that the process could see, and at most what it
+// has missed during its life. It also counts refused requests.
+func (w *world) checkLossCount(p *process) {
+	lost := int(p.current.Stats().MessagesLost)
+	least, most := w.refusedRequests(p)
+	var gaps []string
+	for _, from := range w.processes {
+		visible, missed := w.countGaps(p, from)
+		if least, most = least+visible, most+missed; missed > 0 {
+			gaps = append(gaps, fmt.Sprintf("%d to %d of %s", visible, missed, from))
+		}
+	}
+	w.verify(broadcastCounted, lost >= least && (lost <= most || w.lastOld != longAgo),
+		"%s has counted %d lost messages, and has lost %d to %d; broadcasts: %q", p, lost, least, most, gaps)
+	if len(gaps) > 0 && least > 0 {
+		w.count(broadcastCounted)
+	}
+}
+
+// countGaps returns how many broadcasts of one sender p must count, and how many it has missed during its life. A gap at the end shows
+// only while the sender runs, and one at the beginning counts as one message if the sender is the older process.
+func (w *world) countGaps(p, from *process) (visible, missed int) {
+	gap, isFirst := 0, true
+	closeGap := func() {
+		if isFirst && from.began < p.began {
+			gap = min(gap, 1)
+		}
+		visible, gap, isFirst = visible+gap, 0, false
+	}
+	for _, b := range from.sent {
+		switch {
+		case p.hasHandled(b):
+			closeGap()
+		case isOwed(b, p) && !from.isOld():
+			gap++
+			fallthrough
+		case from != p && b.at >= p.began-time.Millisecond:
+			missed++
+		}
+	}
+	if w.isRunning(from, 0) {
+		closeGap()
+	}
+	return visible, missed
+}

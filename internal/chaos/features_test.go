@@ -1,0 +1,98 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A feature is a part of the workload or a kind of fault. Each seed switches some of them off.
+type feature string
+
+const (
+	staggeredStart feature = "staggered-start"
+	seedless       feature = "seedless-first-node"
+	values         feature = "values"
+	broadcasts     feature = "broadcasts"
+	steadyStreams  feature = "steady-streams"
+	bursts         feature = "broadcast-bursts"
+	requests       feature = "requests"
+	polling        feature = "polling"
+	holds          feature = "single-holds"
+	campaigns      feature = "campaigns"
+	voterChanges   feature = "voter-changes"
+	keyRotation    feature = "key-rotation"
+	healthChecks   feature = "health-checks"
+	doctor         feature = "doctor"
+	stalls         feature = "stalls"
+	shortDeadlines feature = "short-deadlines"
+	latency        feature = "latency"
+
+	crashes       feature = "crashes"
+	shutdowns     feature = "shutdowns"
+	hostFailures  feature = "host-failures"
+	crashLoops    feature = "crash-loops"
+	massLeaves    feature = "mass-leaves"
+	holderOutages feature = "holder-outages"
+	staleConfigs  feature = "stale-configs"
+	reusedAddress feature = "reused-address"
+	secondAddress feature = "second-address"
+
+	partitions        feature = "partitions"
+	packetLoss        feature = "packet-loss"
+	duplicates        feature = "duplicate-packets"
+	pauses            feature = "pauses"
+	brokenConnections feature = "broken-connections"
+	brokenLinks       feature = "broken-links"
+	oneWayCuts        feature = "one-way-cuts"
+	blockedUDP        feature = "blocked-udp"
+	blockedTCP        feature = "blocked-tcp"
+	lossyHosts        feature = "lossy-hosts"
+	firewallFlushes   feature = "firewall-flushes"
+	mtuHoles          feature = "mtu-holes"
+)
+
+func workloads() featureList {
+	return featureList{
+		staggeredStart, seedless, values, broadcasts, steadyStreams, bursts, requests, polling, holds, campaigns, voterChanges, keyRotation,
+		healthChecks, doctor, stalls, shortDeadlines, latency,
+	}
+}
+
+func hostFaults() featureList {
+	return featureList{crashes, shutdowns, hostFailures, crashLoops, massLeaves, holderOutages, staleConfigs, reusedAddress, secondAddress}
+}
+
+func networkFaults() featureList {
+	return append(grayFaults(), partitions, packetLoss, duplicates, pauses, brokenConnections)
+}
+
+// grayFaults leave a member partly reachable.
+func grayFaults() featureList {
+	return featureList{brokenLinks, oneWayCuts, blockedUDP, blockedTCP, lossyHosts, firewallFlushes, mtuHoles}
+}
+
+// unproven features are drawn only with the flag -unproven, because the library does not survive them yet.
+func unproven() featureList {
+	return append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress)
+}
+
+// A featureList is also the value of a flag, with commas between the names.
+type featureList []feature
+
+func (l featureList) String() string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint([]feature(l)), "[]"), " ", ",")
+}
+
+func (l *featureList) Set(text string) error {
+	all := slices.Concat(workloads(), hostFaults(), networkFaults())
+	for name := range strings.SplitSeq(text, ",") {
+		if !slices.Contains(all, feature(name)) {
+			return fmt.Errorf("%q is none of %v", name, all)
+		}
+		*l = append(*l, feature(name))
+	}
+	return nil
+}
