@@ -419,3 +419,19 @@ func TestAStatusPageShowsWhatMembersPublish(t *testing.T) {
 		}
 	})
 }
+
+func TestAPathTestEndsWithItsQuery(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.Cut(nektontest.Link{From: "n0", To: "n2"})
+		ctx, cancel := context.WithTimeout(c.Context(), 10*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		if _, err := c.nodes[0].Inspect(ctx, "", report.Question{Try: true}); err != nil || time.Since(began) > 10*time.Millisecond {
+			c.Errorf("the query ends after %v with %v", time.Since(began), err)
+		}
+		a, err := c.nodes[0].Inspect(c.Context(), "", report.Question{Try: true})
+		if m, _ := a.Sees("n2"); err != nil || !m.Path.Bad() {
+			c.Errorf("the next query finds the path %v, %v", m.Path, err)
+		}
+	})
+}

@@ -54,9 +54,13 @@ type paths struct {
 	acks     map[uint32]chan struct{} // by sequence number of the ping; sending never blocks
 }
 
-// testPaths tests the paths to suspect and failed members, and to random others.
-func (in *Inspector) testPaths() {
-	in.paths.testing <- struct{}{} // concurrent queries wait, and get the same results
+// testPaths tests the paths to suspect and failed members, and to random others. If the query ends first, there are no new results.
+func (in *Inspector) testPaths(query context.Context) {
+	select {
+	case in.paths.testing <- struct{}{}: // concurrent queries wait, and get the same results
+	case <-query.Done():
+		return
+	}
 	defer func() { <-in.paths.testing }()
 	var members []member.Member
 	var began time.Duration
@@ -70,12 +74,16 @@ func (in *Inspector) testPaths() {
 	}
 	ctx, cancel := context.WithTimeout(in.engine.Context(), testTimeout)
 	defer cancel()
+	defer context.AfterFunc(query, cancel)()
 	results, all := make([]report.Path, len(members)), sync.WaitGroup{}
 	for i, m := range members {
 		all.Add(1)
 		go func() { defer all.Done(); results[i] = in.testPath(ctx, &m) }()
 	}
 	all.Wait()
+	if query.Err() != nil {
+		return
+	}
 	in.engine.Read(func(time.Duration, *node.Node) {
 		in.paths.testedAt, in.paths.results = began, map[process]report.Path{}
 		for i, m := range members {

@@ -112,7 +112,7 @@ func (in *Inspector) answerState(ctx context.Context, q report.Question, local b
 		return in.forward(ctx, q)
 	}
 	if q.Try {
-		in.testPaths()
+		in.testPaths(ctx)
 	}
 	q.NoValues = q.NoValues || q.Stranger
 	c := in.cacheEntry(answerKind{q.Summary, q.NoValues, q.Stranger, local})
