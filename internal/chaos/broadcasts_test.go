@@ -185,10 +185,14 @@ func (w *world) checkLossCount(p *process) {
 			gaps = append(gaps, fmt.Sprintf("%d to %d of %s", visible, missed, from))
 		}
 	}
-	w.verify(broadcastCounted, lost >= least && (lost <= most || w.lastOld != longAgo),
-		"%s has counted %d lost messages, and has lost %d to %d; broadcasts: %q", p, lost, least, most, gaps)
+	const format = "%s has counted %d lost messages, and has lost %d to %d; broadcasts: %q"
+	w.verify(broadcastCounted, lost >= least, format, p, lost, least, most, gaps)
+	w.verify(lossesWereDue, lost <= most || w.lastOld != longAgo, format, p, lost, least, most, gaps)
 	if len(gaps) > 0 && least > 0 {
 		w.count(broadcastCounted)
+	}
+	if len(gaps) > 0 && lost > 0 {
+		w.count(lossesWereDue)
 	}
 }
 

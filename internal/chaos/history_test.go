@@ -81,9 +81,12 @@ func (h *history) text(lines int) string {
 // A nodeLog writes the log of a node into the history.
 type nodeLog struct{ *process }
 
-func (l nodeLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
-func (l nodeLog) WithAttrs([]slog.Attr) slog.Handler               { return l }
-func (l nodeLog) WithGroup(string) slog.Handler                    { return l }
+func (l nodeLog) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo && !l.muted.Load()
+}
+
+func (l nodeLog) WithAttrs([]slog.Attr) slog.Handler { return l }
+func (l nodeLog) WithGroup(string) slog.Handler      { return l }
 
 func (l nodeLog) Handle(_ context.Context, r slog.Record) error {
 	line := r.Message

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -61,6 +60,7 @@ const (
 	lastBroadcastArrives         invariant = "broadcast-arrives/leaver"
 	broadcastRepaired            invariant = "broadcast-arrives/repair"
 	slowHandlerLosesNothing      invariant = "broadcast-arrives/slow-handler"
+	lossesWereDue                invariant = "broadcast-counted/not-too-many"
 	askAvoidsMuteConnections     invariant = "ask-isolated/firewall-flush"
 	requestCapacityReturns       invariant = "deadlines-kept/capacity"
 	voterChangeResumes           invariant = "deadlines-kept/voter-change"
@@ -73,7 +73,7 @@ func invariants() []invariant {
 	return []invariant{
 		callsSucceed, joins, readyAfterCheck, membersConverge, noFalsePositive, noFalsePositiveThroughFaults, leaveSeen, massLeaveSeen,
 		clustersApart, eventOrder, slowEventOrder, valuesMonotonic, valuesConverge, sameOwners,
-		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted,
+		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted, lossesWereDue,
 		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
 		minorityNoQuorum, oneVoterList, quorumReturns, doctorQuorum, doctorHealthy,
@@ -85,7 +85,7 @@ func invariants() []invariant {
 func unprovenInvariants() []invariant {
 	return []invariant{
 		massLeaveSeen, noFalsePositiveThroughFaults, broadcastReachesNewcomer, lastBroadcastArrives, askAvoidsMuteConnections,
-		leaseHintThroughFaults, leaseTakeoverThroughFaults, slowHandlerLosesNothing,
+		leaseHintThroughFaults, leaseTakeoverThroughFaults, slowHandlerLosesNothing, lossesWereDue,
 	}
 }
 
@@ -255,7 +255,6 @@ func (w *world) checkRecovery() {
 		p.locked(func() { w.checkConverged(p) })
 	}
 	running := w.current()
-	var probes sync.WaitGroup
 	for _, p := range running {
 		w.verify(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))
 		p.locked(func() {
@@ -265,9 +264,10 @@ func (w *world) checkRecovery() {
 			w.checkRepair(p, w.now())
 			w.checkLossCount(p)
 		})
-		probes.Go(func() { w.checkCapacity(p) })
 	}
-	probes.Wait()
+	for _, p := range running {
+		w.checkCapacity(p)
+	}
 	p := running[len(running)-1]
 	if w.has(doctor) && len(w.foreign) == 0 {
 		findings, err := p.findings()

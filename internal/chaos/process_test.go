@@ -38,6 +38,7 @@ type process struct {
 	leases   leases
 	status   http.Handler
 	handling atomic.Int32 // calls of the slow handler
+	muted    atomic.Bool  // it was killed, so its log means nothing
 	passed   atomic.Bool  // its health check has passed once
 	resumes  atomic.Int64 // when its stall ends
 
@@ -156,7 +157,7 @@ func (p *process) start(c nekton.Config) (err error) {
 	for topic, handler := range p.handlers() {
 		p.current.Handle(topic, handler)
 	}
-	p.current.HandleConcurrently(wideTopic, laneCapacity, func(nekton.Message) ([]byte, error) { time.Sleep(wideHandler); return nil, nil })
+	p.current.Handle(wideTopic, handleWide)
 	p.spawn(p.waitJoined)
 	p.observe(&p.observers[0], func() {})
 	p.observe(&p.observers[1], func() { p.work(p.how.perEvent) })
@@ -215,7 +216,11 @@ func (p *process) query(to *machine, limit time.Duration) {
 	p.note("pings %s and queries all, limit %v", to, limit)
 	p.spawn(func() {
 		p.callWithin(limit, "Ping", func(ctx context.Context) { _, _ = p.current.Ping(ctx, to.name, "") })
-		p.callWithin(limit, "report.AskAll", func(ctx context.Context) { _, _ = report.AskAll(ctx, p.current) })
+		p.callWithin(limit+time.Second, "Inspect", func(ctx context.Context) { // it may take that second to diagnose a timeout
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			_, _ = p.current.Inspect(ctx, "", report.Question{Of: to.name, Try: true})
+		})
 		p.callWithin(limit, "AskAll", func(ctx context.Context) {
 			for range p.current.AskAll(ctx, p.Members(), wideTopic, nil) {
 			}

@@ -159,11 +159,13 @@ func (w *world) refusedRequests(p *process) (least, most int) {
 	return least, unhandled
 }
 
-// The handler of wideTopic serves a full lane at once, and takes wideHandler for each request.
+// The handler of wideTopic takes long enough for a whole lane to fill.
 const (
 	wideTopic   = "wide"
 	wideHandler = 3 * time.Second
 )
+
+func handleWide(nekton.Message) ([]byte, error) { time.Sleep(wideHandler); return nil, nil }
 
 // checkCapacity runs after the faults have ended: a process that has given up on requests can still fill a lane.
 func (w *world) checkCapacity(p *process) {
@@ -176,6 +178,7 @@ func (w *world) checkCapacity(p *process) {
 	if to == nil || to.isOld() {
 		return
 	}
+	to.current.HandleConcurrently(wideTopic, laneCapacity, handleWide)
 	ctx, cancel := context.WithTimeout(p.ctx, 2*wideHandler-time.Millisecond) // too short for a second turn
 	defer cancel()
 	var calls sync.WaitGroup

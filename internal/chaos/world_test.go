@@ -214,6 +214,7 @@ func (w *world) stop(how ending, spread time.Duration, machines ...*machine) {
 				w.checkRepair(p, w.now()-3*retention)
 			}
 			m.process, p.killed = nil, !graceful
+			p.muted.Store(p.killed)
 			w.noteStop(p)
 		})
 		if stopped = append(stopped, m); how == hostFailure {
