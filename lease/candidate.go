@@ -16,8 +16,9 @@ type candidate struct {
 	name, id string
 	ttl      time.Duration
 	token    int64
-	began    moment        // when it sent the requests that its quorum of grants answered
-	latency  time.Duration // how long a quorum took to answer its poll; zero if none has
+	began    moment          // when it sent the requests that its quorum of grants answered
+	latency  time.Duration   // how long a quorum took to answer its poll; zero if none has
+	freeze   *freezeDetector // nil until it has a token
 }
 
 func newID() string { return fmt.Sprintf("%016x", rand.Uint64()) }
@@ -69,7 +70,7 @@ func (c *candidate) try(ctx context.Context, wasHeld bool) error {
 	if len(voters.Names) == 0 {
 		return errNoVoters
 	}
-	if err := c.checkQuorum(voters); err != nil {
+	if err := cmp.Or(c.checkHealth(), c.checkQuorum(voters)); err != nil {
 		return err
 	}
 	if wasHeld {
@@ -99,6 +100,7 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 		return err
 	}
 	c.token = highest + 1
+	c.freeze = newFreezeDetector(c.ttl, voters, c.began, c.token)
 	time.Sleep(tokenPause)
 	second := c.clock()
 	if _, err = c.runRound(ctx, voters); err != nil {

@@ -13,7 +13,7 @@
 //
 //   - Each voter's name belongs to one running process.
 //   - All nodes start with the cluster's current voter list, and it changes only through [nekton.Node.ChangeVoters].
-//   - Clock rates differ by at most 1 %.
+//   - Clock rates differ by at most 1 %. A virtual machine that is paused or restored from a snapshot can break that: see Limits.
 //   - For fencing tokens across a voter restart or a voter change: the voters' wall clocks differ by less than one TTL.
 //
 // # Safety
@@ -22,10 +22,10 @@
 // node can acquire the lease. That holds under any network partitions, message loss, crashes, restarts and voter changes, and also if
 // candidates use different TTLs.
 //
-// A paused or suspended holder can resume after its lease has expired. It notices within a hundredth of the TTL, by the monotonic or the
-// wall clock, but it may write in that time, and its earlier writes may still arrive. So send the fencing token with every write, and
-// have the storage system reject any token lower than the highest it has seen. Each holder of a lease has a higher token than the one
-// before. Tokens are close to the Unix time in milliseconds, so one lease can be acquired at most about 900 times a second.
+// A paused or suspended holder can resume after its lease has expired. It notices within a hundredth of the TTL if the monotonic or the
+// wall clock has kept running, but it may write in that time, and its earlier writes may still arrive. So send the fencing token with every
+// write, and have the storage system reject any token lower than the highest it has seen. Each holder of a lease has a higher token than
+// the one before. Tokens are close to the Unix time in milliseconds, so one lease can be acquired at most about 900 times a second.
 //
 // # Liveness
 //
@@ -38,12 +38,18 @@
 // cluster takes that long. Restart or replace voters one at a time, 15 seconds apart, or the lease has no holder for some seconds.
 // Growing from a single voter always causes such a gap.
 //
+// A holder whose application hangs goes on renewing, unless it uses [Leases.WhileHealthy].
+//
 // If Hold keeps failing for any reason other than another holder, the node logs why.
 //
 // # Limits
 //
 // Two running processes with one voter's name can elect two holders, and break InMajority too. In Kubernetes that happens if a pod is
 // force-deleted while its host is partitioned, because the pod may still be running there.
+//
+// A hypervisor can stop both clocks of a holder. After the pause, that holder steps down at its next renewal, within a quarter of the TTL:
+// when a quorum answers that another candidate holds the lease, or when a quorum's clocks have advanced half a TTL more than its own.
+// Voters that were paused with it, itself included, cannot tell it so.
 //
 // Stale configuration or [nekton.Node.SetVoters] can create two voter lists that each have a quorum. Once their nodes are in contact, both
 // sides stop granting leases within MaxTerm, and log both lists. Until then, during a partition for example, each side can elect a holder.
@@ -55,7 +61,7 @@
 //
 // # Algorithm
 //
-// The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no ballots: a vote is a grant, and a candidate
-// that misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/leases.md has the
-// safety argument and describes the exhaustive check.
+// The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no ballots: a vote is a grant, and a candidate that
+// misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/leases.md has the safety
+// argument and describes the exhaustive check.
 package lease

@@ -27,7 +27,8 @@ import (
 type election struct {
 	*nektontest.Cluster[*elector]
 	t         *testing.T
-	voters    []string // of nodes that start from now on
+	voters    []string             // of nodes that start from now on
+	configure func(*nekton.Config) // for those nodes; may be nil
 	job       job
 	ctx       context.Context
 	holds     sync.WaitGroup
@@ -61,6 +62,9 @@ func elect(t *testing.T, voters, nodes string, test func(*election)) {
 func (e *election) start(c nekton.Config) (*elector, error) {
 	e.firewalls[c.Name] = &firewall{Network: c.Network, latency: &e.latency}
 	c.Voters, c.Network, c.Logger = e.voters, e.firewalls[c.Name], slog.New(slog.NewTextHandler(&e.log, nil))
+	if e.configure != nil {
+		e.configure(&c)
+	}
 	node, err := nekton.Start(c)
 	if err != nil {
 		return nil, err

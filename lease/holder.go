@@ -51,16 +51,21 @@ type renewal struct {
 func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, renewals chan<- renewal) {
 	var group sync.WaitGroup
 	defer group.Wait()
+	var illness illness
 	for ctx.Err() == nil {
-		voters := c.node.VoterList()
+		voters, unhealthy := c.node.VoterList(), c.checkHealth()
+		illFor := illness.note(c.clock().steady, unhealthy)
 		switch {
 		case c.closed() != nil:
 			stop(fmt.Errorf("%w: the node is closed", ErrLost))
 		case voters.Conflict != nil:
 			stop(fmt.Errorf("%w: %w", ErrLost, conflictError(voters)))
+		case illFor >= c.ttl:
+			stop(fmt.Errorf("%w: %w", ErrLost, unhealthy))
+			c.warnOfStall(c.name, unhealthy)
 		case c.node.InMajority():
 			group.Add(1)
-			go func() { defer group.Done(); c.renewOnce(ctx, voters.Names, renewals) }()
+			go func() { defer group.Done(); c.renewOnce(ctx, stop, voters.Names, renewals) }()
 		}
 		select {
 		case <-time.After(c.ttl / 4):
@@ -69,14 +74,16 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 	}
 }
 
-func (c *candidate) renewOnce(ctx context.Context, voters []string, renewals chan<- renewal) {
-	began := c.clock()
+func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc, voters []string, renewals chan<- renewal) {
 	for v := range c.ask(ctx, c.request(voters, c.ttl), voters) {
+		if err := c.freeze.judge(c.clock(), voters, v); err != nil {
+			stop(err)
+		}
 		if v.err != nil {
 			continue
 		}
 		select {
-		case renewals <- renewal{voters, v.voter, began}:
+		case renewals <- renewal{voters, v.voter, v.sent}:
 		case <-ctx.Done():
 		}
 	}

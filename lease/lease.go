@@ -25,9 +25,14 @@ var ErrConfig = errors.New("invalid configuration")
 // Leases is one node's part in leader election: it grants leases if the node is a voter, and acquires them with [Leases.Hold]. Its
 // methods may be called concurrently.
 type Leases struct {
-	node  *nekton.Node
-	clock func() moment
+	node        *nekton.Node
+	clock       func() moment
+	needsHealth bool // see WhileHealthy
+	*shared
+}
 
+// shared is the state that all views of a node's Leases have in common.
+type shared struct {
 	mu     sync.Mutex // guards what follows
 	lender *lender
 	warnAt time.Duration // the earliest time of the next warning
@@ -38,7 +43,7 @@ type Leases struct {
 func New(node *nekton.Node) *Leases { return newLeases(node, systemClock()) }
 
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
-	l := &Leases{node: node, clock: clock, lender: newLender(clock())}
+	l := &Leases{node: node, clock: clock, shared: &shared{lender: newLender(clock())}}
 	node.Handle(topic, l.handle)
 	return l
 }
@@ -51,12 +56,13 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 	}
 	voters := l.node.VoterList()
 	l.mu.Lock()
-	answer, err := l.lender.answer(l.clock(), voters, m.From, r)
+	now := l.clock()
+	answer, err := l.lender.answer(now, voters, m.From, r)
 	l.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(answer)
+	return json.Marshal(answer.withClock(now))
 }
 
 // Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
@@ -71,7 +77,7 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 // highest it has seen.
 //
 // The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the TTL to stop before another node can
-// acquire it. When ctx has ended, the lease is renewed until f returns.
+// acquire it. When ctx has ended, the lease is renewed until f returns. To replace a holder that hangs, see [Leases.WhileHealthy].
 //
 // Candidates are not served in order. A node that calls Hold again at once may win every time, so pause first to give others a turn.
 //

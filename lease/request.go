@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -29,6 +30,26 @@ const pollTerm = time.Nanosecond
 // A reply is a grant. A refusal is an error of the handler.
 type reply struct {
 	Number int64 // the next holder's token must be higher than this
+}
+
+// A response is a reply as it is sent.
+type response struct {
+	reply
+	// Clock is the voter's wall clock in milliseconds, if Number is a token that is ahead of it. Any lease can bring such a token to all
+	// voters at once, and the holders of other leases must not take that for a jump of the time. Earlier releases do not send it.
+	Clock int64 `json:",omitempty"`
+}
+
+func (r reply) withClock(now moment) response {
+	if clock := now.wall.Milliseconds(); clock < r.Number {
+		return response{r, clock}
+	}
+	return response{reply: r}
+}
+
+// wall returns the voter's wall clock.
+func (r response) wall() time.Duration {
+	return time.Duration(cmp.Or(r.Clock, r.Number)) * time.Millisecond
 }
 
 // maxName is the longest lease name or candidate ID. Bytes.

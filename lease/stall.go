@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 const (
 	// stallAfter is how long attempts must fail before the log says why. It outlasts the voters' quiet period.
@@ -38,7 +41,11 @@ func (l *Leases) warnOfStall(name string, err error) {
 		l.warnAt = now + warnInterval
 	}
 	l.mu.Unlock()
-	if due {
+	switch {
+	case !due:
+	case errors.Is(err, ErrUnhealthy):
+		l.node.Logger().Warn("nekton: not standing for a lease until this node's Check passes", "lease", name, "error", err)
+	default:
 		l.node.Logger().Warn("nekton: cannot acquire a lease, retrying; a quorum of voters must be reachable and have called lease.New",
 			"lease", name, "error", err)
 	}

@@ -13,7 +13,9 @@ import (
 // A vote is a voter's answer: a grant, or the reason why there is none.
 type vote struct {
 	voter string
+	sent  moment // when the request was sent
 	token int64
+	wall  time.Duration // the voter's clock
 	err   error
 }
 
@@ -58,13 +60,14 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 		case <-ctx.Done():
 		}
 	}
+	sent := c.clock()
 	body, _ := json.Marshal(r) // a request can always be encoded
 	body, err := c.node.Ask(ctx, voter, topic, body)
-	var answer reply
+	var answer response
 	if err == nil {
 		err = json.Unmarshal(body, &answer)
 	}
-	return vote{voter, answer.Number, err}
+	return vote{voter, sent, answer.Number, answer.wall(), err}
 }
 
 // collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.

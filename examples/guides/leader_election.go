@@ -26,6 +26,11 @@ func serve(ctx context.Context, config nekton.Config, schedule func(ctx context.
 	return errors.Join(err, node.Close()) // only now, after Campaign has released the lease
 }
 
+// leadWhileHealthy takes part in the election whenever the node's Config.Check passes.
+func leadWhileHealthy(ctx context.Context, leases *lease.Leases, schedule func(ctx context.Context, token int64) error) error {
+	return leases.WhileHealthy().Campaign(ctx, "scheduler", 5*time.Second, schedule)
+}
+
 // leader returns the name of the probable leader, or "" if none is known.
 func leader(node *nekton.Node) string {
 	hint, _ := node.LeaseHint("scheduler")

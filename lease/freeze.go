@@ -1,0 +1,96 @@
+package lease
+
+import (
+	"fmt"
+	"sync"
+	"time"
+)
+
+// A freezeDetector tells a holder from the answers to its renewals that its clocks have stood still, as both do while a hypervisor has
+// paused the machine. Such a holder has not seen its lease expire, and would otherwise renew an old token once the lease is free again.
+//
+// Only a quorum makes the holder step down, because a single voter may have a stale grant, or a clock that was stepped.
+type freezeDetector struct {
+	ttl time.Duration
+
+	mu        sync.Mutex          // guards what follows
+	witnesses map[string]*witness // by voter
+}
+
+// A witness is what one voter has told the holder. All moments are the holder's.
+type witness struct {
+	asked  moment // when the latest request that it has answered was sent
+	isHeld bool   // that answer was that another candidate holds the lease
+
+	read    reading // of its wall clock; zero if there is none
+	hasLead bool    // that clock has gained TTL/2 on the holder's between two readings
+	ledAt   moment  // when the second of them arrived
+}
+
+// A reading is a voter's wall clock, at some time after the request for it was sent.
+type reading struct {
+	sent moment
+	wall time.Duration
+}
+
+// newFreezeDetector begins with a token as the first reading of all voters. No clock of the quorum that it came from was ahead of it.
+func newFreezeDetector(ttl time.Duration, voters []string, sent moment, token int64) *freezeDetector {
+	d := &freezeDetector{ttl: ttl, witnesses: map[string]*witness{}}
+	for _, voter := range voters {
+		d.witnesses[voter] = &witness{read: reading{sent, time.Duration(token) * time.Millisecond}}
+	}
+	return d
+}
+
+// judge takes a voter's answer to a renewal. It returns an error that wraps [ErrLost] if the holder has to step down.
+func (d *freezeDetector) judge(now moment, voters []string, v vote) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	w := d.witnesses[v.voter]
+	if w == nil {
+		w = &witness{}
+		d.witnesses[v.voter] = w
+	}
+	if v.err != nil && !isHeld(v.err) || v.sent.steady < w.asked.steady {
+		return nil
+	}
+	w.asked, w.isHeld = v.sent, v.err != nil
+	if w.isHeld {
+		if d.isQuorum(voters, func(o *witness) bool { return o.isHeld }) {
+			return fmt.Errorf("%w: a quorum has granted it to another candidate, so this machine's clocks may have stood still", ErrLost)
+		}
+		return nil
+	}
+	previous := w.read
+	w.read = reading{v.sent, v.wall}
+	gain := previous.gain(now, v.wall)
+	if gain < d.ttl/2 {
+		return nil
+	}
+	w.hasLead, w.ledAt = true, now
+	// A freeze shows on all voters over the same period. Clocks that were stepped one after the other do not add up.
+	if d.isQuorum(voters, func(o *witness) bool { return o.hasLead && o.ledAt.steady >= previous.sent.steady }) {
+		return fmt.Errorf("%w: the voters' clocks have advanced %v more than this machine's, which may have been paused", ErrLost,
+			gain.Round(time.Second/10))
+	}
+	return nil
+}
+
+// gain returns how much more the voter's clock has advanced than the holder's, at least. Neither latency nor drift counts toward it.
+func (r reading) gain(now moment, wall time.Duration) time.Duration {
+	if r.wall == 0 {
+		return 0
+	}
+	elapsed := now.since(r.sent)
+	return wall - r.wall - elapsed - elapsed/50
+}
+
+func (d *freezeDetector) isQuorum(voters []string, says func(*witness) bool) bool {
+	count := 0
+	for _, voter := range voters {
+		if w := d.witnesses[voter]; w != nil && says(w) {
+			count++
+		}
+	}
+	return count > len(voters)/2
+}
