@@ -40,7 +40,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 			n.cluster.setMajority(us.Quorum.InQuorum())
 		case node.Message:
 			if m, ok := unpack(e.Name, e.Text); ok {
-				n.hand(m)
+				n.enqueueBroadcast(m)
 			}
 		case node.Skipped:
 			n.noteSkipped(e.Name, e.Count)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inbox"
 )
 
 // Handle registers f for the broadcasts and requests of a topic, replacing any previous handler. The result of f is the response to
@@ -17,8 +18,9 @@ import (
 // does not wait for a running call of the previous handler, so that may overlap with the first call of f.
 //
 // The messages of one topic are handled one at a time, and the broadcasts of one sender in the order of sending; see also
-// [Node.HandleConcurrently]. While f is busy, up to 1,000 messages are queued per topic, and up to 128 MiB or 4,096 requests for all
-// topics together. Beyond that, broadcasts are dropped, and [Node.Ask] fails with [ErrBusy].
+// [Node.HandleConcurrently]. While f is busy, up to 32 MiB of broadcasts are queued per topic, which is more than repair can bring at
+// once. Further ones are dropped, and counted in [Stats.MessagesLost]. Up to 1,000 requests are queued per topic, and up to 4,096 or
+// 128 MiB for all topics together. Beyond that, [Node.Ask] fails with [ErrBusy].
 //
 // A panic in f crashes the process, as in any goroutine. Handle panics if f is nil.
 func (n *Node) Handle(topic string, f func(Message) (answer []byte, err error)) {
@@ -70,7 +72,7 @@ func (c *Config) validateHandlers() (errs []error) {
 
 // register replaces the handler of a topic. Queued messages move to the new one.
 func (n *Node) register(topic string, h Handler) {
-	t := &handler{make(chan call, maxWaiting), make(chan struct{})}
+	t := &handler{wake: make(chan struct{}, 1), replaced: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ctx.Err() != nil {
@@ -78,13 +80,9 @@ func (n *Node) register(topic string, h Handler) {
 	}
 	if old := n.topics[topic]; old != nil {
 		close(old.replaced)
-		for len(old.calls) > 0 {
-			select {
-			case c := <-old.calls:
-				t.calls <- c
-			default: // the old handler has just taken the last call
-			}
-		}
+		t.calls = old.calls
+	} else {
+		t.calls = inbox.New[call](&n.backlog)
 	}
 	n.topics[topic] = t
 	for range max(1, h.Concurrency) {
@@ -95,25 +93,44 @@ func (n *Node) register(topic string, h Handler) {
 // runHandler calls f for queued messages, until the handler is replaced or the node is closed.
 func (n *Node) runHandler(topic string, t *handler, f func(Message) ([]byte, error)) {
 	for n.ctx.Err() == nil {
-		select {
-		case c := <-t.calls:
-			n.queued[classOf(topic)].Add(-c.cost)
-			answer, err := f(c.message)
-			if err != nil && meansNotHandled(topic, err.Error()) { // such as the relayed Text of an AnswerError
-				err = fmt.Errorf("handler: %w", err)
+		c, ok := n.takeCall(topic, t)
+		if !ok {
+			select {
+			case <-t.wake:
+			case <-t.replaced:
+				return
+			case <-n.ctx.Done():
 			}
-			c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
-		case <-t.replaced:
-			return
-		case <-n.ctx.Done():
+			continue
 		}
+		answer, err := f(c.message)
+		if c.answer == nil {
+			continue
+		}
+		if err != nil && meansNotHandled(topic, err.Error()) { // such as the relayed Text of an AnswerError
+			err = fmt.Errorf("handler: %w", err)
+		}
+		c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
 	}
 }
 
+// takeCall returns the next message for a handler, unless it has been replaced. If more are waiting, it wakes another goroutine.
+func (n *Node) takeCall(topic string, t *handler) (c call, ok bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.topics[topic] != t {
+		return c, false
+	}
+	c, ok = t.calls.Take()
+	n.queued[classOf(topic)] -= c.cost
+	if t.calls.Len() > 0 {
+		t.signal()
+	}
+	return c, ok
+}
+
 const (
-	// maxWaiting is how many messages of one topic wait for their handler.
-	maxWaiting = 1000
-	// maxWaitingBytes is how much memory the messages of all application topics may take while they wait. Internal topics have a
+	// maxWaitingBytes is how much memory the requests of all application topics may take while they wait. Internal topics have a
 	// quarter as much of their own.
 	maxWaitingBytes = 128 * MaxMessage
 	// requestCost is the least that a waiting request counts, in bytes. It holds a connection, and this limits those to 4,096.
@@ -122,14 +139,22 @@ const (
 
 // A handler is the queue of a topic, which its goroutines share.
 type handler struct {
-	calls    chan call
-	replaced chan struct{} // closed when its topic has another handler
+	calls    *inbox.Queue[call] // guarded by Node.mu
+	wake     chan struct{}      // capacity 1
+	replaced chan struct{}      // closed when its topic has another handler
+}
+
+func (t *handler) signal() {
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
 }
 
 type call struct {
 	message Message
-	cost    int64      // bytes that it counts while it waits
-	answer  chan reply // capacity 1
+	cost    int        // bytes that a request counts while it waits
+	answer  chan reply // capacity 1; nil for a broadcast
 }
 
 type reply struct {
@@ -137,10 +162,21 @@ type reply struct {
 	err  error
 }
 
-// hand queues a broadcast for its handler.
-func (n *Node) hand(m Message) { n.enqueue(m, len(m.Body)) }
+// enqueueBroadcast queues a broadcast for its handler, or drops it if the queue is full.
+func (n *Node) enqueueBroadcast(m Message) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	t := n.topics[m.Topic]
+	if t == nil {
+		return
+	}
+	if queued := t.calls.AddBroadcast(call{message: m}, len(m.Topic)+len(m.Body)); !queued {
+		n.noteFullQueue(m.Topic)
+	}
+	t.signal()
+}
 
-// enqueue queues a message for its handler, or rejects it if the queue is full.
+// enqueue queues a request for its handler, or rejects it if the queue is full.
 func (n *Node) enqueue(m Message, cost int) (answer chan reply) {
 	answer = make(chan reply, 1)
 	n.mu.Lock()
@@ -150,24 +186,26 @@ func (n *Node) enqueue(m Message, cost int) (answer chan reply) {
 		answer <- reply{err: errors.New(noHandler(m.Topic))}
 		return answer
 	}
-	class, limit := classOf(m.Topic), int64(maxWaitingBytes)
+	class, limit := classOf(m.Topic), maxWaitingBytes
 	if class == internalTraffic {
 		limit /= 4
 	}
-	if n.queued[class].Add(int64(cost)) <= limit {
-		select {
-		case t.calls <- call{m, int64(cost), answer}:
-			return answer
-		default:
-		}
+	queued := n.queued[class]+cost <= limit && t.calls.AddRequest(call{m, cost, answer})
+	if !queued {
+		n.noteFullQueue(m.Topic)
+		answer <- reply{err: errors.New(tooMany)}
+		return answer
 	}
-	n.queued[class].Add(-int64(cost))
-	n.lost.Add(1)
-	if n.pace.Due("lost " + m.Topic) {
-		n.log(slog.LevelWarn, "handler queue is full, dropping messages; see nekton_messages_lost_total", "topic", m.Topic)
-	}
-	answer <- reply{err: errors.New(tooMany)}
+	n.queued[class] += cost
+	t.signal()
 	return answer
+}
+
+func (n *Node) noteFullQueue(topic string) {
+	n.lost.Add(1)
+	if n.pace.Due("lost " + topic) {
+		n.log(slog.LevelWarn, "handler queue is full, dropping messages; see nekton_messages_lost_total", "topic", topic)
+	}
 }
 
 // tooMany and noHandler are the responses of a node that cannot call a handler. Other versions compare these texts.

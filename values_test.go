@@ -82,7 +82,7 @@ func TestTheLimitsStandOnThePage(t *testing.T) {
 	for _, want := range []string{
 		fmt.Sprintf("any other type | %d MiB |", MaxValue>>20),
 		fmt.Sprintf("| Memory of a decoded value | %d MiB |", codec.MaxDecoded>>20),
-		fmt.Sprintf("| Messages queued for all handlers | %d MiB or", maxWaitingBytes>>20),
+		fmt.Sprintf("| Requests queued for all handlers | %d MiB or", maxWaitingBytes>>20),
 	} {
 		if !strings.Contains(string(page), want) {
 			t.Errorf("docs/limits.md does not say %q", want)

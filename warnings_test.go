@@ -280,13 +280,13 @@ func TestLostMessagesAreLogged(t *testing.T) {
 		for _, topic := range []string{"slow", "slower"} {
 			c.nodes[1].Handle(topic, func(nekton.Message) ([]byte, error) { time.Sleep(time.Second); return nil, nil })
 		}
-		for range 1200 {
+		for range 30_000 { // a queue holds 32 MiB
 			for _, topic := range []string{"slow", "slower"} {
-				if err := c.nodes[0].Broadcast(topic, nil); err != nil {
+				if err := c.nodes[0].Broadcast(topic, make([]byte, nekton.MaxBroadcast)); err != nil {
 					c.Fatal(err)
 				}
 			}
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(1100 * time.Microsecond)
 		}
 		c.until(10*time.Second, "messages are lost", func() bool { return c.nodes[1].Stats().MessagesLost > 100 })
 		for _, topic := range []string{"slow", "slower"} {

@@ -34,6 +34,7 @@ var below = map[string][]string{
 	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
 	"internal/codec":   {},
 	"internal/fields":  {},
+	"internal/inbox":   {},
 	"internal/logs":    {},
 	"internal/tree":    {},
 	"store":            {"types", "internal/fields", "internal/tree", "swim/member"},
@@ -69,7 +70,7 @@ var below = map[string][]string{
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
-		"internal/carrier", "internal/inspect", "internal/seeds", "report",
+		"internal/carrier", "internal/inbox", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
