@@ -213,6 +213,7 @@ func TestAPartitionedMemberCatchesUpOrCountsTheGap(t *testing.T) {
 	for lasts, lost := range map[time.Duration]uint64{15 * time.Second: 0, time.Minute: 10} {
 		virtual(t, 3, nil, func(c *cluster) {
 			got := c.countBroadcasts(c.nodes[2])[0]
+			time.Sleep(time.Minute) // so that the processes are older than the retention
 			sent := c.broadcastNumbers(c.nodes[0], 0, 5, time.Second)
 			c.Split([]string{"n0", "n1"}, []string{"n2"})
 			sent = append(sent, c.broadcastNumbers(c.nodes[0], 5, 15, time.Millisecond)...)

@@ -40,7 +40,7 @@ var swimMutants = []mutant{
 	{"no relay is asked", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/probe.go", "view.Pick(p.rng, k-len(relays),",
 		"view.Pick(p.rng, 0*k,"},
 	{"a relay does not forward the ack", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/relay.go",
-		"p.out.send(r.prober, r.addrs.addTo(Message{Kind: Ack, Seq: r.request.Seq}))", "_ = r"},
+		"p.out.send(r.prober, r.addrs.addTo(Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name}))", "_ = r"},
 	{"a relay acks without an ack", "sim.TestOnlyAnswersAreSignsOfLife", "swim/probe/relay.go", "Message{Kind: Nack,",
 		"Message{Kind: Ack,"},
 	{"a relay vouches for another instance", "sim.TestOnePacketDoesNoLastingHarm", "swim/probe/relay.go",

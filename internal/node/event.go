@@ -64,7 +64,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
 	if begins && !self {
 		n.holdEvents(m.Name)
-		n.broadcasts.Joined(now, m.Name, m.Stamp.Life, c.Was == member.Dead && !c.Restarted)
+		n.broadcasts.Joined(now, n.core.View(), c)
 		n.voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})

@@ -48,9 +48,12 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	case swim.FramePing:
 		n.acceptIdle(now, f, &answer)
 		n.handlePing(now, f, &answer)
+		n.serveBroadcasts(now, f, &answer)
 	case swim.FrameAck:
 		answer.Idle = n.openedIdle(now, dial, f)
 		n.voting.HandleAck(now, view, dial.First.Seq, f.State)
+		n.broadcasts.CallEnded(now, dial.First.Seq, true)
+		n.receiveBroadcasts(now, f)
 	}
 	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign
 		n.departures.maybeAsk(now, f.From.Name)
@@ -109,6 +112,7 @@ func (n *Node) Broken(now time.Duration, dial *swim.Dial, connRefused bool) {
 		n.openedIdle(now, dial, &swim.Frame{})
 	}
 	n.voting.CallFailed(now, dial.First.Seq)
+	n.broadcasts.CallEnded(now, dial.First.Seq, false)
 	if dial.First.Kind == swim.FrameOpen && !n.memberlist {
 		n.values.PushPullFailed(now, n.core.View(), dial)
 	}

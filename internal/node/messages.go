@@ -19,8 +19,8 @@ func (n *Node) Broadcast(now time.Duration, text []byte) (ok bool) {
 // Unsent returns how many of this node's messages are still queued.
 func (n *Node) Unsent() int { return n.broadcasts.Unsent() }
 
-// Departed is swim.Core.Departed, but done also waits for this node's own messages. If no member has acknowledged the leave, there
-// is none to send them to.
+// Departed is swim.Core.Departed, but done also waits for the broadcasts that depend on this node. If no member has acknowledged the
+// leave, there is none to send them to.
 func (n *Node) Departed() (heard, missed int, done bool) {
 	heard, missed, done = n.core.Departed()
 	return heard, missed, done && (heard == 0 || n.broadcasts.IsFlushed())
@@ -29,7 +29,7 @@ func (n *Node) Departed() (heard, missed int, done bool) {
 // sendBroadcasts adds the packets of the broadcaster to r, and emits the messages that are due.
 func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 	out := n.broadcasts.Ready(now, n.core.View())
-	r.Packets, r.Next = append(r.Packets, out.Packets...), min(r.Next, out.Next)
+	r.Packets, r.Dials, r.Next = append(r.Packets, out.Packets...), append(r.Dials, out.Dials...), min(r.Next, out.Next)
 	for _, m := range out.Messages {
 		switch {
 		case m.Err != nil:
@@ -40,6 +40,36 @@ func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 			n.emit(now, Event{Kind: Message, Name: m.From, Text: m.Text})
 		}
 	}
+}
+
+// addHeads adds the heads of broadcast streams to a ping or an ack over TCP, where a member without UDP sees them.
+func (n *Node) addHeads(now time.Duration, to string, f *swim.Frame) {
+	if !n.memberlist && (f.Kind == swim.FramePing || f.Kind == swim.FrameAck) {
+		f.State = n.broadcasts.AppendHeads(now, n.core.View(), to, f.State)
+	}
+}
+
+// receiveBroadcasts passes a ping or an ack of a listed process to the broadcaster, and returns the state of its response.
+func (n *Node) receiveBroadcasts(now time.Duration, f *swim.Frame) (response []byte) {
+	view := n.core.View()
+	if view.Get(f.From.Name).Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || n.hasJustResumed(now) {
+		return nil
+	}
+	return n.broadcasts.ReceiveFrame(now, view, f)
+}
+
+// serveBroadcasts handles a ping over TCP for the broadcaster. A node that has left acks no probe, but still supplies its last messages.
+func (n *Node) serveBroadcasts(now time.Duration, ping, ack *swim.Frame) {
+	self := n.core.View().Self()
+	if ack.Kind == 0 && (ping.Name != self.Name || ping.Life != self.Stamp.Life) {
+		return
+	}
+	response := n.receiveBroadcasts(now, ping)
+	if len(response) > 0 && ack.Kind == 0 {
+		ack.Kind, ack.Seq, ack.From.Claim = swim.FrameAck, ping.Seq, self.Claim
+	}
+	ack.State = append(ack.State, response...)
+	n.addHeads(now, ping.From.Name, ack)
 }
 
 // hasJustResumed reports whether packets may have waited in the socket during a stall. The ages in them are too low then.

@@ -152,7 +152,8 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	n.run = run{
 		open: true, core: core, values: values.New(cfg, n.Values),
 		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
-			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) }}),
+			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) },
+			TakesCalls: func(name string) bool { return n.Knows(name, repairsOverTCP) }, RoundTrip: core.RoundTrip}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
 			horizon: life.Boot, supports: func(name string) bool { return n.Knows(name, tellsDepartures) }},
 		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata
@@ -265,6 +266,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.requestDepartures(r)
 	for i := range r.Dials {
 		n.introduce(&r.Dials[i].First)
+		n.addHeads(now, r.Dials[i].First.Name, &r.Dials[i].First)
 	}
 	for _, c := range r.Rivals {
 		n.events = append(n.events, Event{Kind: Conflict, Name: c.Name, Rival: &c})

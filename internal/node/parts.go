@@ -15,6 +15,7 @@ type Part uint64
 // Each feature is a bit, which is never reused.
 const (
 	idleStreams      Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
+	repairsOverTCP   Part = 1 << 1 // it serves requests for broadcasts over TCP, and answers polls about the streams of others
 	tellsVoters      Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
 	KeptRequests     Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
 	broadcastStreams Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
@@ -27,7 +28,7 @@ const (
 const tellsDepartures = broadcastStreams
 
 // ours has the features of this version.
-const ours = idleStreams | tellsVoters | broadcastStreams | farStreams
+const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastStreams | farStreams
 
 // parts returns the features that this node announces.
 func (n *Node) parts() Part {
@@ -101,9 +102,9 @@ func (n *Node) learn(now time.Duration, name string, a *account) {
 
 // learnFromRelay notes the features of a process that has answered a relay. If the ack is solicited, the process may still be a
 // candidate for admission. Otherwise another relay was faster, which may have been of a release that passes on no features.
-func (n *Node) learnFromRelay(t target, solicited bool) {
+func (n *Node) learnFromRelay(now time.Duration, t target, solicited bool) {
 	order := t.life.Compare(n.core.View().Get(t.name).Stamp.Life)
 	if t.name != "" && n.known[t.name].life != t.life && (order == 0 || order > 0 && solicited) {
-		n.known[t.name], n.commonIsValid = knowledge{life: t.life, parts: t.parts}, false
+		n.known[t.name], n.commonIsValid, n.recountAt = knowledge{life: t.life, parts: t.parts}, false, now
 	}
 }

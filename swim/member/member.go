@@ -110,15 +110,16 @@ const (
 
 // A Change is the effect of an update on the list. The zero value means no change.
 type Change struct {
-	Member    Member // its current entry; with Meet, the entry that the update proposes
-	Was       State  // its previous state
-	Former    Claim  // its previous entry if it was live at another address, else zero
-	Restarted bool   // it is a new instance
-	Updated   bool   // its Meta has changed
-	News      bool   // the entry is to be disseminated
-	Check     bool   // the member is to be probed (recheck.go)
-	Meet      bool   // it has never responded at this address: probe it, and call Table.Met (admission.go)
-	Full      bool   // it was not added, because of MaxMembers (admission.go)
-	Replaced  bool   // another process has taken this node's name, so this node is Left (life.go)
-	Heir      Claim  // that process (life.go)
+	Member      Member // its current entry; with Meet, the entry that the update proposes
+	Was         State  // its previous state
+	Former      Claim  // its previous entry if it was live at another address, else zero
+	Restarted   bool   // it is a new instance
+	Predecessor Life   // if Restarted: the instance that was listed before
+	Updated     bool   // its Meta has changed
+	News        bool   // the entry is to be disseminated
+	Check       bool   // the member is to be probed (recheck.go)
+	Meet        bool   // it has never responded at this address: probe it, and call Table.Met (admission.go)
+	Full        bool   // it was not added, because of MaxMembers (admission.go)
+	Replaced    bool   // another process has taken this node's name, so this node is Left (life.go)
+	Heir        Claim  // that process (life.go)
 }

@@ -86,6 +86,9 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 
 	change := Change{Member: *m, Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, c.Meta)}
 	change.Restarted = was.State != Unknown && c.Stamp.Life != was.Stamp.Life
+	if change.Restarted {
+		change.Predecessor = was.Stamp.Life
+	}
 	if was.State.Live() && c.Addr != was.Addr {
 		change.Former = was.Claim
 	}

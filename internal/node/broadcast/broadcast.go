@@ -20,23 +20,27 @@ type Broadcaster struct {
 	contacted  time.Duration // see Contacted; member.Never until then
 	clock      hybridClock
 	streams    map[uint64]*stream
-	serial     uint64 // of the latest entry
+	replaced   map[uint64]time.Duration // when processes that started with or after this one were replaced, by streamID
+	serial     uint64                   // of the latest entry
 	sender     sender
 	retention  retention
+	heads      heads
 	repair     repair
+	handover   handover
 	rumors     rumors
 	order      order
 	packets    []swim.Packet // for the next Ready
 	due        []Message
-	dueAt      time.Duration // when Ready may return more of them
 	freshRumor bool
 }
 
 // Config has the settings of a Broadcaster.
 type Config struct {
-	Protocol   swim.Config            // of the node, with Self and Rand
-	MaxPiece   int                    // bytes of the largest piece that fits into a packet of the core
-	HasStreams func(name string) bool // reports whether a member has announced that it supports streams
+	Protocol   swim.Config                     // of the node, with Self and Rand
+	MaxPiece   int                             // bytes of the largest piece that fits into a packet of the core
+	HasStreams func(name string) bool          // reports whether a member has announced that it supports streams
+	TakesCalls func(name string) bool          // the same for repair over TCP, and for polls about the streams of others
+	RoundTrip  func(name string) time.Duration // 0 if it is not known
 }
 
 // A Message is a broadcast to deliver, or the report of some that are not delivered.
@@ -50,6 +54,7 @@ type Message struct {
 // An Outcome is what the caller has to do.
 type Outcome struct {
 	Packets  []swim.Packet
+	Dials    []swim.Dial
 	Messages []Message
 	Next     time.Duration // when to call Ready again
 }
@@ -60,20 +65,12 @@ var errFlood = errors.New("too many recent broadcasts")
 // may have forgotten them by then, and would deliver them again.
 const MaxSilence = seenTTL / 2
 
-// A repair can release thousands of messages at once, more than a handler's queue holds. They are delivered in batches, a little
-// faster than senders can send.
-const (
-	deliveryBatch = 256
-	deliveryPause = 10 * time.Millisecond
-	maxDue        = 1 << 14 // messages that wait for their batch; more are delivered at once
-)
-
 // New returns a Broadcaster without messages.
 func New(now time.Duration, cfg Config) *Broadcaster {
 	return &Broadcaster{
 		cfg: cfg, self: cfg.Protocol.Self.Name, rng: cfg.Protocol.Rand, contacted: member.Never, streams: map[uint64]*stream{},
-		clock:  hybridClock{start: startMillis(cfg.Protocol.Self.Stamp.Life), startedAt: now},
-		repair: repair{newcomers: map[string]newcomer{}},
+		clock: hybridClock{start: startMillis(cfg.Protocol.Self.Stamp.Life), startedAt: now},
+		heads: heads{recent: map[string]recentMember{}}, replaced: map[uint64]time.Duration{},
 		rumors: newRumors(cfg.Protocol), order: order{sequences: map[uint64]*sequence{}, joined: member.Never},
 	}
 }
@@ -108,34 +105,46 @@ func (b *Broadcaster) Receive(now time.Duration, view member.View, from string, 
 		b.receiveRumor(now, view, raw)
 		return
 	}
+	r := response{to: view.Get(from), room: maxCallResponse}
+	b.receivePiece(now, view, from, raw, &r)
+	for _, piece := range r.pieces {
+		b.post(r.to, piece)
+	}
+}
+
+// receivePiece handles a piece about a stream, and adds to r what answers it.
+func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from string, raw []byte, r *response) {
 	p, ok := parsePiece(raw)
 	if !ok || len(p.sender)+len(p.text) > b.cfg.MaxPiece+len(b.self)-rumorHead { // no member can send more
 		return
 	}
 	if p.kind == kindRequest {
-		b.serve(now, view, from, &p)
+		if !r.overTCP {
+			p.more = p.more[:min(len(p.more), maxRequested-1)]
+		}
+		if s := b.streams[p.stream]; s != nil && r.to.State.Live() && r.room > 0 {
+			b.serve(now, s, &p, r)
+		}
 		return
 	}
-	if p.kind != kindData && view.Get(from).State == member.Unknown {
+	if p.kind != kindData && r.to.State == member.Unknown {
 		return
 	}
-	if p.kind == kindPoll {
+	if p.kind == kindPoll && p.stream == streamID(&r.to) {
 		p.sender = from
 	}
 	s := b.stream(now, p.stream, p.sender)
 	switch {
 	case s == nil:
+	case p.kind == kindHead || p.kind == kindPoll:
+		b.receiveHead(now, view, s, &p, r)
 	case s.isOwn:
-		b.noteAck(s, from, &p)
 	case p.kind == kindData:
 		b.receiveData(now, view, s, from, &p)
-	case p.kind == kindFloor:
-		b.receiveFloor(now, view, s, &p)
-	case p.kind == kindPoll:
-		b.post(view.Get(from), s.headPiece(kindHead))
-		fallthrough
 	default:
-		b.noteHead(now, s, from, p.seq)
+		for ; s != nil; s = s.backfill {
+			b.receiveFloor(now, view, s, &p)
+		}
 	}
 }
 
@@ -148,23 +157,11 @@ func (b *Broadcaster) TakeFreshRumor() (fresh bool) {
 // Ready does what is due, and returns what the inputs since the last call have caused.
 func (b *Broadcaster) Ready(now time.Duration, view member.View) (out Outcome) {
 	b.retention.evict(now)
-	out.Next = min(b.transmit(now, view), b.poll(now, view), b.requestMissing(now, view))
+	out.Next = min(b.transmit(now, view), b.handOver(now, view), b.requestMissing(now, view))
 	var next time.Duration
-	b.due, next = b.order.appendDue(b.due, now, view)
-	out.Next = min(out.Next, next)
-	count := max(0, len(b.due)-maxDue)
-	if now >= b.dueAt && len(b.due) > deliveryBatch {
-		count, b.dueAt = max(count, deliveryBatch), now+deliveryPause
-	} else if now >= b.dueAt {
-		count = len(b.due)
-	}
-	out.Messages, b.due = b.due[:count], b.due[count:]
-	if len(b.due) > 0 {
-		out.Next = min(out.Next, b.dueAt)
-	} else {
-		b.due = nil
-	}
-	out.Packets, b.packets = b.packets, nil
+	out.Messages, next = b.order.appendDue(b.due, now, view)
+	out.Packets, out.Dials, out.Next = b.packets, b.repair.takeDials(view), min(out.Next, next)
+	b.due, b.packets = nil, nil
 	return out
 }
 
@@ -172,13 +169,13 @@ func (b *Broadcaster) Ready(now time.Duration, view member.View) (out Outcome) {
 // did not fit, and hurry that the next round of gossip should come early.
 func (b *Broadcaster) Piggyback(now time.Duration, view member.View, p *swim.Packet) (leftOver, hurry bool) {
 	leftOver, hurry = b.addRumors(now, view, p)
-	b.addHeads(now, p)
+	b.addHeads(now, view, p)
 	return leftOver, hurry
 }
 
 // WantsRounds reports whether rounds of gossip are needed.
 func (b *Broadcaster) WantsRounds(now time.Duration) bool {
-	return b.rumors.queue.Len() > 0 || now < b.repair.freshUntil
+	return b.rumors.queue.Len() > 0 || now < b.heads.freshUntil
 }
 
 // post queues a piece for a member, in the latest packet for it if that has room. It ignores a member that is not in the table.
@@ -205,21 +202,15 @@ func (b *Broadcaster) post(to member.Member, piece []byte) {
 	b.packets = append(b.packets, p)
 }
 
-// Joined notes that another member has been listed. returned says that the same process had been declared failed.
-func (b *Broadcaster) Joined(now time.Duration, name string, life member.Life, returned bool) {
-	b.clock.observe(life)
+// Joined notes that a process of another member has been listed: a new one, or one that had been declared failed.
+func (b *Broadcaster) Joined(now time.Duration, view member.View, c member.Change) {
+	b.clock.observe(c.Member.Stamp.Life)
 	b.order.joined = min(b.order.joined, now)
-	switch {
-	case returned && b.sender.stream != nil:
-		b.sender.returned = append(b.sender.returned, returnedMember{name: name})
-	case !returned && len(b.retention.logged) > 0:
-		b.repair.newcomers[name] = newcomer{now, b.serial}
+	b.noteListed(now, view, c.Member.Name, c.Was == member.Unknown || c.Restarted)
+	if c.Restarted && !StartedBefore(c.Predecessor.Boot, view.Self().Stamp.Boot) {
+		c.Member.Stamp.Life = c.Predecessor
+		b.replaced[streamID(&c.Member)] = now
 	}
-}
-
-// IsFlushed reports whether this node's own messages no longer depend on it.
-func (b *Broadcaster) IsFlushed() bool {
-	return len(b.rumors.own) == 0 && b.sender.acked == b.sender.last
 }
 
 // Unsent returns how many of this node's messages some members have had no chance to receive.
@@ -230,5 +221,6 @@ func (b *Broadcaster) Forget(now time.Duration, view member.View) {
 	b.rumors.expire(now)
 	b.order.expire(now, view)
 	b.forgetStreams(now, view)
-	maps.DeleteFunc(b.repair.newcomers, func(_ string, m newcomer) bool { return now-m.since >= retentionTime })
+	b.heads.expire(now)
+	maps.DeleteFunc(b.replaced, func(_ uint64, at time.Duration) bool { return now-at >= streamTTL })
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -27,11 +28,14 @@ type cluster struct {
 	timers timers
 	bytes  int // sent by all
 
-	size    int           // of the messages of stream, in bytes
-	skew    time.Duration // of the wall clock of the next process to start
-	latency time.Duration
-	loss    float64
-	blocked func(from, to *testNode) bool
+	size     int           // of the messages of stream, in bytes
+	skew     time.Duration // of the wall clock of the next process to start
+	latency  time.Duration
+	loss     float64
+	blocked  func(from, to *testNode) bool
+	dropsUDP func(from, to *testNode, size int) bool // also where TCP passes
+	noTCP    bool
+	calls    int // connections that were opened for broadcasts
 }
 
 type testNode struct {
@@ -59,7 +63,7 @@ func claimOf(name string) member.Claim {
 
 func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{T: t, rng: rand.New(rand.NewPCG(1, uint64(size))), byName: map[string]*testNode{}, size: 1000, latency: time.Millisecond,
-		blocked: func(_, _ *testNode) bool { return false }}
+		blocked: func(_, _ *testNode) bool { return false }, dropsUDP: func(_, _ *testNode, _ int) bool { return false }}
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
@@ -72,10 +76,11 @@ func (c *cluster) start(name string) *testNode {
 	self.Stamp.Boot += uint64((wallAtZero + c.now + c.skew).Milliseconds()) << 8
 	table := member.New(member.Config{MaxMembers: 2000, TombstoneTTL: time.Hour}, self)
 	n := &testNode{table: table, view: table.View(), got: map[string][]int{}, wakeAt: member.Never}
+	hasStreams := func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released }
 	n.Broadcaster = New(c.now, Config{
 		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: roundInterval,
 			ProbeTimeout: 500 * time.Millisecond},
-		MaxPiece: 1330, HasStreams: func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released },
+		MaxPiece: 1330, HasStreams: hasStreams, TakesCalls: hasStreams, RoundTrip: func(string) time.Duration { return 2 * c.latency },
 	})
 	n.Contacted(c.now)
 	if old := c.byName[name]; old != nil {
@@ -83,10 +88,8 @@ func (c *cluster) start(name string) *testNode {
 		c.nodes = slices.DeleteFunc(c.nodes, func(o *testNode) bool { return o == old })
 	}
 	for _, o := range c.nodes {
-		o.table.Apply(c.now, self, member.Own)
-		o.Joined(c.now, name, self.Stamp.Life, false)
-		table.Apply(c.now, o.view.Self().Claim, member.Own)
-		n.Joined(c.now, o.self, o.view.Self().Stamp.Life, false)
+		o.Joined(c.now, o.view, o.table.Apply(c.now, self, member.Own))
+		n.Joined(c.now, n.view, table.Apply(c.now, o.view.Self().Claim, member.Own))
 	}
 	c.nodes, c.byName[name] = append(c.nodes, n), n
 	c.after(time.Duration(c.rng.Int64N(int64(roundInterval))), func() { c.gossip(n, 0) })
@@ -116,15 +119,38 @@ func (c *cluster) piggyback(n *testNode, members int, kind probe.Kind) {
 		p := swim.Packet{To: probe.Peer{Name: m.Name}, Probe: probe.Message{Kind: kind}, Room: 1333}
 		n.Piggyback(c.now, n.view, &p)
 		c.transmit(n, p)
+		if to := c.byName[m.Name]; kind == probe.Ping && (c.dropsUDP(n, to, 0) || c.dropsUDP(to, n, 0)) {
+			c.call(n, entries.Ping(n.view, &m, 0, n.AppendHeads(c.now, n.view, m.Name, nil)))
+		}
 	}
 }
 
+// call plays a ping over TCP and its ack, which take two round trips and are never lost by chance.
+func (c *cluster) call(from *testNode, d swim.Dial) {
+	to := c.byName[d.Name]
+	if c.noTCP || c.loss == 1 || to.down || c.blocked(from, to) || c.blocked(to, from) {
+		return
+	}
+	c.after(3*c.latency, func() {
+		ack := swim.Frame{Kind: swim.FrameAck, State: to.ReceiveFrame(c.now, to.view, &d.First)}
+		ack.From.Name, ack.State = to.self, to.AppendHeads(c.now, to.view, from.self, ack.State)
+		c.bytes += len(d.First.State) + len(ack.State)
+		c.ready(to)
+		c.after(c.latency, func() {
+			from.CallEnded(c.now, d.First.Seq, true)
+			from.ReceiveFrame(c.now, from.view, &ack)
+			c.ready(from)
+		})
+	})
+}
+
 func (c *cluster) transmit(from *testNode, p swim.Packet) {
-	to := c.byName[p.To.Name]
+	to, size := c.byName[p.To.Name], 0
 	for _, piece := range p.Pieces {
+		size += len(piece) + 2
 		c.bytes += len(piece) + 2 + 24/len(p.Pieces) // with its share of the packet's header
 	}
-	if len(p.Pieces) == 0 || c.blocked(from, to) || c.rng.Float64() < c.loss {
+	if len(p.Pieces) == 0 || c.blocked(from, to) || c.dropsUDP(from, to, size) || c.rng.Float64() < c.loss {
 		return
 	}
 	c.after(c.latency, func() {
@@ -147,6 +173,10 @@ func (c *cluster) ready(n *testNode) {
 	out := n.Ready(c.now, n.view)
 	for _, p := range out.Packets {
 		c.transmit(n, p)
+	}
+	for _, d := range out.Dials {
+		c.calls++
+		c.call(n, d)
 	}
 	for _, m := range out.Messages {
 		n.skipped += m.Skipped
@@ -207,6 +237,20 @@ func (c *cluster) expect(n, of *testNode, from, to int) {
 	if len(got) != to-from {
 		c.Fatalf("%s has delivered %d of %d messages of %s, and skipped %d", n.self, len(got), to-from, of.self, n.skipped)
 	}
+}
+
+// cut breaks the link between two members, whichever processes have their names.
+func (c *cluster) cut(a, b string) {
+	c.blocked = func(from, to *testNode) bool { return from.self == a && to.self == b || from.self == b && to.self == a }
+}
+
+// leave lets a node leave. Only the members in told know that.
+func (c *cluster) leave(n *testNode, told ...*testNode) {
+	n.table.Leave(c.now)
+	for _, o := range told {
+		o.table.Apply(c.now, n.view.Self().Claim, member.Own)
+	}
+	c.ready(n)
 }
 
 // child returns the first relay of a sender.

@@ -6,11 +6,15 @@
 // The messages of one process are a stream, numbered from 1. As in Bimodal Multicast (Birman et al. 1999), each message is pushed once
 // along a tree, and members pull what the tree has lost:
 //
-//	tree.go    the sender paces its messages, and each relay splits its part of the ring among its children
-//	stream.go  a receiver orders the messages, and retains them for others, bounded in bytes and time
-//	repair.go  members gossip how far they have each stream, and request what they lack
-//	start.go   a process passes over the messages from before its start
-//	piece.go   the wire format
+//	tree.go      the sender paces its messages, and each relay splits its part of the ring among its children
+//	stream.go    a receiver orders the messages, and retains them for others, bounded in bytes and time
+//	heads.go     members gossip how far they have each stream
+//	repair.go    a member requests what it lacks, and skips what no member has
+//	serve.go     a member answers requests, also for messages from before its start
+//	tcp.go       heads and requests fall back to TCP, as probes do
+//	start.go     a process passes over the messages from before its start
+//	handover.go  a node that leaves waits until a member that stays has its messages
+//	piece.go     the wire format
 //
 // The tree follows from the membership ring, so it needs no upkeep and no state, unlike Plumtree's. A failed relay or a broken link
 // costs its subtree some latency, until the member is suspected or the link is back. No sender waits for a receiver: one that falls

@@ -68,11 +68,16 @@ func (g *rumors) add(self string, number uint64, text []byte) {
 	g.own = append(g.own, r)
 }
 
+func (g *rumors) hasSeen(number uint64) bool {
+	_, seen := g.seen[number]
+	return seen
+}
+
 // receiveRumor handles a rumor, and forwards it if it is new.
 func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []byte) {
 	g := &b.rumors
 	m, number, ok := parseRumor(piece)
-	if _, again := g.seen[number]; again || !ok {
+	if !ok || g.hasSeen(number) {
 		return
 	}
 	if len(g.seen) >= maxSeen {

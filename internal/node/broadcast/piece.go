@@ -11,12 +11,12 @@ import (
 //
 //	3 │ 0 data    │ stream 8 │ seq │ age │ clock │ limit 8 │ sender │ text
 //	3 │ 1 head    │ stream 8 │ seq                                       the member has all messages up to seq, or has skipped them
-//	3 │ 2 poll    │ stream 8 │ seq                                       a head of the stream's sender, which asks for a head in return
+//	3 │ 2 poll    │ stream 8 │ seq                                       a head that asks for a head in return
 //	3 │ 3 request │ stream 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
 //	3 │ 4 floor   │ stream 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
 //
 // An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
-// is the time since the requester was first contacted, or 0 if that is not told.
+// is the age of the oldest message that the requester may be owed, or 0 if that is not told.
 type piece struct {
 	kind    byte
 	stream  uint64
@@ -94,7 +94,7 @@ func parsePiece(b []byte) (p piece, ok bool) {
 		p.clock, p.limit, p.sender = number(), r.Uint64(), r.Text()
 		p.text = r.B
 	case kindRequest:
-		for seq := p.seq; len(r.B) > 0 && !r.Bad && len(p.more) < maxRequested-1; {
+		for seq := p.seq; len(r.B) > 0 && !r.Bad && len(p.more) < maxRequestedTCP-1; {
 			seq += number()
 			p.more = append(p.more, seq)
 		}

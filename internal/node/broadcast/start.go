@@ -18,9 +18,37 @@ type sendTime struct {
 	clock uint64
 }
 
-// predatesStart reports whether a message was sent before this process could be a member.
-func (b *Broadcaster) predatesStart(sent sendTime) bool {
-	return sent.at < b.contacted || sent.clock != 0 && sent.clock < b.clock.start
+// predatesStart reports whether a message was sent before this process could be a member, or before the time that a backfill covers.
+func (b *Broadcaster) predatesStart(s *stream, sent sendTime) bool {
+	return sent.at < b.owedSince(s) || !s.isBackfill() && sent.clock != 0 && sent.clock < b.clock.start
+}
+
+func (b *Broadcaster) owedSince(s *stream) time.Duration {
+	if s.isBackfill() {
+		return s.since
+	}
+	return b.contacted
+}
+
+// passOver stops waiting for the messages up to one that predates this process. If that is recent, members whose only relay was this
+// node's predecessor may lack it.
+func (b *Broadcaster) passOver(now time.Duration, s *stream, f floor) {
+	b.advance(now, s, f.seq, false)
+	s.floor = f
+	b.extendBackfill(now, s)
+	if now-f.sent.at < retentionTime {
+		b.announce(now, s)
+	}
+}
+
+// lacksPosition reports whether this node has nothing yet of a process that may have sent messages before this one started.
+func (b *Broadcaster) lacksPosition(view member.View, s *stream) bool {
+	m := view.Get(s.sender)
+	if streamID(&m) == s.id {
+		return s.done == 0 && predates(view, s.sender)
+	}
+	_, isYounger := b.replaced[s.id]
+	return s.done == 0 && !isYounger
 }
 
 // Contacted notes that a ping or a frame has arrived. No member can have listed this process before the first one.
@@ -43,11 +71,6 @@ func (c *hybridClock) observe(life member.Life) { c.latest = max(c.latest, start
 // startMillis returns the start of a process by its own wall clock; see member.NewLife.
 func startMillis(life member.Life) uint64 { return min(life.Boot>>8, maxNumber) }
 
-// A newcomer is a process that was listed while messages were retained. A message from the millisecond of its start could seem to be
-// owed to it. The messages that this node already had count as older by joinMargin.
-type newcomer struct {
-	since  time.Duration
-	serial uint64 // of the latest entry at that time
-}
-
+// joinMargin is added to the age of the messages that this node already had when it listed the requester. A message from the
+// millisecond of the requester's start could otherwise seem to be owed to it.
 const joinMargin = time.Millisecond

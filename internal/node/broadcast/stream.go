@@ -29,8 +29,13 @@ type stream struct {
 	asRumors  *sequence     // if not nil, what was delivered before the sender was known to have streams
 	changedAt time.Duration // when done last increased
 	heardAt   time.Duration
-	isActive  bool // it is in repair.active
+	isActive  bool   // it is in heads.active
+	acked     uint64 // a live member has reported this head
 	gap       gap
+
+	backfill *stream       // if not nil, messages up to floor that this node has fetched for others
+	depth    int           // 0, or for a backfill one more than that of its stream
+	since    time.Duration // of a backfill: it needs no message from before
 }
 
 // A floor is the latest message that this node cannot supply, nor any before it.
@@ -112,9 +117,8 @@ func (s *stream) undoFalseSkip(seq uint64, sentAt time.Duration) {
 func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sent sendTime, text []byte) {
 	e := b.newEntry(s, seq, bytes.Clone(text), sent)
 	switch {
-	case b.predatesStart(sent): // and so do its predecessors
-		b.advance(now, s, seq, false)
-		s.floor = floor{seq: seq, sent: sent}
+	case b.predatesStart(s, sent): // and so do its predecessors
+		b.passOver(now, s, floor{seq: seq, sent: sent})
 	case seq == s.done+1:
 		b.deliver(now, e)
 		b.advance(now, s, seq, false)
@@ -132,11 +136,9 @@ func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sent send
 func (b *Broadcaster) advance(now time.Duration, s *stream, seq uint64, owed bool) {
 	if seq > s.done {
 		missing := seq - s.done
-		for _, held := range slices.Sorted(maps.Keys(s.held)) {
-			if held <= seq {
-				b.deliverHeld(now, s.held[held])
-				missing--
-			}
+		for _, held := range s.heldUpTo(seq) {
+			b.deliverHeld(now, s.held[held])
+			missing--
 		}
 		if owed && missing > 0 {
 			b.due = append(b.due, Message{From: s.sender, Skipped: missing})
@@ -151,6 +153,21 @@ func (b *Broadcaster) advance(now time.Duration, s *stream, seq uint64, owed boo
 	}
 }
 
+// heldUpTo returns the numbers of the held messages up to seq, in order. A new process passes over thousands of messages one by one,
+// so a single step does not look at all that are held.
+func (s *stream) heldUpTo(seq uint64) (numbers []uint64) {
+	if seq == s.done+1 && s.held[seq] == nil {
+		return nil
+	}
+	for held := range s.held {
+		if held <= seq {
+			numbers = append(numbers, held)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers
+}
+
 func (b *Broadcaster) deliverHeld(now time.Duration, e *entry) {
 	delete(e.stream.held, e.seq)
 	b.retention.heldBytes -= e.size()
@@ -163,8 +180,12 @@ func (b *Broadcaster) deliver(now time.Duration, e *entry) {
 	if s.asRumors != nil && steps(s.asRumors.last, e.seq) > 0 {
 		s.asRumors = nil
 	}
-	if !s.isOwn && s.asRumors == nil {
+	switch {
+	case s.isOwn || s.isBackfill():
+	case s.asRumors == nil:
 		b.due = append(b.due, Message{From: s.sender, Text: bytes.Clone(e.text)})
+	case !b.rumors.hasSeen(s.asRumors.last&^countMask | e.seq&countMask): // its successors were delivered without it
+		b.due = append(b.due, Message{From: s.sender, Skipped: 1})
 	}
 	e.keptAt, s.done, s.delivered, s.changedAt = now, e.seq, e.seq, now
 	s.log = append(s.log, e)
@@ -194,9 +215,12 @@ func dropFirst(queue []*entry) []*entry {
 	return queue[1:]
 }
 
-// forgetStreams drops the streams of processes that have ended.
+// forgetStreams drops expired backfills, and the streams of processes that have ended.
 func (b *Broadcaster) forgetStreams(now time.Duration, view member.View) {
 	maps.DeleteFunc(b.streams, func(id uint64, s *stream) bool {
+		if fill := s.backfill; fill != nil && !fill.gap.isOpen && now-fill.changedAt >= retentionTime {
+			s.backfill = nil
+		}
 		if now-max(s.heardAt, s.changedAt) < streamTTL || s == b.sender.stream {
 			return false
 		}

@@ -23,17 +23,13 @@ type sender struct {
 	queue   []*entry      // not sent yet
 	freeAt  time.Duration // when the messages of all senders so far have used up their time at maxRate
 	shareAt time.Duration // when this node may send regardless, by its equal share of the rate
-
-	acked    uint64 // some other member has all messages up to this one
-	returned []returnedMember
-	pollAt   time.Duration
 }
 
 // enqueue adds a message to this node's stream, and returns its number.
 func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) (seq uint64) {
 	o := &b.sender
 	if id := streamID(self); o.stream == nil || o.stream.id != id { // the node has begun another life
-		o.stream, o.last, o.acked = &stream{id: id, sender: self.Name, isOwn: true}, 0, 0
+		o.stream, o.last = &stream{id: id, sender: self.Name, isOwn: true}, 0
 		b.streams[id] = o.stream
 	}
 	o.last++
@@ -58,7 +54,7 @@ func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.D
 		e := o.queue[0]
 		o.queue = dropFirst(o.queue)
 		b.deliver(now, e)
-		o.shareAt = now + o.charge(now, e.size())*time.Duration(len(b.repair.active))
+		o.shareAt = now + o.charge(now, e.size())*time.Duration(len(b.heads.active))
 		b.forward(view, e.piece(now), view.Self().Place)
 	}
 	return member.Never
@@ -71,15 +67,21 @@ func (e *entry) piece(now time.Duration) piece {
 
 // receiveData handles a message from the tree, or one that was requested.
 func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *stream, from string, p *piece) {
-	s.undoFalseSkip(p.seq, now-p.age)
+	sent := p.sendTime(now)
+	if !b.predatesStart(s, sent) {
+		s.undoFalseSkip(p.seq, sent.at)
+	}
+	s = s.partFor(p.seq)
 	if s.has(p.seq) {
 		return
 	}
-	b.forward(view, *p, p.limit)
-	b.sender.charge(now, len(p.text)+entryOverhead)
-	b.accept(now, s, p.seq, p.sendTime(now), p.text)
+	if !s.isBackfill() {
+		b.forward(view, *p, p.limit)
+		b.sender.charge(now, len(p.text)+entryOverhead)
+	}
+	b.accept(now, s, p.seq, sent, p.text)
 	b.noteHead(now, s, from, p.seq)
-	if p.seq == s.gap.batchEnd {
+	if end := s.gap.batchEnd; end != 0 && (p.seq == end || s.done >= end) {
 		s.gap.requestAt = now
 	}
 }

@@ -1,0 +1,99 @@
+package broadcast
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A handover lets a node leave without taking messages with it. It polls members until one that has not left has all of its own
+// messages, and all that it has recently received, since their senders may have relied on it in the same way. Only heads that arrive after
+// the leave count, so responsibility always passes to a member that leaves later, and ends with one that stays.
+type handover struct {
+	hasBegun bool
+	received []received // that no such member has confirmed yet
+	rounds   int
+	pollAt   time.Duration
+}
+
+// received is how far this node had a stream of another process when it left.
+type received struct {
+	stream *stream
+	seq    uint64
+}
+
+const (
+	maxPolled = 64 // members in one round. Their number doubles from fanOut, because most of them may have left too
+	udpRounds = 4  // after so many, one member in each round is also polled over TCP
+)
+
+// IsFlushed reports whether no message depends on this node any more.
+func (b *Broadcaster) IsFlushed() bool {
+	return len(b.rumors.own) == 0 && b.sender.isAcked() && len(b.handover.received) == 0
+}
+
+func (o *sender) isAcked() bool { return o.stream == nil || o.stream.acked >= o.last }
+
+func (h *handover) begin(active []*stream) {
+	h.hasBegun = true
+	for _, s := range active {
+		s.acked = 0
+		if !s.isOwn {
+			h.received = append(h.received, received{s, s.done})
+		}
+	}
+}
+
+// handOver polls members if this node has left. It returns when to call it again.
+func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.Duration) {
+	h, o := &b.handover, &b.sender
+	if view.Self().State != member.Left {
+		return member.Never
+	}
+	if !h.hasBegun {
+		h.begin(b.heads.active)
+	}
+	h.received = slices.DeleteFunc(h.received, func(r received) bool { return r.stream.acked >= r.seq })
+	pollsOwn := !o.isAcked() && len(o.queue) == 0
+	if !pollsOwn && len(h.received) == 0 {
+		return member.Never
+	}
+	if now < h.pollAt {
+		return h.pollAt
+	}
+	if pollsOwn {
+		polled := b.poll(now, view, b.cfg.HasStreams, [][]byte{o.stream.headPiece(kindPoll)})
+		if !polled {
+			o.stream.acked = o.last
+		}
+	}
+	var polls [][]byte
+	for _, r := range h.received {
+		polls = append(polls, (&piece{kind: kindPoll, stream: r.stream.id, seq: r.seq}).encode())
+	}
+	if len(polls) > 0 {
+		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // older versions take the poller for the stream's sender
+		if !polled {
+			h.received = nil
+		}
+	}
+	h.rounds, h.pollAt = h.rounds+1, now+b.repairDelay()/2
+	return h.pollAt
+}
+
+// poll sends polls to the random members of one round. It returns false if no live member is eligible.
+func (b *Broadcaster) poll(now time.Duration, view member.View, isEligible func(name string) bool, polls [][]byte) (polled bool) {
+	rounds := b.handover.rounds
+	count := min(fanOut<<min(rounds, udpRounds), maxPolled)
+	peers := view.Pick(b.rng, count, func(m member.Member) bool { return m.State == member.Alive && isEligible(m.Name) })
+	for i, m := range peers {
+		for _, p := range polls {
+			b.post(m, p)
+			if i == 0 && rounds >= udpRounds && b.mayCall(now, m) {
+				b.postTCP(now, m, p)
+			}
+		}
+	}
+	return len(peers) > 0
+}

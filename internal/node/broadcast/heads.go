@@ -1,0 +1,130 @@
+package broadcast
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A receiver learns that it lacks a message from a later one, or from a head: the number up to which another member has the stream.
+// Heads are gossiped in rounds for a second after a stream has changed, and then piggybacked on probes, over UDP or TCP, for
+// retentionTime. After that, broadcasts cause no traffic, with two exceptions: the sender has no sign that any member knows of its last
+// message, or a member has just been listed.
+type heads struct {
+	active     []*stream // whose heads are sent
+	turn       int       // the index in active of the next head to send
+	freshUntil time.Duration
+	recent     map[string]recentMember
+}
+
+// A recentMember has joined, or is back after it was declared failed. Its probes carry the heads of idle streams too. So a new process
+// finds its place in each stream, and one that was away for longer than messages are retained can count what it has missed.
+type recentMember struct {
+	until  time.Duration
+	serial uint64 // of the latest entry when a new process was listed: see joinMargin
+}
+
+const (
+	freshRounds = 5  // gossip intervals for which the head of a changed stream is sent in rounds
+	maxHeads    = 32 // in one packet
+	maxHeadSize = 17 // bytes
+)
+
+func (b *Broadcaster) freshTime() time.Duration { return freshRounds * b.cfg.Protocol.GossipInterval }
+
+func (s *stream) headPiece(kind byte) []byte {
+	return (&piece{kind: kind, stream: s.id, seq: s.done}).encode()
+}
+
+// announce begins to gossip the head of a stream that has changed.
+func (b *Broadcaster) announce(now time.Duration, s *stream) {
+	if s.isBackfill() {
+		return
+	}
+	b.heads.freshUntil = now + b.freshTime()
+	if !s.isActive {
+		s.isActive, b.heads.active = true, append(b.heads.active, s)
+	}
+}
+
+// addHeads adds heads to a packet of the core.
+func (b *Broadcaster) addHeads(now time.Duration, view member.View, p *swim.Packet) {
+	limit := min(maxHeads, p.Room/(maxHeadSize+entries.PieceOverhead))
+	for _, head := range b.takeHeads(now, view, p.To.Name, p.Probe.Kind != 0, limit) {
+		entries.AddPiece(p, head)
+	}
+}
+
+// takeHeads returns up to limit heads for a probe of a member, or for a round of gossip. The active streams take turns. A node that has
+// left sends none, because the receiver would take them as a sign that its messages are safe: see handover.
+func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, isProbe bool, limit int) (pieces [][]byte) {
+	h := &b.heads
+	h.active = slices.DeleteFunc(h.active, func(s *stream) bool {
+		s.isActive = now-s.changedAt < retentionTime || s == b.sender.stream && s.acked < s.done
+		return !s.isActive
+	})
+	isRecent := isProbe && now < h.recent[to].until
+	if len(h.active) == 0 && !isRecent || limit <= 0 || !b.cfg.HasStreams(to) || view.Self().State == member.Left {
+		return nil
+	}
+	if isRecent {
+		pieces = b.idleHeads(view, max(limit-len(h.active), (limit+1)/2))
+	}
+	for seen := 0; seen < len(h.active) && len(pieces) < limit; seen++ {
+		switch s := h.active[h.turn%len(h.active)]; {
+		case isProbe && now-s.changedAt >= retentionTime: // this node's own stream, after an outage
+			pieces = append(pieces, s.headPiece(kindPoll))
+		case isProbe || now-s.changedAt < b.freshTime():
+			pieces = append(pieces, s.headPiece(kindHead))
+		}
+		h.turn = (h.turn + 1) % len(h.active)
+	}
+	return pieces
+}
+
+// idleHeads returns up to limit heads of streams that are not active: this node's own, and those of random live members.
+func (b *Broadcaster) idleHeads(view member.View, limit int) (pieces [][]byte) {
+	isIdle := func(s *stream) bool { return s != nil && s.done > 0 && !s.isActive }
+	if own := b.sender.stream; isIdle(own) {
+		pieces = append(pieces, own.headPiece(kindHead))
+	}
+	for _, m := range view.Pick(b.rng, limit-len(pieces), func(m member.Member) bool { return isIdle(b.streams[streamID(&m)]) }) {
+		pieces = append(pieces, b.streams[streamID(&m)].headPiece(kindHead))
+	}
+	return pieces
+}
+
+// receiveHead handles a head or a poll of the member r.to.
+func (b *Broadcaster) receiveHead(now time.Duration, view member.View, s *stream, p *piece, r *response) {
+	if p.kind == kindHead && r.to.State.Live() {
+		s.acked = max(s.acked, min(p.seq, s.done))
+	}
+	if p.kind == kindPoll && view.Self().State != member.Left {
+		r.pieces = append(r.pieces, s.headPiece(kindHead))
+	}
+	if !s.isOwn && p.seq > s.done {
+		b.noteHead(now, s, r.to.Name, p.seq)
+		s.gap.lacksUDP = r.overTCP
+	}
+}
+
+// noteListed makes a member recent, for long enough that it and this node probe each other twice.
+func (b *Broadcaster) noteListed(now time.Duration, view member.View, name string, isNew bool) {
+	if b.serial == 0 {
+		return
+	}
+	m := b.heads.recent[name]
+	m.until = now + max(retentionTime, 2*time.Duration(view.Live())*b.cfg.Protocol.ProbeInterval)
+	if isNew {
+		m.serial = b.serial
+	}
+	b.heads.recent[name] = m
+}
+
+func (h *heads) expire(now time.Duration) {
+	maps.DeleteFunc(h.recent, func(_ string, m recentMember) bool { return now >= m.until })
+}
