@@ -61,12 +61,15 @@ func (n *Node) SetVoters(names ...string) {
 // ChangeVoters changes the voter list of the whole cluster. It adds and removes one voter at a time, so that two sides of a partition
 // never both have quorum, and no node loses quorum meanwhile. It returns nil when all live members have the new list.
 //
+// It waits only for the live voters of the old and new lists. If a non-voter does not answer, the voters change all the same, and after
+// ten more seconds the error names that member. It has no quorum until another call has brought it up to date.
+//
 // Change Config.Voters as well before a member restarts, since it starts with that list. If a member has come back with a stale list,
 // call ChangeVoters again with the same names.
 //
 // The error is [ErrVoters] if the change did not complete, and says why. That is harmless: another call continues from there. Nothing is
-// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or while members run a version
-// that cannot follow; the error names them.
+// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or if members answer with a
+// version that cannot follow; the error names them.
 func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	var change *node.Change
 	n.engine.Do(func(now time.Duration, node *node.Node) { change = node.ChangeVoters(now, names) })
@@ -76,6 +79,9 @@ func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 			node.StopChange(change)
 		}
 	})
+	if err != nil && change.Unanswered != nil {
+		return fmt.Errorf("nekton: %w: %w: %w", ErrVoters, cmp.Or(n.closed(), withEnd(ctx, err)), change.Unanswered)
+	}
 	if err != nil {
 		return fmt.Errorf("nekton: %w: %w", ErrVoters, cmp.Or(n.closed(), withEnd(ctx, err)))
 	}

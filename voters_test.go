@@ -109,24 +109,28 @@ func TestLogsOfBothSidesNameOtherVoters(t *testing.T) {
 	})
 }
 
-// A member that comes back with old voters does not count, and is not in the majority, until one more call gives it the new ones.
+// A member that comes back with old voters does not count, and is not in the majority, until one more call gives it the new ones. Its list
+// is as long as theirs, and has exactly half of its voters, which is no quorum.
 func TestAMemberWithOldVotersIsLeftOutUntilTheNextCall(t *testing.T) {
-	old := func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2", "n5"} }
-	virtual(t, 5, old, func(c *cluster) {
+	old := func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n4", "n5"} }
+	virtual(t, 4, func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2"} }, func(c *cluster) {
 		change := func() {
-			if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1", "n2", "n3", "n4"); err != nil {
+			if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1", "n2", "n3"); err != nil {
 				c.Error(err)
 			}
 		}
 		change()
-		late := c.start(old) // which is n5
-		c.until(time.Second, "it is there", func() bool { return c.all(6) })
-		time.Sleep(time.Second)
-		if late.InMajority() || !c.nodes[0].InMajority() {
-			c.Errorf("in the majority: the late one %v, the others %v", late.InMajority(), c.nodes[0].InMajority())
+		c.start(old)
+		c.start(old)
+		c.until(time.Second, "they are there", func() bool { return c.all(6) })
+		time.Sleep(20 * time.Second)
+		if got, list := c.withQuorum(), c.nodes[0].VoterList(); got != "n0 n1 n2 n3" || list.StableFor < 20*time.Second {
+			c.Errorf("quorum on %q, and n0 has %+v", got, list)
 		}
 		change()
-		c.until(time.Second, "all have the same voters", func() bool { return c.have("n0", "n1", "n2", "n3", "n4") && late.InMajority() })
+		c.until(time.Second, "all have the same voters and quorum", func() bool {
+			return c.have("n0", "n1", "n2", "n3") && c.withQuorum() == "n0 n1 n2 n3 n4 n5"
+		})
 	})
 }
 

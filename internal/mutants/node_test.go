@@ -91,6 +91,12 @@ var nodeMutants = []mutant{
 		"internal/node/voters/loser.go", "v.losersStopAt = now + noticeTime + settleTime", "v.losersStopAt = now"},
 	{"a longer list goes on beside an older release", "internal/node/voters.TestWhichSideOfAConflictStops",
 		"internal/node/voters/conflict.go", "Live() && !detects(name)", "Live() && !detects(name) && false"},
+	{"an interrupted voter change is not stopped", ".TestAnInterruptedChangeOfVotersCanBeRetriedAtOnce", "voters.go",
+		"			node.StopChange(change)\n", ""},
+	{"half of a stale list is a rival quorum", ".TestAMemberWithOldVotersIsLeftOutUntilTheNextCall", "internal/node/voters/conflict.go",
+		"2*(having+neutral) > len(list)", "2*(having+neutral) >= len(list)"},
+	{"a voter change goes on without a live voter", ".TestAChangeOfVotersWaitsForEveryLiveVoterAndNamesIt", "internal/node/voters/late.go",
+		"return isVoter[name] }", "return false }"},
 	{"a non-member changes the voters", "internal/node.TestOnlyAListedLiveMemberChangesVoters", "internal/node/exchange.go",
 		"	if sender.State.Live() {", "	if true {"},
 }

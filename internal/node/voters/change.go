@@ -20,10 +20,12 @@ import (
 //   - If none has a quorum, because a change was interrupted, or several have, because they were set by hand, any list may follow,
 //     provided that all voters of all lists have promised.
 //
-// A change may be interrupted at any time. The next one continues from there.
+// A change may be interrupted at any time. The next one continues from there. It does not wait for non-voters: see late.go.
 type Change struct {
 	Done bool
 	Err  error // why it has ended early
+	// Unanswered names the members that the change was waiting for when [Voting.StopChange] ended it, or is nil.
+	Unanswered error
 
 	ballot
 	round       uint32
@@ -32,6 +34,7 @@ type Change struct {
 	unsupported []string            // members whose version cannot follow
 	decliner    string              // a member that follows another change
 	highest     uint32              // the highest term of such changes
+	late        []string            // non-voters that the steps go on without
 }
 
 // Why a change of the voters ends early.
@@ -149,7 +152,7 @@ func (v *Voting) nextBallot(now time.Duration, view member.View) {
 // StopChange abandons a change that this node coordinates.
 func (v *Voting) StopChange(c *Change) {
 	if v.change == c {
-		v.change = nil
+		v.change, c.Unanswered = nil, v.describeWait(c)
 		v.rounds = slices.DeleteFunc(v.rounds, func(r *round) bool { return r.change == c })
 	}
 }
@@ -162,7 +165,7 @@ func (v *Voting) propose(now time.Duration, view member.View, kind byte, names [
 	clear(c.lists)
 	reply := v.consider(now, view, &p)
 	c.noteAnswer(v.self, &reply, true)
-	v.rounds = append(v.rounds, &round{state: p.entry(), pending: v.others(view), change: c})
+	v.rounds = append(v.rounds, &round{state: p.entry(), pending: v.toCall(view), change: c, reviewAt: now + stepPatience})
 }
 
 // noteAnswer takes the ack of a member. answered is false if it has no proposal.
@@ -177,14 +180,17 @@ func (c *Change) noteAnswer(from string, p *proposal, answered bool) {
 	}
 }
 
-// continueChange takes the next step when all members have answered.
-func (v *Voting) continueChange(now time.Duration, view member.View) {
+// continueChange takes the next step when all members have answered, except for late ones.
+func (v *Voting) continueChange(now time.Duration, view member.View, ended *round) {
 	c, alive := v.change, append(v.others(view), v.self)
 	for name := range c.lists {
 		if !slices.Contains(alive, name) {
 			delete(c.lists, name)
 		}
 	}
+	missing := slices.DeleteFunc(alive, func(name string) bool { _, answered := c.lists[name]; return answered })
+	c.late = slices.DeleteFunc(c.late, c.voterFilter())
+	c.late = slices.DeleteFunc(c.late, func(name string) bool { return !slices.Contains(missing, name) })
 	var next []string
 	slices.Sort(c.unsupported)
 	switch {
@@ -195,11 +201,18 @@ func (v *Voting) continueChange(now time.Duration, view member.View) {
 		return
 	case c.decliner != "":
 		c.Err = fmt.Errorf("%w: %s is taking part in it", ErrTwoChanges, c.decliner)
-	case len(c.lists) < len(alive): // a member has just joined
+	case len(c.late) < len(missing): // a member has just joined, or a late one has turned out to be a voter
 		v.propose(now, view, kindPromise, nil)
 		return
 	default:
 		next, c.Err = nextVoters(c.lists, c.goal)
+	}
+	if c.Err == nil && next == nil && len(c.late) > 0 {
+		if !ended.catchesUp() {
+			v.catchUp(now)
+			return
+		}
+		c.Err = leftBehind(c.late)
 	}
 	if c.Err != nil || next == nil {
 		c.Done = true

@@ -8,15 +8,12 @@ import (
 // nextVoters returns the list that all members are to take next; nil if each has the goal. lists has those of the live members.
 func nextVoters(lists map[string][]string, goal []string) (next []string, err error) {
 	alive := func(name string) bool { _, is := lists[name]; return is }
-	var having [][]string // lists with a quorum
+	having := listsWithQuorum(lists)
 	done, allAlive, anyList := true, true, false
 	for _, list := range lists {
 		done = done && slices.Equal(list, goal)
 		allAlive = allAlive && !slices.ContainsFunc(list, func(voter string) bool { return !alive(voter) })
 		anyList = anyList || len(list) > 0
-		if !slices.ContainsFunc(having, func(l []string) bool { return slices.Equal(l, list) }) && isHeldByQuorum(lists, list) {
-			having = append(having, list)
-		}
 	}
 	switch {
 	case done:
@@ -31,6 +28,16 @@ func nextVoters(lists map[string][]string, goal []string) (next []string, err er
 		return goal, nil
 	}
 	return nil, fmt.Errorf("%w, or their voter lists differ", ErrNoMajority)
+}
+
+// listsWithQuorum returns those of the members' lists that have a quorum, each once.
+func listsWithQuorum(lists map[string][]string) (having [][]string) {
+	for _, list := range lists {
+		if !slices.ContainsFunc(having, func(l []string) bool { return slices.Equal(l, list) }) && isHeldByQuorum(lists, list) {
+			having = append(having, list)
+		}
+	}
+	return having
 }
 
 // isHeldByQuorum reports whether more than half of the voters of a list have it, or have none.

@@ -15,6 +15,9 @@ type round struct {
 	fetches   bool    // it asks for lists: see askForLists
 	change    *Change // that it belongs to, or nil
 
+	reviewAt time.Duration // when to call dropLate; zero: never
+	giveUpAt time.Duration // from then on, failed calls are not repeated; zero: never
+
 	pending []string // members that are still to be called
 	failed  []string // members that are called again at retryAt
 	retryAt time.Duration
@@ -57,7 +60,14 @@ func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, ne
 	}
 	for i := 0; i < len(v.rounds); i++ {
 		r := v.rounds[i]
+		if r.reviewAt != 0 && now >= r.reviewAt {
+			r.reviewAt = now + stepPatience
+			v.dropLate(r)
+		}
 		calls = v.appendCalls(calls, now, view, r)
+		if r.reviewAt != 0 && r.open+len(r.failed) > 0 {
+			next = min(next, r.reviewAt)
+		}
 		switch {
 		case r.open > 0:
 			next = min(next, now+callTimeout)
@@ -67,7 +77,7 @@ func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, ne
 			v.rounds = slices.Delete(v.rounds, i, i+1)
 			i--
 			if r.change != nil {
-				v.continueChange(now, view) // it may begin and end other rounds
+				v.continueChange(now, view, r) // it may begin and end other rounds
 				i = -1
 			}
 		}
@@ -101,7 +111,11 @@ func (v *Voting) takeCall(seq uint32) (c call, ok bool) {
 	return c, ok
 }
 
-func (c call) retry(now time.Duration) { c.failed, c.retryAt = append(c.failed, c.to), now+retryDelay }
+func (c call) retry(now time.Duration) {
+	if c.giveUpAt == 0 || now < c.giveUpAt {
+		c.failed, c.retryAt = append(c.failed, c.to), now+retryDelay
+	}
+}
 
 // CallFailed notes that a ping was not answered. It ignores pings that were no Call.
 func (v *Voting) CallFailed(now time.Duration, seq uint32) {
@@ -124,7 +138,13 @@ func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, stat
 		v.storeList(p.names)
 	case !answered && c.state != nil && v.peerOf(&m).supports: // it does not list us yet
 		c.retry(now)
-	case c.change != nil && c.change == v.change:
+	case c.change == nil || c.change != v.change:
+	case answered && c.catchesUp() && p.kind == kindPromise && !slices.Equal(p.names, c.change.goal): // it had to promise first
+		c.state, c.pending = c.change.lastProposal(), slices.Insert(c.pending, 0, c.to)
+	default:
+		if c.reviewAt != 0 {
+			c.reviewAt = now + stepPatience
+		}
 		c.change.noteAnswer(c.to, &p, answered)
 	}
 }

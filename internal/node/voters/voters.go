@@ -12,7 +12,7 @@
 //
 //	voters.go    this node's list, and those that members announce
 //	conflict.go  two unrelated lists that both have a quorum; loser.go has the side that goes on
-//	change.go    reconfiguration, with its promises; plan.go chooses its steps
+//	change.go    reconfiguration, with its promises; plan.go chooses its steps, late.go goes on without silent non-voters
 //	round.go     a request to many members over TCP
 package voters
 
