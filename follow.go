@@ -76,7 +76,7 @@ func (n *Node) show(us *node.Node, name string) {
 		Why:    inspect.Why(us, &m),
 		values: us.Values.Map(types.NodeId(name)),
 	}
-	n.hints.update(shown)
+	n.hints.update(shown, us.IsOutranked(name))
 	n.cluster.set(shown)
 	n.logMember(listed, shown)
 }

@@ -22,6 +22,7 @@ import (
 // A holder gossips that it has acquired a lease, and that the lease has ended. The hint is the announcement with the highest fencing
 // token among the members that are [Alive]. So it lags behind a change by the gossip delay, and behind a crash, pause or partition until
 // the holder is [Suspect] or has a successor. There are no hints while any member runs a version without this feature.
+// Announcements of members whose voter list loses a conflict are ignored: see [VoterList.Conflict].
 type LeaseHint struct {
 	Lease  string // the lease's name
 	Holder string // the member's name; empty if no holder is known
@@ -125,9 +126,9 @@ func (x *hintIndex) lookUp(name string) (best LeaseHint, changed <-chan struct{}
 	return best, changed
 }
 
-// update records a member's current state and metadata.
-func (x *hintIndex) update(m Member) {
-	isHolder := m.State == Alive && hasHints(m.values)
+// update records a member's current state and metadata. isOutranked says that its voter list has lost a conflict with this node's.
+func (x *hintIndex) update(m Member, isOutranked bool) {
+	isHolder := m.State == Alive && hasHints(m.values) && !isOutranked
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	i, wasHolder := slices.BinarySearchFunc(x.holders, m.Name, func(h Member, name string) int { return cmp.Compare(h.Name, name) })

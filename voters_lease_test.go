@@ -239,6 +239,27 @@ func TestNoLeaseIsGrantedUntilThoseOfTheLoserMustHaveEnded(t *testing.T) {
 	})
 }
 
+func TestHintsOfTheLosingSideAreIgnored(t *testing.T) {
+	campaigning(t, lease.MaxTerm, func(c *campaign) {
+		c.meetAHoldingStray()
+		for ; c.holder() == "stray"; time.Sleep(time.Millisecond) {
+			for _, name := range []string{"a", "b", "c"} {
+				if hint, ok := c.nodes[name].LeaseHint("job"); ok {
+					c.Fatalf("%s has the hint %+v", name, hint)
+				}
+			}
+		}
+		if err := c.nodes["a"].ChangeVoters(c.Context(), "a", "b", "c"); err != nil {
+			c.Fatal(err)
+		}
+		c.await(2*lease.MaxTerm, "stray")
+		time.Sleep(2 * time.Second)
+		if hint, _ := c.nodes["b"].LeaseHint("job"); hint.Holder != "stray" {
+			c.Errorf("when all have one list, b has the hint %+v", hint)
+		}
+	})
+}
+
 // The stray node cannot fetch the other list.
 func TestALoserThatCannotOpenConnectionsStops(t *testing.T) {
 	campaigning(t, 5*time.Second, func(c *campaign) {
