@@ -71,7 +71,9 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 	if err := l.refuse(now, voters, key, r); err != nil {
 		return reply{}, err
 	}
-	l.grants[key] = grant{r.To, node, now.steady + r.Term, r.Number != 0 || l.current(now, key).hasToken}
+	if r.Term != pollTerm { // a coarse clock would keep even that grant alive
+		l.grants[key] = grant{r.To, node, now.steady + r.Term, r.Number != 0 || l.current(now, key).hasToken}
+	}
 	l.token = max(l.token, r.Number)
 	return reply{max(l.token, now.wall.Milliseconds())}, nil
 }

@@ -39,6 +39,7 @@ func TestLender(t *testing.T) {
 		{10 * s, "x", 5 * s, -1, abc, abc, 0, "out of range"},
 		{10 * s, "x", 5 * s, math.MaxInt64, abc, abc, 0, "out of range"},
 		{10 * s, "x", 5 * s, 0, abcd, abc, 0, "its voters are"},
+		{10 * s, "w", pollTerm, 0, abc, abc, 0, ""}, // a poll reserves nothing
 		{10 * s, "x", 5 * s, 0, abc, abc, 0, ""},
 		{11 * s, "y", 5 * s, 0, abc, abc, 0, "lent to node of x"},
 		{14 * s, "x", 5 * s, 1, abc, abc, 0, ""}, // renewed
@@ -199,6 +200,8 @@ func FuzzRequests(f *testing.F) {
 				t.Fatalf("granted %+v while %q holds the lease", r, h.id)
 			case got.Number < max(highest, r.Number) || got.Number == math.MaxInt64:
 				t.Fatalf("reported token %d after %d, for %+v", got.Number, highest, r)
+			case r.Term == pollTerm:
+				highest = got.Number
 			default:
 				holders[key], highest = holder{r.To, now.steady + r.Term}, got.Number
 			}
