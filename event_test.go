@@ -67,14 +67,23 @@ func TestASlowLoopHoldsUpNobody(t *testing.T) {
 					_ = c.nodes[1].Set("count", i)
 					time.Sleep(100 * time.Millisecond)
 				}
-				c.nodes[1].Kill()
-				time.Sleep(20 * time.Second)
+				if count := read[int](c.nodes[0], c.nodes[1], "count"); count != 99 {
+					c.Errorf("while its loop is stalled, the node reads %d", count)
+				}
 			}
+			count, _ := nekton.Get[int](e.Member, "count")
 			if last += fmt.Sprint(e.Kind, " "); e.Kind == nekton.Gone {
 				break
 			}
+			if e.Kind == nekton.Updated {
+				last += fmt.Sprint(count, " ")
+				_ = c.nodes[1].Set("count", 100)
+				time.Sleep(time.Second)
+				c.nodes[1].Kill()
+				time.Sleep(20 * time.Second)
+			}
 		}
-		if last != "joined gone " {
+		if last != "joined updated 99 gone " {
 			c.Errorf("got %s", last)
 		}
 	})

@@ -111,8 +111,9 @@ func TestAllCloseAtOnce(t *testing.T) {
 func TestACloseThatNobodyHearsSaysSo(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		c.Split([]string{"n0"})
-		if err := c.nodes[0].Close(); err == nil {
-			c.Error("somebody has heard it")
+		began := time.Now()
+		if err := c.nodes[0].Close(); err == nil || time.Since(began) > time.Second {
+			c.Errorf("after %v, the error is %v", time.Since(began), err)
 		}
 	})
 }

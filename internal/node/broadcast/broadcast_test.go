@@ -244,7 +244,7 @@ func TestSendersShareTheCapacity(t *testing.T) {
 		total := 0
 		for _, n := range c.nodes[:senders] {
 			total += len(light.got[n.self])
-			if share := len(light.got[n.self]) * 1100 * senders; share < maxRate/2 {
+			if share := len(light.got[n.self]) * 1100 * senders; share < maxRate*97/100 {
 				t.Errorf("%s, one of %d senders, has sent %d messages", n.self, senders, len(light.got[n.self]))
 			}
 		}
