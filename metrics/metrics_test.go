@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -97,6 +98,22 @@ func TestLeaseSeriesAreBoundedAndTakeAnyName(t *testing.T) {
 		t.Errorf("%d series, want %d", got, maxLeaseSeries)
 	}
 	expectLines(t, all, `nekton_leases{node="a"} 1003`, `nekton_lease_holder{holder="c",lease="lock-0",node="a"} 1`)
+}
+
+func TestUnprintableLeaseNamesAreEscaped(t *testing.T) {
+	var s nekton.Stats
+	for _, name := range []string{"\x1b[2J", `"\x1b[2J"`, "\a", "a\rb", "a\nb", "\x00", "\x7f", "\u009b", "\u202e", "Zürich 1/東京"} {
+		s.Leases = append(s.Leases, nekton.LeaseHint{Lease: name, Holder: "b"})
+	}
+	all := text(t, s)
+	if at := strings.IndexFunc(all, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }); at >= 0 {
+		t.Errorf("the scrape has %.20q", all[at:])
+	}
+	if got := strings.Count(all, "nekton_lease_holder{"); got != len(s.Leases) {
+		t.Errorf("%d series for %d leases", got, len(s.Leases))
+	}
+	expectLines(t, all, `nekton_lease_holder{holder="b",lease="\"\\x1b[2J\"",node="a"} 1`,
+		`nekton_lease_holder{holder="b",lease="Zürich 1/東京",node="a"} 1`)
 }
 
 // Dashboards depend on the names of metrics, so a name must not disappear.

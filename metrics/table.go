@@ -91,9 +91,11 @@ func leaseHolders(s *nekton.Stats) value {
 	return holders
 }
 
-// labelValue quotes a name that is not UTF-8, which Prometheus rejects. It also quotes one that looks quoted, so that no two collide.
+// labelValue quotes a name that is not UTF-8, which Prometheus rejects, or has unprintable characters, which the text format would pass
+// on to a terminal. It also quotes one that looks quoted, so that no two collide.
 func labelValue(name string) string {
-	if !utf8.ValidString(name) || strings.HasPrefix(name, `"`) {
+	unprintable := strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) })
+	if unprintable || !utf8.ValidString(name) || strings.HasPrefix(name, `"`) {
 		return strconv.Quote(name)
 	}
 	return name
