@@ -19,12 +19,14 @@ type Queue struct {
 
 // A line waits for its log, or stands for lines that were lost.
 type line struct {
+	ctx    context.Context // for its values only: it has no deadline and is never canceled
 	to     slog.Handler
 	record slog.Record
 	lost   int
 }
 
-// Before returns a Logger that passes lines on to another one by way of the queue.
+// Before returns a Logger that passes lines on to another one by way of the queue. The values in a line are read when it is
+// written, so they must not change after the call: see [Snapshots].
 func (q *Queue) Before(to *slog.Logger) *slog.Logger { return slog.New(handler{q, to.Handler()}) }
 
 // A handler puts lines into a queue.
@@ -38,8 +40,8 @@ func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
 	return level >= slog.LevelInfo || h.to.Enabled(ctx, level)
 }
 
-func (h handler) Handle(_ context.Context, r slog.Record) error {
-	h.queue.add(line{to: h.to, record: r})
+func (h handler) Handle(ctx context.Context, r slog.Record) error {
+	h.queue.add(line{ctx: context.WithoutCancel(ctx), to: h.to, record: r.Clone()})
 	return nil
 }
 
@@ -53,7 +55,7 @@ func (q *Queue) add(l line) {
 	defer q.mu.Unlock()
 	if n := len(q.waiting); n >= maxWaiting {
 		if q.waiting[n-1].lost == 0 {
-			q.waiting = append(q.waiting, line{to: l.to})
+			q.waiting = append(q.waiting, line{ctx: context.Background(), to: l.to})
 		}
 		q.waiting[len(q.waiting)-1].lost++
 		return
@@ -68,13 +70,12 @@ func (q *Queue) add(l line) {
 // write writes lines until none waits.
 func (q *Queue) write() {
 	for l, ok := q.next(); ok; l, ok = q.next() {
-		ctx := context.Background()
 		if l.lost > 0 {
 			l.record = slog.NewRecord(time.Now(), slog.LevelWarn, "nekton: dropped log records while the logger was blocked", 0)
 			l.record.Add("lines", l.lost)
 		}
-		if l.to.Enabled(ctx, l.record.Level) {
-			_ = l.to.Handle(ctx, l.record) // an error of the log cannot be logged
+		if l.to.Enabled(l.ctx, l.record.Level) {
+			_ = l.to.Handle(l.ctx, l.record) // an error of the log cannot be logged
 		}
 	}
 }
