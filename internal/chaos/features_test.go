@@ -17,6 +17,7 @@ const (
 	values         feature = "values"
 	broadcasts     feature = "broadcasts"
 	steadyStreams  feature = "steady-streams"
+	newcomers      feature = "restarts-during-streams"
 	bursts         feature = "broadcast-bursts"
 	requests       feature = "requests"
 	polling        feature = "polling"
@@ -56,8 +57,8 @@ const (
 
 func workloads() featureList {
 	return featureList{
-		staggeredStart, seedless, values, broadcasts, steadyStreams, bursts, requests, polling, holds, campaigns, voterChanges, keyRotation,
-		healthChecks, doctor, stalls, shortDeadlines, latency,
+		staggeredStart, seedless, values, broadcasts, steadyStreams, newcomers, bursts, requests, polling, holds, campaigns,
+		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines,
 	}
 }
 
@@ -87,7 +88,7 @@ func (l featureList) String() string {
 }
 
 func (l *featureList) Set(text string) error {
-	all := slices.Concat(workloads(), hostFaults(), networkFaults())
+	all := append(slices.Concat(workloads(), hostFaults(), networkFaults()), latency)
 	for name := range strings.SplitSeq(text, ",") {
 		if !slices.Contains(all, feature(name)) {
 			return fmt.Errorf("%q is none of %v", name, all)

@@ -48,6 +48,7 @@ func plan(w *world) []step {
 	p.drawFor("shares")
 	workShare, hostShare, networkShare := pick(p, 0.4, 0.6, 0.8), pick(p, 0.1, 0.3, 0.5), pick(p, 0.03, 0.1, 0.2, 0.5)
 	p.enable(workloads(), workShare)
+	p.enable(featureList{latency}, 0.85)
 	p.enable(hostFaults(), hostShare)
 	p.enable(networkFaults(), networkShare)
 	p.drawCluster()
@@ -91,7 +92,7 @@ func (p *planner) drawCluster() {
 	slices.Sort(p.hotMoments)
 	p.firstVoters = p.voterList()
 	p.ttl = pick(p, time.Second, 3*time.Second, 5*time.Second, lease.MaxTerm)
-	roundTrip := pick(p, 400*time.Microsecond, 4*time.Millisecond, 20*time.Millisecond, p.between(0, 100*time.Millisecond))
+	roundTrip := pick(p, 400*time.Microsecond, 4*time.Millisecond, p.between(0, 100*time.Millisecond), p.between(0, 100*time.Millisecond))
 	if fastest := pick(p, roundTrip, roundTrip*4/5, roundTrip/4); p.has(latency) {
 		p.fastestTrip, p.roundTrip = fastest, roundTrip
 	}

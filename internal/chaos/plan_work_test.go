@@ -44,12 +44,20 @@ func (p *planner) broadcast(at time.Duration) time.Duration {
 	return 0
 }
 
-// stream plans up to 300 broadcasts a second, for up to a minute. Large clusters get shorter streams, to save CPU time.
+// stream plans up to 300 broadcasts a second, for up to a minute. Large clusters get shorter streams, to save CPU time. Another
+// member may restart meanwhile, and is then a newcomer, or a relay without the earlier messages.
 func (p *planner) stream(at time.Duration) time.Duration {
 	rate := pick(p, 5, 20, 50, 100, 300)
 	s := series{topic: pick(p, newsTopic, newsTopic, workTopic), size: pick(p, 0, 0, 500), pause: time.Second / time.Duration(rate)}
 	s.count = min(int(p.between(10*time.Second, time.Minute)/s.pause), 15_000/len(p.machines))
-	return p.send(at, p.machine(), s)
+	pair := p.shuffled()
+	lasts := p.send(at, pair[0], s)
+	restart, down, how, next := at+p.between(lasts/2, lasts), p.mostlyShort(2*time.Second), pick(p, crash, shutdown), p.startup(at)
+	if p.has(newcomers) {
+		p.at(restart, func() { p.stop(how, 0, pair[1]) })
+		p.at(restart+down, func() { p.world.start(pair[1], next) })
+	}
+	return lasts
 }
 
 // burst plans thousands of broadcasts at once, which still fit the sender's queue.

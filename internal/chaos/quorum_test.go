@@ -48,14 +48,14 @@ func (p *process) changeVoters(list []string, limit time.Duration) {
 	var undisturbed bool
 	began := w.now()
 	p.locked(func() {
-		changes, undisturbed = w.changes, w.since(w.lastChange) > settling && len(w.running()) == len(w.machines)
+		changes, undisturbed = w.changes, w.since(w.lastChange) > lease.MaxTerm && len(w.running()) == len(w.machines)
 	})
 	if p.tryVoters(list, limit) == nil || limit == patient {
 		return
 	}
 	err := p.tryVoters(list, patient)
 	p.locked(func() {
-		if undisturbed && w.changes == changes+2 && w.wasHealthy(began) && max(w.lastDisagree, w.lastConflict) < began-settling {
+		if undisturbed && w.changes == changes+2 && w.wasHealthy(began) && max(w.lastDisagree, w.lastConflict) < began-lease.MaxTerm {
 			w.check(voterChangeResumes, err == nil, "%s cannot continue its interrupted change to %v: %v", p, list, err)
 		}
 	})
