@@ -21,8 +21,7 @@ func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
 	checks := testNames(t, "../..")
 	for _, name := range invariants() {
 		checks = append(checks, name.guarantee())
-		isNew := slices.Contains([]invariant{leaveSeen, deadlinesKept, leaseHint}, invariant(name.guarantee()))
-		if !strings.Contains(string(page), "`"+name.guarantee()+"`") && !isNew {
+		if !strings.Contains(string(page), "`"+name.guarantee()+"`") {
 			t.Errorf("no guarantee names the invariant %s", name)
 		}
 	}

@@ -64,6 +64,7 @@ const (
 	askAvoidsMuteConnections     invariant = "ask-isolated/firewall-flush"
 	requestCapacityReturns       invariant = "deadlines-kept/capacity"
 	voterChangeResumes           invariant = "deadlines-kept/voter-change"
+	longerListGoesOn             invariant = "one-voter-list/longer-goes-on"
 	leaseKeptThroughFaults       invariant = "lease-kept/faults"
 	leaseTakeoverThroughFaults   invariant = "lease-takeover/faults"
 	leaseHintThroughFaults       invariant = "lease-hint/faults"
@@ -76,7 +77,7 @@ func invariants() []invariant {
 		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted, lossesWereDue,
 		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
-		minorityNoQuorum, oneVoterList, quorumReturns, doctorQuorum, doctorHealthy,
+		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
 	}
 }

@@ -124,7 +124,7 @@ func (w *world) quorumSince(p *process, mutual bool) time.Duration {
 		}
 		return since
 	})
-	return max(since, max(w.lastChange, w.lastConflict)+lease.MaxTerm)
+	return max(since, max(w.lastChange, w.lastStopped(p))+lease.MaxTerm)
 }
 
 // checkEnd: a holder keeps its lease while it and a quorum reach each other, whatever happens to the rest of the cluster.
@@ -149,10 +149,12 @@ func (w *world) checkEnd(h *holder, lost bool) {
 // checkTakeover: while a lease has no holder, and a candidate with quorum reaches a quorum of voters, some candidate acquires it within
 // 1.5 TTL. That counts as checked once it has waited for half of a TTL.
 func (w *world) checkTakeover() {
+	const loserWait = 14 * time.Second // for the leases of a shorter list to end
+	awaitsLoser := w.since(w.lastConflict) < lease.MaxTerm && w.since(max(w.lastDisagree, w.lastChange)) < loserWait
 	for _, p := range w.current() {
 		for name, waiting := range p.candidates {
 			held := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.lease == name })
-			if waiting == 0 || held || !p.observed.quorum || w.since(w.quorumSince(p, false)) < 5*time.Second {
+			if waiting == 0 || held || awaitsLoser || !p.observed.quorum || w.since(w.quorumSince(p, false)) < 5*time.Second {
 				delete(p.waitedFrom, name)
 				continue
 			}

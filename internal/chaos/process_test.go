@@ -103,12 +103,12 @@ type value struct {
 	Padding          []byte
 }
 
-func newProcess(w *world, m *machine, how startup) *process {
+func newProcess(w *world, m *machine, how startup, voters []string) *process {
 	p := &process{
 		w: w, machine: m, id: len(w.processes), began: w.now(), ended: never, how: how,
 		handled: map[*broadcast]time.Duration{}, latest: map[origin]*broadcast{},
 		candidates: map[string]int{}, waitedFrom: map[string]time.Duration{},
-		observed: observation{admitted: never, peers: map[*process]*peer{}},
+		observed: observation{voters: voters, votersSince: w.now(), lastRival: w.now(), admitted: never, peers: map[*process]*peer{}},
 	}
 	for i := range p.observers {
 		p.observers[i] = observer{isSlow: i > 0, told: map[string]bool{}, watched: map[string]value{}, newest: map[int]int{}}

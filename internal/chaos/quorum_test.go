@@ -16,8 +16,8 @@ import (
 // quorumLoss is how long a node of a cluster of this size may take to notice that it has lost quorum.
 const quorumLoss = 20 * time.Second
 
-// checkQuorum: a node that cannot reach a majority loses quorum, and of two voter lists that are in contact at most one has it. It needs
-// the world's lock.
+// checkQuorum: a node that cannot reach a majority loses quorum, and of two voter lists that are in contact at most one has it: the
+// longer. It needs the world's lock.
 func (w *world) checkQuorum() {
 	lists := map[string]*process{}
 	for _, p := range w.current() {
@@ -37,6 +37,15 @@ func (w *world) checkQuorum() {
 	}
 	if w.conflict && w.since(w.lastExposure) > lease.MaxTerm {
 		w.check(oneVoterList, len(lists) <= 1, "several voter lists have quorum: %v", lists)
+	}
+	if majorities := w.majorityLists(); len(majorities) > 1 && w.since(max(w.lastDisagree, w.lastChange)) > lease.MaxTerm {
+		for _, p := range w.current() {
+			o := p.observed
+			hasMajority := slices.ContainsFunc(majorities, func(list []string) bool { return slices.Equal(list, o.voters) })
+			if hasMajority && w.wasHealthy(w.now()) && w.since(o.lastRival) > lease.MaxTerm {
+				w.check(longerListGoesOn, o.quorum, "%s has no quorum, although %v is the longest of %v", p, o.voters, majorities)
+			}
+		}
 	}
 }
 

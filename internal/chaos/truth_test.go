@@ -63,6 +63,7 @@ type observation struct {
 	voters      []string
 	votersSince time.Duration
 	quorum      bool
+	lastRival   time.Duration // another voter list that is at least as long had a majority
 	admitted    time.Duration // when all running processes first listed it
 	peers       map[*process]*peer
 }
@@ -190,9 +191,6 @@ func (w *world) majoritySince(p *process, since func(voter *machine) time.Durati
 			times = append(times, since(m))
 		}
 	}
-	if len(times) == 0 { // it has not been observed yet
-		return never
-	}
 	slices.Sort(times)
 	return times[len(times)/2]
 }
@@ -219,12 +217,45 @@ func (w *world) observe() {
 		w.lastExposure = now
 	}
 	w.conflict = w.conflict && (len(lists) > 1 || w.changing > 0)
+	for _, list := range w.majorityLists() {
+		for _, p := range running {
+			if o := &p.observed; len(list) >= len(o.voters) && !slices.Equal(list, o.voters) {
+				o.lastRival = now
+			}
+		}
+	}
 	w.rivals = slices.DeleteFunc(w.rivals, func(rival *process) bool {
 		return !slices.ContainsFunc(running, func(p *process) bool {
 			_, listed := p.Member(rival.machine.name)
 			return listed && (rival.machine.process == nil || !p.lists(rival.machine.process))
 		})
 	})
+}
+
+// majorityLists returns the voter lists that more than half of their voters have, including those whose end is not known yet.
+func (w *world) majorityLists() (lists [][]string) {
+	all := append(w.running(), w.rivals...)
+	for _, p := range all {
+		list, count := p.observed.voters, 0
+		for _, voter := range all {
+			if slices.Contains(list, voter.machine.name) && slices.Equal(list, voter.observed.voters) {
+				count++
+			}
+		}
+		if 2*count > len(list) && !slices.ContainsFunc(lists, func(other []string) bool { return slices.Equal(list, other) }) {
+			lists = append(lists, list)
+		}
+	}
+	return lists
+}
+
+// lastStopped returns when a conflict of voter lists last had the right to stop p. On a healthy network, where all nodes know all lists,
+// one with a shorter list or without a majority has none.
+func (w *world) lastStopped(p *process) time.Duration {
+	if w.wasHealthy(w.now()) {
+		return min(w.lastConflict, p.observed.lastRival)
+	}
+	return w.lastConflict
 }
 
 func (w *world) observePeers(running []*process) {

@@ -149,7 +149,7 @@ func (w *world) start(m *machine, how startup) {
 	if how.staleVoters != nil {
 		voters = how.staleVoters
 	}
-	p := newProcess(w, m, how)
+	p := newProcess(w, m, how, voters)
 	w.launch = func(c nekton.Config) (nektontest.Program, error) {
 		c.Name, c.Voters, c.Keys, c.Logger = m.name, voters, w.keys(m), slog.New(nodeLog{p})
 		for _, seed := range w.machines[:seeds] {
