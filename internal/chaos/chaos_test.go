@@ -71,7 +71,9 @@ func (s selection) command() string {
 }
 
 func (s selection) excludes(f feature) bool {
-	return slices.Contains(s.without, f) || s.old != nil && (slices.Contains(s.old.lacks, f) || slices.Contains(unproven(), f)) ||
+	return slices.Contains(s.without, f) ||
+		s.old != nil && (slices.Contains(s.old.lacks, f) ||
+			slices.Contains(append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress), f)) ||
 		!*withUnproven && slices.Contains(unproven(), f)
 }
 

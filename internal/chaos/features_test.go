@@ -77,7 +77,7 @@ func grayFaults() featureList {
 
 // unproven features are drawn only with the flag -unproven, because the library does not survive them yet.
 func unproven() featureList {
-	return append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress)
+	return featureList{firewallFlushes}
 }
 
 // A featureList is also the value of a flag, with commas between the names.

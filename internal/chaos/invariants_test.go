@@ -84,10 +84,7 @@ func invariants() []invariant {
 
 // unprovenInvariants are checked only with the flag -unproven.
 func unprovenInvariants() []invariant {
-	return []invariant{
-		massLeaveSeen, noFalsePositiveThroughFaults, broadcastReachesNewcomer, lastBroadcastArrives, askAvoidsMuteConnections,
-		leaseHintThroughFaults, leaseTakeoverThroughFaults, slowHandlerLosesNothing, lossesWereDue,
-	}
+	return []invariant{askAvoidsMuteConnections}
 }
 
 // settling is how long a network fault may have effects after it has ended: the longest suspicion, and a round of anti-entropy.
