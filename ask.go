@@ -29,8 +29,9 @@ import (
 // A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
 //
 // Requests reuse TCP connections, unless the member runs a version without that feature. Up to 128 requests for one topic at one member
-// are outstanding at a time, and further ones wait in order. A dead or slow member does not delay requests to other members. Topics that
-// begin with "nekton/" are reserved for nekton's own packages, and have separate capacity.
+// are outstanding at a time, and further ones wait in order. A dead or slow member does not delay requests to other members, as long as
+// fewer than 256 pairs of member and topic are stalled. Topics that begin with "nekton/" are reserved for nekton's own packages, and have
+// separate capacity.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
 	defer n.asks.count(topic, time.Now(), &err)
 	text, err := pack(topic, body, MaxMessage)
@@ -108,7 +109,8 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 			if context.Cause(ctx) == errMemberGone {
 				return reply{}, ErrNoMember
 			}
-			if !transport.IsRefused(err) && !transport.IsHangUp(err) {
+			// The member may be restarting, or this node's idle connections may be about to free a file descriptor.
+			if !transport.IsRefused(err) && !transport.IsHangUp(err) && !transport.IsExhausted(err) {
 				return reply{}, withDeadline(err)
 			}
 		case errors.As(err, &refused):

@@ -26,6 +26,8 @@ type Socket struct {
 	counts counters
 	life   context.Context // ends with Close
 	end    context.CancelFunc
+
+	exhausted func() // nil, or see OnExhausted
 }
 
 // Listen opens UDP and TCP sockets on addr, given as "host:port". The host is a local IP address, or a name that r
@@ -91,7 +93,7 @@ func onOnePort(
 }
 
 // noKeepAlive disables the default TCP keep-alives of package net, which cost four system calls at each end. A
-// connection's deadline would expire before the first keep-alive.
+// connection's deadline or idle limit would expire before keep-alives could end it.
 const noKeepAlive = -1
 
 // streamListener returns the settings of the TCP listener. Multipath TCP is off, because connections are too
@@ -188,12 +190,20 @@ func (s *Socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 
 // Accept implements [Transport]. If the listener is lost, it listens again: see [ErrListenerLost].
 func (s *Socket) Accept() (net.Conn, error) {
-	conn, err := accept(s.life, s.tcp, s.counts.streamFailed)
+	conn, err := accept(s.life, s.tcp, func(err error) {
+		s.counts.streamFailed(err)
+		if s.exhausted != nil && IsExhausted(err) {
+			s.exhausted()
+		}
+	})
 	if err == nil {
 		s.counts.streamsAccepted.Add(1)
 	}
 	return conn, err
 }
+
+// OnExhausted makes Accept call f whenever it lacks a file descriptor, before it tries again. Call it before Accept, as [NewStreams] does.
+func (s *Socket) OnExhausted(f func()) { s.exhausted = f }
 
 // accept waits for a connection until life is done. It treats OS errors, such as running out of file descriptors, as
 // temporary: it passes each to failed, and retries with backoff.

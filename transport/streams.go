@@ -84,7 +84,9 @@ type Streams struct {
 	mu     sync.Mutex // guards what follows
 	closed bool
 	served map[*Stream]struct{}
-	group  sync.WaitGroup // not added to once closed is set
+	kept   map[*Stream]func() // how each gives way; see [Stream.Keep]
+	scarce time.Time          // when the process last ran out of file descriptors
+	group  sync.WaitGroup     // not added to once closed is set
 }
 
 // A Handler serves one connection, which is closed when the Handler returns.
@@ -94,8 +96,11 @@ type Handler func(*Stream) error
 func NewStreams(t Transport, cfg StreamsConfig) *Streams {
 	cfg.Limits = cfg.Limits.WithDefaults()
 	s := &Streams{transport: t, cfg: cfg, turns: semaphore.NewWeighted(maxOutgoing), served: map[*Stream]struct{}{}}
-	s.left = make(chan struct{}, 1)
+	s.left, s.kept = make(chan struct{}, 1), map[*Stream]func(){}
 	s.life, s.end = context.WithCancel(context.Background())
+	if t, ok := t.(exhaustionReporter); ok {
+		t.OnExhausted(s.freeDescriptors)
+	}
 	return s
 }
 
@@ -172,6 +177,9 @@ func (s *Streams) run(ctx context.Context, to netip.AddrPort, handle Handler) er
 	defer cancel()
 	conn, err := s.transport.Dial(dialling, to)
 	if err != nil {
+		if IsExhausted(err) {
+			s.freeDescriptors()
+		}
 		return err
 	}
 	defer conn.Close()
@@ -179,7 +187,9 @@ func (s *Streams) run(ctx context.Context, to netip.AddrPort, handle Handler) er
 	if err := conn.SetDeadline(deadline); err != nil {
 		return err
 	}
-	return handle(s.stream(conn, to))
+	stream := s.stream(conn, to)
+	defer s.forget(stream)
+	return handle(stream)
 }
 
 func (s *Streams) stream(conn net.Conn, peer netip.AddrPort) *Stream {
@@ -284,6 +294,7 @@ func (s *Streams) leave(stream *Stream) {
 	s.strange.Add(-stream.conn.expanded)
 	s.mu.Lock()
 	delete(s.served, stream)
+	delete(s.kept, stream)
 	s.mu.Unlock()
 	s.signalLeave()
 	_ = stream.conn.Close()

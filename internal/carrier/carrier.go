@@ -62,6 +62,8 @@ type carrier struct {
 	packets net.PacketConn
 	addr    netip.AddrPort
 
+	exhausted atomic.Pointer[func()] // see OnExhausted
+
 	in, out, bytesIn, bytesOut, refused, failed atomic.Uint64
 	failure                                     atomic.Pointer[error] // of the last of those that failed
 	closed                                      atomic.Bool
@@ -104,11 +106,17 @@ func (c *carrier) Accept() (net.Conn, error) {
 			c.failure.Store(&err)
 			c.failed.Add(1)
 		}
+		if f := c.exhausted.Load(); f != nil && transport.IsExhausted(err) {
+			(*f)()
+		}
 		if err := c.survive(err); err != nil {
 			return nil, err
 		}
 	}
 }
+
+// OnExhausted does what [transport.Socket.OnExhausted] does.
+func (c *carrier) OnExhausted(f func()) { c.exhausted.Store(&f) }
 
 // survive waits out errors such as a lack of file descriptors. It returns [net.ErrClosed] after Close.
 func (c *carrier) survive(err error) error {

@@ -101,11 +101,14 @@ func (e *Engine) answerFrame(s *transport.Stream, f *swim.Frame) (answer swim.Fr
 // end. Otherwise the caller serves one request. Only members get kept connections, so other hosts cannot use them up.
 func (e *Engine) acceptHello(s *transport.Stream, framing seal.Framing, buffers *seal.Buffers, hello *swim.Frame) (kept bool, err error) {
 	e.Read(func(_ time.Duration, n *node.Node) { kept = n.Core().View().Get(hello.From.Name).State.Live() })
-	if !kept || !e.keptInbound.TryAcquire(1) {
+	kept = kept && e.keptInbound.TryAcquire(1)
+	if kept {
+		defer e.keptInbound.Release(1)
+	}
+	if !kept || !s.Keep(s.EndIdleRead) {
 		return false, e.WriteFrame(framing, &swim.Frame{Kind: swim.FrameAck, From: e.Self()})
 	}
-	defer e.keptInbound.Release(1)
-	defer s.Exempt()() // an eviction could cut off a request that is in transit
+	defer s.Exempt()() // an eviction for a slot could cut off a request that is in transit
 	var request swim.Frame
 	for answer := (swim.Frame{Kind: swim.FrameAck, From: e.Self(), Seq: helloSeq}); answer.Kind != 0; answer = e.respond(s, &request) {
 		_ = s.Conn().SetDeadline(time.Now().Add(maxInboundIdleTime))

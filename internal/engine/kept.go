@@ -27,7 +27,8 @@ import (
 //	── request ─▶   ◀─ response ──   …
 //
 // A request is sent again only if it was not written completely, so it is handled at most once. To keep the other case rare, a goroutine
-// watches each connection for its end, and only the client ends a healthy one: the peer waits longer, and never evicts it.
+// watches each connection for its end, and only the client ends a healthy one: the peer waits longer, and evicts it only when it has run
+// out of file descriptors. discredit.go deals with connections that die without a sign.
 //
 // The node learns nothing about these connections, so their end cannot make a member suspect.
 const helloSeq = 1
@@ -59,8 +60,10 @@ type keptConn struct {
 	awaiting bool // a frame was written, and its response is due
 
 	// Guarded by the pool's lock:
+	peer      *peer
 	idleSince time.Time
 	expiry    *time.Timer
+	exchange
 }
 
 type response struct {
@@ -71,19 +74,20 @@ type response struct {
 
 // askOnKept sends a request over a connection from the pool, or over a new one.
 func (e *Engine) askOnKept(ctx context.Context, to endpoint, f *swim.Frame) ([]byte, error) {
-	c := e.pool.take(to)
-	for c != nil && e.sendRequest(ctx, c, f) != nil {
+	began := time.Now()
+	c := e.takeWorking(ctx, to, f.From, began)
+	for c != nil && e.sendRequest(ctx, c, f, began) != nil {
+		c = e.takeWorking(ctx, to, f.From, began)
+	}
+	if c == nil {
 		if ctx.Err() != nil {
 			return nil, &UnsentError{context.Cause(ctx)}
 		}
-		c = e.pool.take(to)
-	}
-	if c == nil {
 		c = e.dialKept(to, f.From)
 		if hello := e.awaitResponse(ctx, c); hello.err != nil {
 			return nil, &UnsentError{hello.err}
 		}
-		if err := e.sendRequest(ctx, c, f); err != nil {
+		if err := e.sendRequest(ctx, c, f, began); err != nil {
 			return nil, &UnsentError{err}
 		}
 	}
@@ -97,24 +101,14 @@ func (e *Engine) askOnKept(ctx context.Context, to endpoint, f *swim.Frame) ([]b
 // writeGrace is how long a write may continue after its caller has canceled it, within its deadline. An interruption costs the connection.
 const writeGrace = 20 * time.Millisecond
 
-// sendRequest writes a request. After an error the connection has ended, and the peer has not received the whole request.
-func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame) error {
-	written := make(chan struct{})
-	defer close(written)
-	defer context.AfterFunc(ctx, func() {
-		grace := writeGrace
-		if deadline, ok := ctx.Deadline(); ok {
-			grace = min(grace, time.Until(deadline))
-		}
-		select {
-		case <-written:
-		case <-time.After(grace):
-			c.end(context.Cause(ctx))
-		}
-	})()
+// sendRequest writes a request that began at the given time. After an error the connection has ended, and the peer has not received the
+// whole request.
+func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, began time.Time) error {
+	defer c.interruptAfter(ctx)()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx.Err() == nil {
+		e.pool.noteRequest(c, began)
 		err := e.WriteFrame(c.framing, f)
 		if err == nil {
 			c.awaiting = true
@@ -122,7 +116,32 @@ func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame) er
 		}
 		c.end(err)
 	}
+	e.pool.noteEnd(c)
 	return context.Cause(c.ctx)
+}
+
+// interruptAfter ends the connection if a write outlasts ctx. Once written has returned, ctx has no effect on the connection, which may
+// then carry the request of another caller.
+func (c *keptConn) interruptAfter(ctx context.Context) (written func()) {
+	done, decided := make(chan struct{}), make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(decided)
+		grace := writeGrace
+		if deadline, ok := ctx.Deadline(); ok {
+			grace = min(grace, time.Until(deadline))
+		}
+		select {
+		case <-done:
+		case <-time.After(grace):
+			c.end(context.Cause(ctx))
+		}
+	})
+	return func() {
+		if !stop() {
+			close(done)
+			<-decided
+		}
+	}
 }
 
 // awaitResponse waits for the next response. If ctx ends first, the connection goes to the pool, where it becomes usable once that
@@ -132,6 +151,9 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case r := <-c.responses:
 		return r
 	case <-ctx.Done():
+		if ctx.Err() == context.DeadlineExceeded {
+			e.pool.noteTimeout(c)
+		}
 		c.abandoned.Store(true)
 		e.pool.put(c)
 		return response{err: context.Cause(ctx)}
@@ -141,7 +163,7 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case r := <-c.responses: // it arrived before the end
 		return r
 	default:
-		e.pool.closeAll(c.to) // its other connections have probably broken too, and each would fail a request
+		e.pool.noteEnd(c)
 		return response{err: context.Cause(c.ctx)}
 	}
 }
@@ -151,15 +173,17 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 	c := &keptConn{to: to, responses: make(chan response, 1)}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
+	e.pool.register(c)
 	started := e.streams.Run(func() {
 		c.end(e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
 			c.end(e.readResponses(c, s, &hello)) // before the socket is closed, so that a writer finds the cause
 			return nil
 		}))
-		e.pool.remove(c)
+		e.pool.unregister(c)
 	})
 	if !started {
 		c.end(net.ErrClosed)
+		e.pool.unregister(c)
 	}
 	return c
 }
@@ -168,6 +192,7 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Frame) error {
 	conn := &watchedConn{Conn: s.Conn(), in: bufio.NewReader(s.Conn())}
 	c.framing, c.awaiting = e.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true), true
+	greeted := time.Now()
 	if err := e.WriteFrame(c.framing, hello); err != nil {
 		return err
 	}
@@ -178,7 +203,8 @@ func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Fra
 	if ack.Kind != swim.FrameAck {
 		return errUnexpectedFrame
 	}
-	kept := ack.Seq == helloSeq
+	e.pool.noteHello(c, time.Since(greeted))
+	kept := ack.Seq == helloSeq && s.Keep(func() { e.pool.remove(c) })
 	if kept {
 		_ = conn.SetDeadline(time.Time{}) // each request has a context, and the pool limits the idle time
 	}
@@ -188,6 +214,7 @@ func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Fra
 		if err != nil && f.Kind != swim.FrameRefusal {
 			return err
 		}
+		e.pool.noteResponse(c)
 		// Each end accepts a limited number of bytes on one connection, so it is retired well before that.
 		r := response{err: err, reusable: kept && conn.bytes.Load() < s.Limits().Stream/2}
 		if !c.abandoned.Load() {

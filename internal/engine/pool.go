@@ -15,19 +15,58 @@ const (
 	maxIdlePerMember = 64
 )
 
-// A pool holds the kept connections that no request is using. The zero value is ready for use.
+// A pool holds the kept connections that no request is using, and knows which of them to trust. The zero value is ready for use.
 type pool struct {
-	mu   sync.Mutex  // guards idle
-	idle []*keptConn // the most recently used last
+	mu    sync.Mutex  // guards what follows
+	idle  []*keptConn // the most recently used last
+	peers map[endpoint]*peer
 }
 
-// take returns the most recently used connection to an endpoint, or nil. The others can then expire if fewer are needed.
-func (p *pool) take(to endpoint) *keptConn {
+// register notes a new connection, until unregister is called at its end.
+func (p *pool) register(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.peers == nil {
+		p.peers = map[endpoint]*peer{}
+	}
+	if p.peers[c.to] == nil {
+		p.peers[c.to] = new(peer)
+	}
+	c.peer = p.peers[c.to]
+	c.peer.conns++
+}
+
+func (p *pool) unregister(c *keptConn) {
+	p.remove(c)
+	p.noteEnd(c)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.peer.conns--
+	if c.peer.conns == 0 {
+		delete(p.peers, c.to)
+	}
+}
+
+// take returns the most recently used connection to an endpoint, or nil. The others can then expire if fewer are needed. It returns a
+// discredited one only if there is no other.
+func (p *pool) take(to endpoint) (c *keptConn, trusted bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	peer, now := p.peers[to], time.Now()
+	if peer == nil {
+		return nil, false
+	}
+	if c := p.takeLocked(peer, peer.trustedAfter(now), now); c != nil {
+		return c, true
+	}
+	return p.takeLocked(peer, time.Time{}, now), false
+}
+
+// takeLocked returns the most recently used connection to a peer whose latest response arrived after the given time.
+func (p *pool) takeLocked(peer *peer, after, now time.Time) *keptConn {
 	for i := len(p.idle) - 1; i >= 0; i-- {
 		c := p.idle[i]
-		if c.to != to || c.abandoned.Load() && len(c.responses) == 0 {
+		if c.peer != peer || !c.answered.After(after) || c.abandoned.Load() && len(c.responses) == 0 {
 			continue
 		}
 		p.removeLocked(i)
@@ -37,7 +76,7 @@ func (p *pool) take(to endpoint) *keptConn {
 			c.abandoned.Store(false)
 		}
 		// The timer may be late if the process was paused.
-		if reusable && time.Since(c.idleSince) < maxIdleTime && !seal.IsOutdated(c.framing) {
+		if reusable && now.Sub(c.idleSince) < maxIdleTime && !seal.IsOutdated(c.framing) {
 			return c
 		}
 		c.end(errRetired)
@@ -56,7 +95,7 @@ func (p *pool) put(c *keptConn) {
 	}
 	oldest, same := 0, 0
 	for i, other := range slices.Backward(p.idle) {
-		if other.to == c.to {
+		if other.peer == c.peer {
 			oldest, same = i, same+1
 		}
 	}
@@ -74,18 +113,11 @@ func (p *pool) put(c *keptConn) {
 }
 
 // remove closes a connection if it is idle.
-func (p *pool) remove(c *keptConn) { p.closeIf(func(other *keptConn) bool { return other == c }) }
-
-// closeAll closes the idle connections to an endpoint.
-func (p *pool) closeAll(to endpoint) { p.closeIf(func(c *keptConn) bool { return c.to == to }) }
-
-func (p *pool) closeIf(matches func(*keptConn) bool) {
+func (p *pool) remove(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		if matches(p.idle[i]) {
-			p.removeLocked(i).end(errRetired)
-		}
+	if i := slices.Index(p.idle, c); i >= 0 {
+		p.removeLocked(i).end(errRetired)
 	}
 }
 

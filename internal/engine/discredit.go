@@ -1,0 +1,154 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/repair"
+)
+
+// A firewall or NAT that loses its state drops the segments of open connections, and tells neither end. Each idle connection would then
+// fail one request. So a response that is overdue, or whose connection has ended, discredits the connections to that peer that were
+// already idle. A discredited connection carries no request until it has answered a ping, or the overdue response has arrived.
+//
+// A slow handler looks the same as a dead connection. Discredited connections are therefore tested, not closed. A request that finds no
+// other sends a ping on one, and opens a new connection at once. But if the latest such ping was answered, the alarm is probably false
+// again, and the request waits for about two round trips before it dials.
+
+// pingRequest is a request without a body for the reserved topic "nekton/ping". It has no handler, so every release refuses it at once.
+const pingRequest = "\x0bnekton/ping"
+
+// responseSlack is how much longer than two round trips a response may take before it is overdue. It can be short, because a false
+// alarm costs only a ping.
+const responseSlack = 10 * time.Millisecond
+
+// A peer is what the pool knows about an endpoint while it has connections to it.
+type peer struct {
+	conns      int         // open, or being dialed
+	pending    []*keptConn // those on which a response is outstanding
+	broken     time.Time   // when one of those last ended
+	falseAlarm time.Time   // when a discredited connection last answered a ping
+}
+
+// An exchange is the timing of a connection's latest request.
+type exchange struct {
+	began    time.Time // when its caller began to look for a connection
+	written  time.Time
+	due      time.Time // from then on the response is overdue
+	answered time.Time // when the latest response arrived, which may be that to the request before
+	isPing   bool
+
+	roundTrip time.Duration // the fastest exchange on the connection
+}
+
+func (x *exchange) responseTimeout() time.Duration { return 2*x.roundTrip + responseSlack }
+
+// trustedAfter returns the time after which a connection must have received a response, or else is discredited.
+func (p *peer) trustedAfter(now time.Time) time.Time {
+	after := p.broken
+	for _, c := range p.pending {
+		if !now.Before(c.due) && c.began.After(after) {
+			after = c.began
+		}
+	}
+	return after
+}
+
+// expectsFalseAlarm reports whether a ping was answered lately, and none has been missed since.
+func (p *peer) expectsFalseAlarm(now time.Time) bool {
+	isMissed := func(c *keptConn) bool {
+		return c.isPing && !c.written.Before(p.falseAlarm) && now.Sub(c.written) >= c.responseTimeout()
+	}
+	return now.Sub(p.falseAlarm) < maxIdleTime && !slices.ContainsFunc(p.pending, isMissed)
+}
+
+// settle notes that no response is outstanding on a connection, and reports whether one was.
+func (p *peer) settle(c *keptConn) bool {
+	i := slices.Index(p.pending, c)
+	if i >= 0 {
+		p.pending = slices.Delete(p.pending, i, i+1)
+	}
+	return i >= 0
+}
+
+// takeWorking returns an idle connection that is not discredited, or has just answered a ping. Without one the caller has to dial.
+func (e *Engine) takeWorking(ctx context.Context, to endpoint, from repair.Row, began time.Time) *keptConn {
+	if ctx.Err() != nil {
+		return nil
+	}
+	c, trusted := e.pool.take(to)
+	if c == nil || trusted {
+		return c
+	}
+	deadline, _ := ctx.Deadline()
+	wait := e.pool.beginPing(c, deadline)
+	ping := swim.Frame{Kind: swim.FrameMessage, From: from, Name: to.name, Life: to.life, State: []byte(pingRequest)}
+	if e.sendRequest(ctx, c, &ping, began) != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if !e.awaitResponse(ctx, c).reusable {
+		return nil
+	}
+	return c
+}
+
+// beginPing marks the next request on a connection as a ping, and returns how long its response is worth waiting for. The deadline is
+// that of the caller, or zero.
+func (p *pool) beginPing(c *keptConn, deadline time.Time) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.isPing = true
+	now := time.Now()
+	switch {
+	case !c.peer.expectsFalseAlarm(now):
+		return 0
+	case deadline.IsZero():
+		return c.responseTimeout()
+	}
+	return min(c.responseTimeout(), max(2*c.roundTrip, deadline.Sub(now)/2)) // the rest is for a new connection
+}
+
+func (p *pool) noteHello(c *keptConn, took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.answered, c.roundTrip = time.Now(), took
+}
+
+func (p *pool) noteRequest(c *keptConn, began time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.began, c.written = began, time.Now()
+	c.due = c.written.Add(c.responseTimeout())
+	c.peer.pending = append(c.peer.pending, c)
+}
+
+// noteTimeout makes a response overdue, because its caller's deadline has passed.
+func (p *pool) noteTimeout(c *keptConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.due = time.Now()
+}
+
+func (p *pool) noteResponse(c *keptConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.peer.settle(c)
+	c.answered = time.Now()
+	c.roundTrip = min(c.roundTrip, c.answered.Sub(c.written))
+	if c.isPing {
+		c.isPing, c.peer.falseAlarm = false, c.answered
+	}
+}
+
+// noteEnd notes that a connection has ended. It may be called more than once.
+func (p *pool) noteEnd(c *keptConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.peer.settle(c) {
+		c.peer.broken = time.Now()
+	}
+}

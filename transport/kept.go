@@ -1,0 +1,60 @@
+package transport
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	// keptShare is the inverse of the share of the process's file descriptors that kept connections may hold.
+	keptShare = 4
+	// scarceFor is how long no further connection is kept after the process has run out of file descriptors.
+	scarceFor = 10 * time.Second
+	// idleAfter is how long a read must have waited before EndIdleRead ends it. A peer reuses its most recently used connection first,
+	// so a request is rarely in transit on one that has been idle this long.
+	idleAfter = 200 * time.Millisecond
+)
+
+// An exhaustionReporter is a [Transport] that tells when it cannot accept a connection for lack of file descriptors.
+type exhaustionReporter interface{ OnExhausted(func()) }
+
+// Keep reports whether a connection may stay open for later use. It may not while such connections hold a quarter of the process's file
+// descriptors, or shortly after those have run out. Whenever they run out, giveWay is called, and should end the connection if it is idle.
+// It must not block.
+func (s *Stream) Keep(giveWay func()) bool {
+	pool, limit := s.conn.pool, descriptorLimit()/keptShare
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	if uint64(len(pool.kept)) >= limit || time.Since(pool.scarce) < scarceFor {
+		return false
+	}
+	pool.kept[s] = giveWay
+	return true
+}
+
+// EndIdleRead makes a read time out that has been waiting for a while. It is the argument of [Stream.Keep] for a connection that is read
+// only while it is idle.
+func (s *Stream) EndIdleRead() {
+	if since := s.conn.waits.Load(); since != 0 && time.Since(time.Unix(0, since)) >= idleAfter {
+		_ = s.conn.SetReadDeadline(time.Now())
+	}
+}
+
+// freeDescriptors asks all kept connections to give way.
+func (s *Streams) freeDescriptors() {
+	s.mu.Lock()
+	s.scarce = time.Now()
+	kept := slices.Collect(maps.Values(s.kept))
+	s.mu.Unlock()
+	for _, giveWay := range kept {
+		giveWay()
+	}
+}
+
+// forget undoes [Stream.Keep] for an outbound connection that has ended.
+func (s *Streams) forget(stream *Stream) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.kept, stream)
+}
