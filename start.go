@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/carrier"
-	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
@@ -107,7 +106,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		b, err := codec.Encode(values[key])
+		b, err := encodeValue(values[key])
 		if err == nil {
 			err = explain(us.Values.Set(time.Now(), types.StoreKey(key), b))
 		}

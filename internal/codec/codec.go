@@ -107,20 +107,6 @@ func Equal(a, b []byte) bool {
 	return err == nil && err2 == nil && reflect.DeepEqual(x, y)
 }
 
-// Encode encodes a value, and checks that peers can decode it. It turns panics of msgpack, for example on a uintptr, into errors.
-func Encode(value any) (b []byte, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("msgpack cannot encode a %T: %v", value, r)
-		}
-	}()
-	b, err = msgpack.Marshal(value)
-	if err == nil {
-		_, err = sanitize(b)
-	}
-	return b, err
-}
-
 // StringContent returns the text of an encoded string without copying it, and whether b is exactly one string.
 func StringContent(b []byte) (content []byte, ok bool) {
 	if len(b) == 0 || !msgpcode.IsString(b[0]) {

@@ -41,8 +41,11 @@ func appendSanitized(b []byte, d *msgpack.Decoder, depth int) ([]byte, error) {
 		parts *= 2
 	case msgpcode.IsExt(code): // a time; msgpack can mistake other forms of it for a map
 		at, err := d.DecodeTime()
+		if err != nil {
+			return nil, fmt.Errorf("time.Time is the only supported extension type, so neither RegisterExt nor the tag intern works: %w", err)
+		}
 		b = binary.BigEndian.AppendUint32(append(b, msgpcode.Ext8, 12, 0xff), uint32(at.Nanosecond()))
-		return binary.BigEndian.AppendUint64(b, uint64(at.Unix())), err
+		return binary.BigEndian.AppendUint64(b, uint64(at.Unix())), nil
 	default:
 		raw, err := d.DecodeRaw()
 		return append(b, raw...), err

@@ -86,12 +86,17 @@ func (s *scale) number(t reflect.Type, unsigned bool) {
 		fits = !t.OverflowUint(uint64(n)) && (n >= 0 || unsigned)
 	}
 	switch {
-	case fits || reflect.PointerTo(t).Implements(reflect.TypeFor[msgpack.CustomDecoder]()):
+	case fits || decodesItself(t):
 	case unsigned:
 		s.overflow = fmt.Errorf("%d overflows %v", uint64(n), t)
 	default:
 		s.overflow = fmt.Errorf("%d overflows %v", n, t)
 	}
+}
+
+// decodesItself reports whether msgpack leaves the decoding of a type to one of its methods.
+func decodesItself(t reflect.Type) bool {
+	return implementsAny(t, reflect.TypeFor[msgpack.CustomDecoder](), reflect.TypeFor[msgpack.Unmarshaler]())
 }
 
 // list weighs the elements of a slice, an array, an interface, or a struct that is written as a list.

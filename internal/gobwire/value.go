@@ -2,6 +2,7 @@ package gobwire
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -80,6 +81,9 @@ func tooDeep(v reflect.Value, room int) bool {
 	if room < 0 {
 		return true
 	}
+	if !v.IsValid() || flat(v.Kind()) || encodesItself(v.Type()) {
+		return false
+	}
 	switch v.Kind() {
 	case reflect.Interface, reflect.Pointer:
 		return !v.IsNil() && tooDeep(v.Elem(), room-1)
@@ -106,6 +110,12 @@ func tooDeep(v reflect.Value, room int) bool {
 		}
 	}
 	return false
+}
+
+// encodesItself reports whether gob calls a method of a type, and does not look into its values.
+func encodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[gob.GobEncoder]()) || p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
 }
 
 // flat reports whether values of a kind hold no others.
