@@ -61,7 +61,10 @@ var errNoVoters = fmt.Errorf("%w: the node has no voters: set Config.Voters", Er
 // usable is how long a holder relies on a grant. The rest of the TTL covers clock drift, and the time that the application needs to stop.
 func (c *candidate) usable() time.Duration { return c.ttl - c.ttl/10 }
 
-func (c *candidate) expired() bool { return c.clock().since(c.began) >= c.usable() }
+// left returns for how much longer the candidate can rely on its grants.
+func (c *candidate) left() time.Duration { return c.usable() - c.clock().since(c.began) }
+
+func (c *candidate) expired() bool { return c.left() <= 0 }
 
 // try makes one attempt. If it fails, it releases the grants that it may have collected. wasHeld says that the previous attempt found
 // the lease held.

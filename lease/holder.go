@@ -91,15 +91,16 @@ func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc,
 
 // watch extends the lease as renewals arrive. It returns [ErrLost] when the lease has ended, and nil if ctx ends for another reason.
 func (c *candidate) watch(ctx context.Context, renewals <-chan renewal) error {
-	ticker := time.NewTicker(c.ttl / 100)
-	defer ticker.Stop()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	var voters []string
 	renewed := map[string]moment{} // by voter, for that list
 	for {
 		var r renewal
 		select {
 		case r = <-renewals:
-		case <-ticker.C:
+		case <-timer.C: // at the expiry, and often enough to notice a leap of the wall clock
+			timer.Reset(min(c.ttl/100, c.left()))
 		case <-ctx.Done():
 		}
 		switch cause := context.Cause(ctx); {

@@ -4,6 +4,7 @@ package lease
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,15 +28,22 @@ type tenure struct {
 	first, last time.Time
 }
 
-// Real processes are killed and stopped for ten minutes, on sockets and with the clocks of the system. Nobody begins while another one
-// works, but for the moment when one that was stopped wakes. It needs NEKTON_LONG.
+// processTTL is the TTL of the real processes.
+const processTTL = 2 * time.Second
+
+// Real processes are killed and stopped, on sockets and with the system's clocks. Terms overlap only in the moment when a stopped holder
+// resumes. The test runs for the duration in NEKTON_PROCESSES, or for ten minutes with NEKTON_LONG.
 func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 	if name := os.Getenv("NEKTON_LEASE_WORKER"); name != "" {
 		holdForEver(t, name, strings.Fields(os.Getenv("NEKTON_LEASE_ADDRESSES")))
 		return
 	}
-	if os.Getenv("NEKTON_LONG") == "" {
-		t.Skip("it takes ten minutes: set NEKTON_LONG")
+	if os.Getenv("NEKTON_PROCESSES")+os.Getenv("NEKTON_LONG") == "" {
+		t.Skip("it runs in real time: set NEKTON_PROCESSES=50s")
+	}
+	length, err := time.ParseDuration(cmp.Or(os.Getenv("NEKTON_PROCESSES"), "10m"))
+	if err != nil {
+		t.Fatal(err)
 	}
 	var listeners []net.Listener // all at once, or they might get the same port
 	var addresses []string
@@ -90,18 +98,18 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 		workers[name] = start(name)
 	}
 	stopped := map[string][]time.Time{} // when each went on
-	killed := 0
-	for began := time.Now(); time.Since(began) < 10*time.Minute; {
-		time.Sleep(time.Duration(rand.Int64N(int64(20 * time.Second))))
+	killed, began := 0, time.Now()
+	for time.Sleep(MaxTerm); time.Since(began) < length; {
+		time.Sleep(processTTL/2 + rand.N(processTTL/2))
 		name := names[rand.IntN(3)]
 		mu.Lock()
 		for _, held := range tenures { // mostly the holder
-			if time.Since(held.last) < 200*time.Millisecond && rand.IntN(3) > 0 {
+			if time.Since(held.last) < 200*time.Millisecond && rand.IntN(5) > 0 {
 				name = held.name
 			}
 		}
 		mu.Unlock()
-		if rand.IntN(2) == 0 {
+		if time.Since(began) > time.Duration(killed+1)*3*MaxTerm { // seldom, because of the quiet period that follows
 			killed++
 			_ = workers[name].Process.Kill()
 			_ = workers[name].Wait()
@@ -109,10 +117,11 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 			continue
 		}
 		_ = workers[name].Process.Signal(syscall.SIGSTOP)
-		time.Sleep(time.Duration(rand.Int64N(int64(10 * time.Second))))
+		time.Sleep(processTTL/2 + rand.N(processTTL*3/2))
 		stopped[name] = append(stopped[name], time.Now())
 		_ = workers[name].Process.Signal(syscall.SIGCONT)
 	}
+	time.Sleep(processTTL) // for the last one that was stopped to show what it does
 	for _, w := range workers {
 		_ = w.Process.Kill()
 		_ = w.Wait()
@@ -137,8 +146,8 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 	}
 	stops := len(stopped["a"]) + len(stopped["b"]) + len(stopped["c"])
 	t.Logf("%d holders, %d killed, %d stopped; %d worked on for a moment when they woke", len(tenures), killed, stops, late)
-	if len(tenures) < 10 {
-		t.Error("that are few holders")
+	if len(tenures) < int(length/(15*time.Second)) {
+		t.Error("too few holders for a meaningful test")
 	}
 }
 
@@ -152,7 +161,7 @@ func holdForEver(t *testing.T, name string, addresses []string) {
 	}
 	leases := New(node)
 	for err := ErrLost; errors.Is(err, ErrLost); {
-		err = leases.Hold(context.Background(), "job", 3*time.Second, func(ctx context.Context, number int64) error {
+		err = leases.Hold(context.Background(), "job", processTTL, func(ctx context.Context, number int64) error {
 			for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
 				fmt.Printf("holds %d at %d\n", number, time.Now().UnixNano())
 			}

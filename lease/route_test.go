@@ -14,15 +14,17 @@ import (
 // membership stays healthy however bad the routes are. It is called concurrently.
 type route func(from, voter string, r request) (there, back time.Duration)
 
-// never is the delay of a request or an answer that is lost.
-const never = 2 * MaxTerm
+const (
+	never    = 2 * MaxTerm // the delay of a request or an answer that is lost
+	rejected = -never      // or any other negative delay: it is lost, and the sender gets an error at once
+)
 
 // intercept makes a voter's requests follow the route. Requests overtake each other, and arrive even if their sender has given up.
 func (l *Leases) intercept(done <-chan struct{}, route route) {
 	arrives := func(delay time.Duration) bool {
 		select {
 		case <-time.After(delay):
-			return delay < never
+			return delay >= 0 && delay < never
 		case <-done:
 			return false
 		}

@@ -57,3 +57,23 @@ var leaseMutants = []mutant{
 	{"Campaign retries on the ErrLost of another lease", "lease.TestCampaignStandsAgainOnlyAfterALoss", "lease/lease.go",
 		"ttl, f); !isLost {", "ttl, f); !isLost && !errors.Is(err, ErrLost) {"},
 }
+
+// adversary is the randomized safety test of the real candidate.
+const adversary = "lease.TestRealCandidatesAreSafeAgainstAnAdversary"
+
+// Bugs in the candidate's timing and token arithmetic. CI selects them by the prefix of their names.
+var candidateMutants = []mutant{
+	{"candidate: the margin is a twelfth of the TTL", adversary, "lease/candidate.go", "return c.ttl - c.ttl/10", "return c.ttl - c.ttl/12"},
+	{"candidate: an expiry is noticed at the next tick", adversary, "lease/holder.go", "min(c.ttl/100, c.left())", "c.ttl / 100"},
+	{"candidate: a term counts from the end of round 2", adversary, "lease/candidate.go",
+		"c.began = second", "c.began = second.latest(c.clock())"},
+	{"candidate: a renewal counts from its answer", adversary, "lease/holder.go", "v.voter, v.sent}", "v.voter, c.clock()}"},
+	{"candidate: the latest renewal counts for the quorum", adversary, "lease/holder.go", "all[len(all)-1-len(voters)/2]", "all[len(all)-1]"},
+	{"candidate: an error counts as a renewal", adversary, "lease/holder.go", "if v.err != nil {", "if isHeld(v.err) {"},
+	{"candidate: the token follows the last answer", adversary, "lease/vote.go", "highest = max(highest, v.token)", "highest = v.token"},
+	{"candidate: the token is not incremented", adversary, "lease/candidate.go", "c.token = highest + 1", "c.token = highest"},
+	{"candidate: the voters record a lower token", adversary, "lease/vote.go", "Number: c.token,", "Number: max(0, c.token-1),"},
+	{"candidate: the rounds may take longer than a TTL", "lease.TestACandidateDoesNotUseATokenFromBefore", "lease/candidate.go",
+		"if c.expired() { //", "if false { //"},
+	{"candidate: a poll has the ID of the rounds", "lease.TestPollsDoNotUseTheID", "lease/poll.go", "r.To = newID()", "r.To = c.id"},
+}
