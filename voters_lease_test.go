@@ -5,6 +5,7 @@ package nekton_test
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -293,6 +294,39 @@ func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
 					c.Fail()
 				}
 			})
+		}
+	}
+}
+
+// The holder is a, or w, which is no voter. Each other voter is down for a second, and the next one stops two seconds after it.
+func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
+	for _, ttl := range []time.Duration{3 * time.Second, 5 * time.Second, lease.MaxTerm} {
+		for holder, voters := range map[string]string{"a": "b c b c", "w": "a b c"} {
+			for how, end := range map[string]func(*campaign, string){"stop": (*campaign).stop, "crash": (*campaign).crash} {
+				campaigning(t, ttl, func(c *campaign) {
+					c.start("w", "a b c")
+					for _, name := range []string{"b", "c", "a"} {
+						if name != holder {
+							c.nodes[name].resign()
+						}
+					}
+					c.stand("w")
+					c.await(ttl, holder)
+					time.Sleep(ttl + rand.N(ttl))
+					c.takeVacancy()
+					for _, name := range strings.Fields(voters) {
+						end(c, name)
+						time.Sleep(time.Second)
+						c.start(name, "a b c")
+						c.stand(name)
+						time.Sleep(time.Second)
+					}
+					time.Sleep(2 * lease.MaxTerm)
+					if vacant := c.takeVacancy(); vacant > 0 {
+						c.Errorf("holder %s, TTL %v, %s: no holder for %v", holder, ttl, how, vacant)
+					}
+				})
+			}
 		}
 	}
 }

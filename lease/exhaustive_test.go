@@ -21,13 +21,14 @@ type bounds struct {
 	restarts     uint8
 	acquisitions uint8 // that reach the second round. Zero: any number, and tokens are not checked
 	skew         uint8 // ticks by which the wall clock of node a is ahead
+	countsAll    bool  // a holder counts every renewal of a restarted voter, without rule C5
 }
 
 func TestExhaustivelyOneHolderAndIncreasingTokens(t *testing.T) {
 	all := []bounds{
 		{lists: "a ab b", ticks: 2, restarts: 1},
 		{lists: "a ab b", ticks: 2, acquisitions: 2, skew: 1},
-		{lists: "abc", ticks: 3, restarts: 1},
+		{lists: "abc", ticks: 3, restarts: 2},
 	}
 	if os.Getenv("NEKTON_LONG") != "" {
 		all = append(all,
@@ -35,17 +36,19 @@ func TestExhaustivelyOneHolderAndIncreasingTokens(t *testing.T) {
 			bounds{lists: "a ab b", ticks: 2, restarts: 1, acquisitions: 3, skew: 1},
 			bounds{lists: "a ab b", ticks: 3, restarts: 1, acquisitions: 2, skew: 2},
 			bounds{lists: "abc", ticks: 3, restarts: 2, acquisitions: 3, skew: 2},
+			bounds{lists: "abc", ticks: 4, restarts: 3},
 			bounds{lists: "abc ab a", ticks: 2, restarts: 1},
 			bounds{lists: "abc ab a bc c", ticks: 2},
 		)
 	}
 	for _, b := range all {
-		began := time.Now()
-		states, violation := explore(b)
-		if violation != "" {
-			t.Fatalf("%+v:\n%s", b, violation)
-		}
-		t.Logf("%+v: %d states in %v", b, states, time.Since(began).Round(time.Millisecond))
+		t.Run(fmt.Sprint(b), func(t *testing.T) {
+			states, violation := explore(b)
+			if violation != "" {
+				t.Fatalf("%+v:\n%s", b, violation)
+			}
+			t.Logf("%d states", states)
+		})
 	}
 }
 
@@ -54,6 +57,14 @@ func TestExhaustivelyTokensFallIfAClockIsTooFarAhead(t *testing.T) {
 	_, violation := explore(bounds{lists: "a ab b", ticks: 2, acquisitions: 2, skew: 3})
 	if !strings.Contains(violation, "token has not increased") {
 		t.Errorf("got %q", violation)
+	}
+}
+
+// Two voters grant the lease to a candidate, restart, and renew for the holder. The third then grants the delayed round 2.
+func TestExhaustivelyTwoHoldersIfEveryRenewalOfARestartedVoterCounts(t *testing.T) {
+	_, violation := explore(bounds{lists: "abc", ticks: 3, restarts: 2, countsAll: true})
+	if t.Log(violation); !strings.Contains(violation, "two holders") || strings.Count(violation, "restarts") != 2 {
+		t.Error("want two holders after two restarts")
 	}
 }
 
@@ -88,6 +99,7 @@ const (
 type modelCandidate struct {
 	phase         phase
 	list, granted nodeSet // of the round, or of the latest renewal
+	unbroken      nodeSet // the voters whose grant to the holder was valid at their latest start
 	began, second uint8
 	renewed       [maxNodes]uint8 // of the voters in granted
 	token         int32           // in the first round, the highest so far
@@ -187,8 +199,7 @@ func (e *explorer) expand(w world) {
 			continue
 		}
 		if next := w; w.restarts < e.restarts {
-			next.restarts++
-			next.nodes[node].lender = e.lenders.started(0)
+			e.restart(&next, node)
 			e.reach(next, step{format: stepRestart, node: uint8(node)})
 		}
 		for c := range w.candidates {
@@ -198,6 +209,17 @@ func (e *explorer) expand(w world) {
 	for c := range w.candidates {
 		if w.candidates[c].phase != idle {
 			e.reach(e.release(w, c), step{format: stepRelease, candidate: uint8(c)})
+		}
+	}
+}
+
+// restart replaces a voter's process, and notes for each holder what [candidate.counts] works out from the uptime.
+func (e *explorer) restart(w *world, node int) {
+	w.restarts++
+	w.nodes[node].lender = e.lenders.started(0)
+	for i := range w.candidates {
+		if c := &w.candidates[i]; c.phase == holding {
+			c.unbroken = c.unbroken&^(1<<node) | c.granted&(1<<node)
 		}
 	}
 }
@@ -226,6 +248,10 @@ func (e *explorer) tick(w world) world {
 	for i := range w.nodes {
 		n := &w.nodes[i]
 		n.lender, n.stableFor = e.lenders.afterTick(n.lender), min(n.stableFor+1, e.ticks)
+		if e.lenders.states[n.lender].readyAt == modelNow { // it no longer matters, so states repeat sooner
+			w.candidates[0].unbroken &^= 1 << i
+			w.candidates[1].unbroken &^= 1 << i
+		}
 	}
 	w.lastToken = e.older(w.lastToken)
 	for i := range w.candidates {
@@ -279,7 +305,7 @@ func (e *explorer) ask(w world, who, node int) {
 		request.asks = n.list
 	}
 	if c.phase >= secondRound {
-		request.token = c.token
+		request.token, request.renewal = c.token, c.phase == holding
 	}
 	if node == 0 {
 		request.skew = e.skew
@@ -290,6 +316,7 @@ func (e *explorer) ask(w world, who, node int) {
 	out := e.lenders.answer(request)
 	switch n.lender = out.lender; {
 	case !out.granted:
+	case c.phase == holding && out.isQuiet && !c.unbroken.has(node) && !e.countsAll:
 	case c.phase == holding:
 		c.countRenewal(node, request.asks)
 	case c.phase == secondRound:

@@ -42,6 +42,8 @@ type renewal struct {
 	voters []string // the list in the request
 	voter  string
 	began  moment // when the request was sent
+
+	quietFor time.Duration // see reply
 }
 
 // renew asks all voters four times per TTL, without waiting for slow ones, until ctx ends. It calls stop if the holder has to step
@@ -75,7 +77,9 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 }
 
 func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc, voters []string, renewals chan<- renewal) {
-	for v := range c.ask(ctx, c.request(voters, c.ttl), voters) {
+	r := c.request(voters, c.ttl)
+	r.Renewal = true
+	for v := range c.ask(ctx, r, voters) {
 		if err := c.freeze.judge(c.clock(), voters, v); err != nil {
 			stop(err)
 		}
@@ -83,7 +87,7 @@ func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc,
 			continue
 		}
 		select {
-		case renewals <- renewal{voters, v.voter, v.sent}:
+		case renewals <- renewal{voters, v.voter, v.sent, v.quietFor}:
 		case <-ctx.Done():
 		}
 	}
@@ -110,7 +114,7 @@ func (c *candidate) watch(ctx context.Context, renewals <-chan renewal) error {
 			return cause
 		case cause != nil:
 			return nil
-		case r.voter == "":
+		case r.voter == "" || !c.counts(r, renewed):
 			continue
 		}
 		if !slices.Equal(voters, r.voters) {

@@ -33,9 +33,10 @@ type Leases struct {
 
 // shared is the state that all views of a node's Leases have in common.
 type shared struct {
-	mu     sync.Mutex // guards what follows
-	lender *lender
-	warnAt time.Duration // the earliest time of the next warning
+	mu         sync.Mutex // guards what follows
+	lender     *lender
+	warnAt     time.Duration // the earliest time of the next warning
+	leadWarnAt time.Duration // the same, for tokens that are ahead of the clock
 }
 
 // New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it once, right after
@@ -62,6 +63,7 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.warnOfLead(now, answer.Number)
 	return json.Marshal(answer.withClock(now))
 }
 

@@ -15,7 +15,7 @@ import (
 //
 //   - It grants a lease to one candidate at a time, and only to one that has the same voter list.
 //   - For MaxTerm after its start or a change of its voter list (the quiet period), it takes no part in acquisitions. It only renews
-//     grants whose fencing token it has already recorded.
+//     grants whose fencing token it has already recorded. After its start it also renews for a holder: see restart.go.
 //   - Each grant reports the highest token seen, or the wall clock in milliseconds if that is higher.
 type lender struct {
 	grants   map[leaseKey]grant
@@ -75,7 +75,7 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 		l.grants[key] = grant{r.To, node, now.steady + r.Term, r.Number != 0 || l.current(now, key).hasToken}
 	}
 	l.token = max(l.token, r.Number)
-	return reply{max(l.token, now.wall.Milliseconds())}, nil
+	return reply{max(l.token, now.wall.Milliseconds()), max(0, l.readyAt-now.steady)}, nil
 }
 
 // refuse returns the reason to refuse a grant or a renewal, or nil. The texts go over the wire.
@@ -96,7 +96,7 @@ func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r req
 		return errors.New(heldPrefix + other.node)
 	case slices.Contains(l.released, r.To):
 		return errors.New("the candidate has already released the lease")
-	case quiet > 0 && !l.current(now, key).hasToken:
+	case quiet > 0 && !(r.Renewal && now.steady < l.readyAt) && !l.current(now, key).hasToken:
 		return fmt.Errorf("started or got other voters a moment ago, and lends again in %v", quiet.Round(time.Second/10))
 	case !isListed && len(l.grants) >= maxGrants:
 		return fmt.Errorf("has lent %d leases, which is the limit", maxGrants)

@@ -160,7 +160,7 @@ func TestGrantsAreLimitedAndSweptOncePerSecond(t *testing.T) {
 func TestAHolderThatWakesTooLateHasLostTheLease(t *testing.T) {
 	c := &candidate{Leases: &Leases{clock: func() moment { return moment{steady: 4500 * time.Millisecond} }}, ttl: 5 * time.Second}
 	renewals := make(chan renewal, 1)
-	renewals <- renewal{[]string{"a"}, "a", moment{steady: 4 * time.Second}}
+	renewals <- renewal{voters: []string{"a"}, voter: "a", began: moment{steady: 4 * time.Second}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if err := c.watch(ctx, renewals); err != ErrLost {

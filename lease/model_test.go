@@ -56,17 +56,18 @@ type lenders struct {
 
 // A call is a request, and all else that the answer depends on.
 type call struct {
-	lender          lenderID
-	voters, asks    nodeSet // the lender's list, and the request's
-	stableFor, skew uint8   // in ticks
-	candidate       uint8
-	release         bool
-	token           int32
+	lender           lenderID
+	voters, asks     nodeSet // the lender's list, and the request's
+	stableFor, skew  uint8   // in ticks
+	candidate        uint8
+	release, renewal bool
+	token            int32
 }
 
 type outcome struct {
 	lender  lenderID
 	granted bool
+	isQuiet bool // the lender has just started
 	token   int32
 }
 
@@ -106,12 +107,13 @@ func (m *lenders) answer(c call) outcome {
 	if !known {
 		l := m.clone(c.lender)
 		r := request{Lease: modelName, To: candidateID(int(c.candidate)), Term: MaxTerm, Number: int64(c.token), Voters: c.asks.names()}
+		r.Renewal = c.renewal
 		if c.release {
 			r.Term = 0
 		}
 		now := moment{modelNow, modelNow + time.Duration(c.skew)*m.tick}
 		reply, err := l.answer(now, nekton.VoterList{Names: c.voters.names(), StableFor: time.Duration(c.stableFor) * m.tick}, "", r)
-		out = outcome{m.intern(l), err == nil, int32(reply.Number)}
+		out = outcome{m.intern(l), err == nil, reply.QuietFor > 0, int32(reply.Number)}
 		m.answers[c] = out
 	}
 	return out

@@ -21,6 +21,8 @@ type request struct {
 	Term   time.Duration // the TTL; zero releases the lease
 	Number int64         // the fencing token; zero until the candidate has chosen one
 	Voters []string      // the sender's voter list
+
+	Renewal bool `json:",omitempty"` // the sender holds the lease, and understands [reply.QuietFor]. Earlier releases do not send it
 }
 
 // pollTerm is the TTL of a poll, which asks whether a voter would grant a lease. Voters of all releases judge it like any request, and
@@ -30,6 +32,10 @@ const pollTerm = time.Nanosecond
 // A reply is a grant. A refusal is an error of the handler.
 type reply struct {
 	Number int64 // the next holder's token must be higher than this
+
+	// QuietFor is what is left of the quiet period after the voter's start. If it is not zero, the voter may have forgotten a grant to
+	// another candidate: see restart.go.
+	QuietFor time.Duration `json:",omitempty"`
 }
 
 // A response is a reply as it is sent.

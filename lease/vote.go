@@ -17,6 +17,8 @@ type vote struct {
 	token int64
 	wall  time.Duration // the voter's clock
 	err   error
+
+	quietFor time.Duration // see reply
 }
 
 // request returns the candidate's request for a grant with that TTL.
@@ -67,7 +69,7 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 	if err == nil {
 		err = json.Unmarshal(body, &answer)
 	}
-	return vote{voter, sent, answer.Number, answer.wall(), err}
+	return vote{voter, sent, answer.Number, answer.wall(), err, answer.QuietFor}
 }
 
 // collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.

@@ -1,0 +1,22 @@
+package lease
+
+import "time"
+
+// warnOfLead logs that the highest token is more than MaxTerm ahead of this voter's clock. The quiet period makes up for a smaller lead.
+// With a larger one, only the voters' memory keeps the next token from being lower.
+func (l *Leases) warnOfLead(now moment, token int64) {
+	lead := token - now.wall.Milliseconds()
+	if lead <= MaxTerm.Milliseconds() {
+		return
+	}
+	l.mu.Lock()
+	due := now.steady >= l.leadWarnAt
+	if due {
+		l.leadWarnAt = now.steady + warnInterval
+	}
+	l.mu.Unlock()
+	if due {
+		l.node.Logger().Warn("nekton: fencing tokens are ahead of this voter's clock, and would fall if all voters restarted; "+
+			"check the clocks of all voters", "token", token, "ahead", (time.Duration(lead) * time.Millisecond).Round(time.Second))
+	}
+}

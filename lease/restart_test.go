@@ -1,0 +1,61 @@
+//go:build go1.25
+
+package lease
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestAVoterThatHasJustStartedRenewsOnlyForAHolderAndSaysSo(t *testing.T) {
+	l := newLender(moment{})
+	r := request{Lease: "job", To: "x", Term: time.Second, Number: 1}
+	if _, err := l.answer(moment{steady: time.Second}, stable(), "node", r); err == nil {
+		t.Error("round 2, or the renewal of an earlier release, was granted")
+	}
+	r.Renewal = true
+	for at := time.Second; at <= MaxTerm; at += time.Second / 2 {
+		if got, err := l.answer(moment{steady: at}, stable(), "node", r); err != nil || got.QuietFor != MaxTerm-at {
+			t.Errorf("after %v: got %+v, %v", at, got, err)
+		}
+	}
+}
+
+// The latest grant of b was requested at time 0, and is good for 4.5 s. Then b restarts, and renews together with a and c.
+// Without b, the latest quorum includes an earlier renewal of e, and the lease ends before the test does.
+func TestAHolderCountsARestartedVoterOnlyIfItsGrantWasStillValid(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		name              string
+		voter             string
+		started, answered time.Duration
+		counts            bool
+	}{
+		{"it is back at once", "b", 1000 * ms, 3000 * ms, true},
+		{"it starts in time, and answers later", "b", 4400 * ms, 6000 * ms, true},
+		{"it starts too late", "b", 4500 * ms, 6000 * ms, false},
+		{"its clock may be fast", "b", 4490 * ms, 6000 * ms, false},
+		{"it has never renewed", "d", 1000 * ms, 3000 * ms, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &candidate{Leases: &Leases{clock: systemClock()}, ttl: 5 * time.Second}
+			c.began = c.clock()
+			ctx, cancel := context.WithTimeout(t.Context(), test.answered+4*time.Second)
+			defer cancel()
+			renewals := make(chan renewal, 100)
+			renew := func(voter string, quietFor time.Duration) {
+				renewals <- renewal{[]string{"a", "b", "c", "d", "e"}, voter, c.clock(), quietFor}
+			}
+			renew("b", 0)
+			time.AfterFunc(test.answered-600*ms, func() { renew("c", 0); renew("e", 0) })
+			time.AfterFunc(test.answered, func() { renew(test.voter, MaxTerm-(test.answered-test.started)); renew("a", 0) })
+			time.AfterFunc(2*time.Second, func() { renew("a", 0); renew("c", 0); renew("e", 0) })
+			time.AfterFunc(test.answered+100*ms, func() { renew("c", 0) })
+			if err := c.watch(ctx, renewals); (err == nil) != test.counts {
+				t.Errorf("%s: got %v", test.name, err)
+			}
+		})
+	}
+}
