@@ -42,7 +42,7 @@ func TestGuaranteesHold(t *testing.T) {
 }
 
 // enoughSeeds is the number of seeds within which the case of every invariant must have occurred.
-const enoughSeeds = 200
+const enoughSeeds = 400
 
 // A selection determines the plan of a run.
 type selection struct {
@@ -73,7 +73,7 @@ func (s selection) command() string {
 func (s selection) excludes(f feature) bool {
 	return slices.Contains(s.without, f) ||
 		s.old != nil && (slices.Contains(s.old.lacks, f) ||
-			slices.Contains(append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress), f)) ||
+			slices.Contains(append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress, strays), f)) ||
 		!*withUnproven && slices.Contains(unproven(), f)
 }
 

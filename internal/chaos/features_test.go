@@ -38,6 +38,7 @@ const (
 	massLeaves    feature = "mass-leaves"
 	holderOutages feature = "holder-outages"
 	staleConfigs  feature = "stale-configs"
+	strays        feature = "stray-voters"
 	reusedAddress feature = "reused-address"
 	secondAddress feature = "second-address"
 
@@ -63,7 +64,9 @@ func workloads() featureList {
 }
 
 func hostFaults() featureList {
-	return featureList{crashes, shutdowns, hostFailures, crashLoops, massLeaves, holderOutages, staleConfigs, reusedAddress, secondAddress}
+	return featureList{
+		crashes, shutdowns, hostFailures, crashLoops, massLeaves, holderOutages, staleConfigs, strays, reusedAddress, secondAddress,
+	}
 }
 
 func networkFaults() featureList {

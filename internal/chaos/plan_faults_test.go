@@ -19,6 +19,7 @@ func (p *planner) hostActivities() []activity {
 		{crashLoops, 3 * time.Minute, p.crashLoop},
 		{massLeaves, 3 * time.Minute, p.massLeave},
 		{holderOutages, time.Minute, p.holderOutage},
+		{strays, 3 * time.Minute, p.stray},
 	}
 }
 
@@ -69,6 +70,16 @@ func (p *planner) holderOutage(at time.Duration) time.Duration {
 			p.world.start(m, next)
 		}
 	})
+	return lasts
+}
+
+// stray restarts a node with only itself as a voter, and later corrects that.
+func (p *planner) stray(at time.Duration) time.Duration {
+	m, lasts, how := p.machine(), p.between(0, time.Minute), p.startup(at)
+	how.staleVoters = []string{m.name}
+	p.at(at, func() { p.stop(shutdown, 0, m); p.world.start(m, how) })
+	p.at(at+lasts, func() { p.stop(shutdown, 0, m) })
+	p.start(at+lasts, m)
 	return lasts
 }
 
