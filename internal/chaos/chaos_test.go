@@ -15,14 +15,13 @@ import (
 )
 
 var (
-	onlySeed     = flag.Uint64("seed", 0, "run only this seed")
-	firstSeed    = flag.Uint64("from", 1, "the first seed")
-	seedCount    = flag.Uint64("seeds", 12, "how many seeds to run")
-	budget       = flag.Duration("for", 0, "run seeds for this much real time, instead of a fixed number")
-	shrinkTries  = flag.Int("shrink", 0, "find the features that a violation of -seed needs, with this many runs for each")
-	forced       = featureFlag("with", "switch these features on in every seed")
-	excluded     = featureFlag("without", "switch these features off")
-	withUnproven = flag.Bool("unproven", false, "also draw the faults that the library does not survive yet")
+	onlySeed    = flag.Uint64("seed", 0, "run only this seed")
+	firstSeed   = flag.Uint64("from", 1, "the first seed")
+	seedCount   = flag.Uint64("seeds", 12, "how many seeds to run")
+	budget      = flag.Duration("for", 0, "run seeds for this much real time, instead of a fixed number")
+	shrinkTries = flag.Int("shrink", 0, "find the features that a violation of -seed needs, with this many runs for each")
+	forced      = featureFlag("with", "switch these features on in every seed")
+	excluded    = featureFlag("without", "switch these features off")
 )
 
 func featureFlag(name, usage string) *featureList {
@@ -34,7 +33,7 @@ func featureFlag(name, usage string) *featureList {
 func TestGuaranteesHold(t *testing.T) {
 	if total := runSeeds(t, nil); total.seeds >= enoughSeeds && len(*forced)+len(*excluded) == 0 {
 		for _, name := range invariants() {
-			if total.checked[name] == 0 && (*withUnproven || !slices.Contains(unprovenInvariants(), name)) {
+			if total.checked[name] == 0 {
 				t.Errorf("the case of %q never occurred in %d seeds, so it was not checked", name, total.seeds)
 			}
 		}
@@ -58,9 +57,6 @@ func (s selection) command() string {
 		text = "RELEASES=" + s.old.commit + " .ci/released/run chaos"
 	}
 	text += fmt.Sprint(" -seed ", s.seed)
-	if *withUnproven {
-		text += " -unproven"
-	}
 	if len(s.with) > 0 {
 		text += fmt.Sprint(" -with ", s.with)
 	}
@@ -71,10 +67,7 @@ func (s selection) command() string {
 }
 
 func (s selection) excludes(f feature) bool {
-	return slices.Contains(s.without, f) ||
-		s.old != nil && (slices.Contains(s.old.lacks, f) ||
-			slices.Contains(append(grayFaults(), steadyStreams, bursts, massLeaves, secondAddress, strays), f)) ||
-		!*withUnproven && slices.Contains(unproven(), f)
+	return slices.Contains(s.without, f) || s.old != nil && slices.Contains(s.old.lacks, f)
 }
 
 // runSeeds runs the seeds that the flags select. Unless old is nil, some processes run that release.

@@ -78,11 +78,6 @@ func grayFaults() featureList {
 	return featureList{brokenLinks, oneWayCuts, blockedUDP, blockedTCP, lossyHosts, firewallFlushes, mtuHoles}
 }
 
-// unproven features are drawn only with the flag -unproven, because the library does not survive them yet.
-func unproven() featureList {
-	return featureList{firewallFlushes}
-}
-
 // A featureList is also the value of a flag, with commas between the names.
 type featureList []feature
 

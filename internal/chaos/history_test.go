@@ -55,7 +55,7 @@ func (h *history) count(name invariant) {
 
 // verify records a violation if an invariant does not hold. It does not count as a check.
 func (h *history) verify(name invariant, holds bool, format string, args ...any) {
-	if holds || !*withUnproven && slices.Contains(unprovenInvariants(), name) {
+	if holds {
 		return
 	}
 	h.mu.Lock()

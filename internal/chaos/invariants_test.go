@@ -82,11 +82,6 @@ func invariants() []invariant {
 	}
 }
 
-// unprovenInvariants are checked only with the flag -unproven.
-func unprovenInvariants() []invariant {
-	return []invariant{askAvoidsMuteConnections}
-}
-
 // settling is how long a network fault may have effects after it has ended: the longest suspicion, and a round of anti-entropy.
 const settling = 30 * time.Second
 

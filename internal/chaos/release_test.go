@@ -11,6 +11,6 @@ import "github.com/nekton-go/nekton"
 // once, and never hold a lease together with another process.
 type release struct {
 	commit string
-	lacks  []feature // that the release does not have, or in which it has known faults
+	lacks  featureList // that the release does not have, or in which it has known faults
 	start  func(nekton.Config, handlers) (node, leases, error)
 }

@@ -7,7 +7,7 @@ import "github.com/nekton-go/nekton"
 func oldRelease() *release {
 	return &release{
 		commit: "fc4bf6f",
-		lacks:  []feature{voterChanges, staleConfigs, reusedAddress, holds, campaigns, doctor},
+		lacks:  lackedByAll(holds, campaigns, doctor),
 		start: func(c nekton.Config, topics handlers) (node, leases, error) {
 			n, err := startOld(c, topics)
 			return n, nil, err

@@ -5,6 +5,7 @@
 package chaos
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/nekton-go/nekton"
@@ -12,6 +13,14 @@ import (
 )
 
 func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, oldRelease()) }
+
+// lackedByAll returns more, and the features that are off for every release: an oldNode cannot change voters or report a conflict, and all
+// releases have known faults under the rest.
+func lackedByAll(more ...feature) featureList {
+	return slices.Concat(more, grayFaults(), featureList{
+		voterChanges, staleConfigs, strays, reusedAddress, secondAddress, steadyStreams, bursts, massLeaves,
+	})
+}
 
 // An oldNode is a released node with today's types.
 type oldNode struct{ *released.Node }

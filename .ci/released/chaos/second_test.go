@@ -10,7 +10,7 @@ import (
 func oldRelease() *release {
 	return &release{
 		commit: "c6911a8",
-		lacks:  []feature{voterChanges, staleConfigs, reusedAddress}, // these can give it two lease holders, or merge clusters
+		lacks:  lackedByAll(),
 		start: func(c nekton.Config, topics handlers) (node, leases, error) {
 			n, err := startOld(c, topics)
 			if err != nil {

@@ -10,7 +10,7 @@ import (
 func oldRelease() *release {
 	return &release{
 		commit: "702c98e7",
-		lacks:  []feature{voterChanges, staleConfigs, reusedAddress},
+		lacks:  lackedByAll(),
 		start: func(c nekton.Config, topics handlers) (node, leases, error) {
 			n, err := startOld(c, topics)
 			if err != nil {
