@@ -28,6 +28,17 @@ groups:
         expr: count by (job) (nekton_members{state="alive"})
       - record: job:nekton_members_alive:max
         expr: max by (job) (nekton_members{state="alive"})
+      # Without a scraped node there are no metrics, so every other rule is silent. A job is a cluster if it had nodes within a day, or
+      # is named after nekton. The alert lasts for that day, and after it for as long as the job has targets that are all down.
+      - alert: NektonClusterDown
+        expr: |
+          group by (job) (
+            last_over_time(job:nekton_nodes:count[1d])
+              or max by (job) (up) == 0 and on (job) (ALERTS{alertname="NektonClusterDown"} or up{job=~".*nekton.*"})
+          ) unless job:nekton_nodes:count
+        for: 2m
+        annotations:
+          summary: "no node of {{ $labels.job }} can be scraped; the cluster is down, or Prometheus cannot reach it"
       - alert: NektonPartitioned
         expr: max_over_time(job:nekton_members_alive:max[5m]) < on (job) min_over_time(job:nekton_nodes:count[5m])
         for: 2m
@@ -35,7 +46,7 @@ groups:
           summary: "no node of {{ $labels.job }} lists all that are running; they are partitioned or have never met"
       - alert: NektonViewsDiffer
         expr: |
-          min by (job) (max_over_time(nekton_members{state="alive"}[5m]) and nekton_members{state="alive"} offset 5m)
+          min by (job) (max_over_time(nekton_members{state="alive"}[5m]) and nekton_members offset 5m and nekton_members)
             < on (job) min_over_time(job:nekton_members_alive:max[5m])
         for: 2m
         annotations:
@@ -49,8 +60,11 @@ groups:
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
 
+      # increase() stays above zero for the length of its range after the last event. So each range below is much shorter than the time
+      # that the rule waits, or a problem that is over would alert. Two minutes hold two samples at a scrape interval of up to a minute.
       - alert: NektonSlow
-        expr: min_over_time(nekton_health_score[5m]) > 2
+        expr: nekton_health_score > 2
+        for: 5m
         annotations:
           summary: "{{ $labels.node }} is missing acks to its probes; check its CPU load and packet loss"
       - alert: NektonFalseAlarms
@@ -59,12 +73,12 @@ groups:
         annotations:
           summary: "{{ $labels.node }} keeps suspecting live members; a member or the network to it is slow"
       - alert: NektonRefuses
-        expr: increase(nekton_refused_total{reason=~"another cluster|key mismatch|only one side has keys|not encrypted"}[10m]) > 0
+        expr: increase(nekton_refused_total{reason=~"another cluster|key mismatch|only one side has keys|not encrypted"}[2m]) > 0
         for: 10m
         annotations:
           summary: "{{ $labels.node }} is rejecting traffic ({{ $labels.reason }}); its log has the source address"
       - alert: NektonLosesMessages
-        expr: increase(nekton_messages_lost_total[10m]) > 0
+        expr: increase(nekton_messages_lost_total[2m]) > 0 and increase(nekton_messages_lost_total[10m] offset 5m) > 0
         annotations:
           summary: "{{ $labels.node }} is losing messages; a handler is too slow or broadcasts do not reach it"
 

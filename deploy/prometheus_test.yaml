@@ -91,6 +91,47 @@ tests:
           - exp_labels: {job: j}
             exp_annotations: {summary: "every node of j misses a voter, so the cluster tolerates fewer failures"}
 
+  - name: all nodes are down for more than a day, and then one returns
+    interval: 1m
+    input_series:
+      - {series: 'up{job="j",instance="a"}', values: 1x10 0x1600 1x10}
+      - {series: 'up{job="j",instance="b"}', values: 1x10 0x1611}
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 2x10 stale _x1600 1x10}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 2x10 stale}
+      - {series: 'up{job="healthy",instance="x"}', values: 1x1622}
+      - {series: 'nekton_members{job="healthy",node="x",state="alive"}', values: 1x1622}
+      - {series: 'up{job="database",instance="y"}', values: 1x10 0x1611}
+    alert_rule_test:
+      - &clusterDown
+        eval_time: 13m
+        alertname: NektonClusterDown
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: "no node of j can be scraped; the cluster is down, or Prometheus cannot reach it"}
+      - {<<: *clusterDown, eval_time: 26h}
+      - {eval_time: 1612m, alertname: NektonClusterDown, exp_alerts: []}
+
+  - name: service discovery drops all pods
+    interval: 1m
+    input_series:
+      - {series: 'up{job="j",instance="a"}', values: 1x10 stale}
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 1x10 stale}
+    alert_rule_test:
+      - *clusterDown
+      - {<<: *clusterDown, eval_time: 23h}
+      - {eval_time: 25h, alertname: NektonClusterDown, exp_alerts: []}
+
+  - name: a new cluster never starts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="nekton",instance="a"}', values: 0x10}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: NektonClusterDown
+        exp_alerts:
+          - exp_labels: {job: nekton}
+            exp_annotations: {summary: "no node of nekton can be scraped; the cluster is down, or Prometheus cannot reach it"}
+
   - name: three nodes together exceed the limit of a key
     interval: 1m
     input_series:
@@ -140,11 +181,21 @@ tests:
         exp_alerts:
           - exp_labels: {job: j, node: a, reason: key mismatch}
             exp_annotations: {summary: a is rejecting traffic (key mismatch); its log has the source address}
-      - eval_time: 65m
+      - &loses
+        eval_time: 65m
         alertname: NektonLosesMessages
         exp_alerts:
           - exp_labels: {job: j, node: a}
             exp_annotations: {summary: a is losing messages; a handler is too slow or broadcasts do not reach it}
+
+  - name: a node loses a few messages every ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'nekton_messages_lost_total{job="j",node="a"}', values: 0x9 5x9 10x20}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: NektonLosesMessages, exp_alerts: []}
+      - {<<: *loses, eval_time: 20m}
+      - {eval_time: 23m, alertname: NektonLosesMessages, exp_alerts: []}
 
   # No alert may fire at any time in the cases below.
 
@@ -187,4 +238,56 @@ tests:
       - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 2x39 1x60}
       - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 2x39 stale}
       - {series: 'nekton_members_down{job="j",node="a"}', values: 0x100}
+    promql_expr_test: *silent
+
+  - name: everything goes wrong for under a minute
+    interval: 15s
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 2x159 1x2 2x200}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: 2x159 1x2 2x200}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x159 1x2 0x200}
+      - {series: 'nekton_in_majority{job="j",node="a"}', values: 1x159 0x2 1x200}
+      - {series: 'nekton_voters{job="j",node="a"}', values: 2x363}
+      - {series: 'nekton_voters_alive{job="j",node="a"}', values: 2x159 1x2 2x200}
+      - {series: 'nekton_health_score{job="j",node="a"}', values: 0x159 7x2 0x200}
+      - {series: 'nekton_false_alarms_total{job="j",node="a"}', values: 0x159 1+1x2 3x200}
+    promql_expr_test: *silent
+
+  - name: a node rejects peers for seven minutes, and loses messages for two
+    interval: 15s
+    input_series:
+      - {series: 'nekton_refused_total{job="j",node="a",reason="key mismatch"}', values: 1x80 2+1x27 29x260}
+      - {series: 'nekton_messages_lost_total{job="j",node="a"}', values: 0x80 100+100x7 800x280}
+    promql_expr_test: *silent
+
+  - name: the whole cluster restarts, and misses two scrapes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="nekton",instance="a"}', values: 1x39 0 0 1x50}
+      - {series: 'up{job="nekton",instance="b"}', values: 1x39 0 0 1x50}
+      - {series: 'nekton_members{job="nekton",node="a",state="alive"}', values: 2x39 stale _ 1 2x49}
+      - {series: 'nekton_members{job="nekton",node="b",state="alive"}', values: 2x39 stale _ 1 2x49}
+    promql_expr_test: *silent
+
+  - name: a pod is isolated for four minutes, and then replaced
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 3x90}
+      - {series: 'nekton_members{job="j",node="b",instance="old",state="alive"}', values: 3x39 1x3 stale}
+      - {series: 'nekton_members{job="j",node="b",instance="new",state="alive"}', values: _x44 3x46}
+    promql_expr_test: *silent
+
+  - name: the first sample of a new pod has every problem
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 1x10 2x80}
+      - {series: 'nekton_members{job="j",node="b",state="alive"}', values: _x10 1 2x80}
+      - {series: 'nekton_members_down{job="j",node="b"}', values: _x10 1 0x80}
+      - {series: 'nekton_in_majority{job="j",node="b"}', values: _x10 0 1x80}
+      - {series: 'nekton_voters{job="j",node="b"}', values: _x10 2x81}
+      - {series: 'nekton_voters_alive{job="j",node="b"}', values: _x10 1 2x80}
+      - {series: 'nekton_health_score{job="j",node="b"}', values: _x10 3 0x80}
+      - {series: 'nekton_false_alarms_total{job="j",node="b"}', values: _x10 5x81}
+      - {series: 'nekton_refused_total{job="j",node="b",reason="key mismatch"}', values: _x10 5x81}
+      - {series: 'nekton_messages_lost_total{job="j",node="b"}', values: _x10 5x81}
     promql_expr_test: *silent
