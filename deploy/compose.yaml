@@ -6,6 +6,12 @@
 #   docker compose exec node-1 /nekton doctor -keys /etc/nekton/keys localhost
 #   docker compose down -v                      remove the cluster and its key
 #
+# To rotate the key while the cluster runs:
+#
+#   docker compose run --rm keygen rotate 1 /etc/nekton/keys
+#   docker compose run --rm keygen rotate 2 /etc/nekton/keys
+#   docker compose run --rm keygen rotate 3 /etc/nekton/keys
+#
 # docs/operations.md says what each Docker operation looks like to the cluster.
 
 x-nekton: &nekton
@@ -34,7 +40,7 @@ x-node: &node
   dns_search: .
 
 services:
-  # Creates the key at the first start, and keeps it afterward.
+  # Creates the key at the first start, and keeps it afterward. No other service can write to the volume.
   keygen:
     <<: *nekton
     command: [keygen, /etc/nekton/keys]

@@ -66,6 +66,7 @@ func TestCompose(t *testing.T) {
 	c.scale()
 	c.inject(fault{name: "`docker stop`", do: "stop", undo: "start", state: report.Left, limit: leaveLimit})
 	c.checkPublishedPorts()
+	c.rotateKey()
 	c.inject(fault{name: "`docker pause` for 2 s", do: "pause", undo: "unpause", lasts: 2 * time.Second})
 	c.inject(fault{name: "`docker pause`", do: "pause", undo: "unpause", state: report.Failed, limit: failureLimit,
 		doctor: "process unresponsive"})
@@ -98,12 +99,43 @@ func TestComposePublishesOnLoopbackOnly(t *testing.T) {
 func (c *cluster) start() {
 	c.compose("up", "-d")
 	c.awaitAlive(voters, len(voters))
+	c.saveReadOnlyKeys()
+	c.checkDoctor("after the start", "")
+	c.quietUntil = time.Now().Add(lease.MaxTerm)
+}
+
+// saveReadOnlyKeys gives nekton doctor on the host the keys that it needs now, and returns them.
+func (c *cluster) saveReadOnlyKeys() []string {
 	keys := c.run("docker", "exec", c.containers["node-1"], "/nekton", "keys", "/etc/nekton/keys") // fails without encryption
 	if err := os.WriteFile(filepath.Join(c.dir, "readonly.keys"), []byte(keys), 0o600); err != nil {
 		c.Fatal(err)
 	}
-	c.checkDoctor("after the start", "")
-	c.quietUntil = time.Now().Add(lease.MaxTerm)
+	return strings.Fields(keys)
+}
+
+// rotateKey runs the commands in the head of compose.yaml back to back. The restarts of later steps show that the new key persists.
+func (c *cluster) rotateKey() {
+	text, err := os.ReadFile("compose.yaml")
+	if err != nil {
+		c.Fatal(err)
+	}
+	old, began := c.saveReadOnlyKeys(), time.Now()
+	for _, command := range regexp.MustCompile(`(?m)^# +docker compose (.* rotate .*)`).FindAllStringSubmatch(string(text), -1) {
+		c.compose(strings.Fields(command[1])...)
+	}
+	for _, name := range voters {
+		if lines := c.logs(began, `level=INFO .*keys changed.*`, name); len(lines) != 3 {
+			c.Errorf("%s has not taken three steps: %v", name, lines)
+		}
+	}
+	if lines := c.logs(began, `.*key mismatch.*`, voters...); len(lines) > 0 {
+		c.Errorf("the rotation cost traffic: %v", lines)
+	}
+	if keys := c.saveReadOnlyKeys(); len(keys) != 1 || keys[0] == old[0] {
+		c.Errorf("the read-only keys were %v, and are %v", old, keys)
+	}
+	c.checkDoctor("after the rotation", "")
+	c.record("key rotation", "not detected", c.falsePositives(nil), "–", "–", "")
 }
 
 // inject runs a fault and its recovery.

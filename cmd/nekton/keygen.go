@@ -50,16 +50,26 @@ func keygen(ctx context.Context, c *command) error {
 // createKeyFile writes a temporary file and links it into place. So the file is never seen half written, and of several processes that
 // create it at once, all but one get [fs.ErrExist].
 func createKeyFile(name string) error {
+	return writeKeyFile(name, newKey()+"\n", os.Link)
+}
+
+// newKey returns a random key of 32 bytes in base64.
+func newKey() string {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return base64.StdEncoding.EncodeToString(key)
+}
+
+// writeKeyFile writes a temporary file that only its owner can read, and calls install to give it its name.
+func writeKeyFile(name, text string, install func(temporary, name string) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), ".nekton-key-*")
 	if err != nil {
 		return err
 	}
 	defer os.Remove(file.Name())
-	key := make([]byte, 32)
-	rand.Read(key)
-	_, err = fmt.Fprintln(file, base64.StdEncoding.EncodeToString(key))
+	_, err = file.WriteString(text)
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	return os.Link(file.Name(), name)
+	return install(file.Name(), name)
 }

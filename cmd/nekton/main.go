@@ -6,6 +6,7 @@
 //	nekton why      explain the state and history of one member
 //	nekton page     serve a live dashboard of a running cluster
 //	nekton keygen   create a key file
+//	nekton rotate   rotate the key in a key file
 //	nekton keys     derive read-only keys
 //	nekton demo     run a local cluster through failures and recovery
 //	nekton sim      simulate a cluster in virtual time
@@ -56,6 +57,7 @@ const help = `nekton runs, inspects and simulates clusters: membership, failure 
 
   nekton agent    run one node and print its events
   nekton keygen   create a key file for an encrypted cluster
+  nekton rotate   rotate the key in a key file
   nekton demo     run a local cluster through failures and recovery
   nekton sim      simulate a cluster in virtual time
   nekton lab      explore the simulator in a browser
@@ -76,7 +78,7 @@ Run nekton COMMAND -help for details.
 func commands() map[string]func(context.Context, *command) error {
 	return map[string]func(context.Context, *command) error{
 		"demo": demo, "agent": agent, "sim": simulate, "lab": showLab, "members": members, "why": why,
-		"doctor": doctor, "page": showPage, "keygen": keygen, "keys": readerKeys,
+		"doctor": doctor, "page": showPage, "keygen": keygen, "rotate": rotate, "keys": readerKeys,
 	}
 }
 

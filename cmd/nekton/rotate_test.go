@@ -1,0 +1,126 @@
+package main
+
+import (
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+const oldKey, olderKey = "MDEyMzQ1Njc4OWFiY2RlZg==", "YWJjZGVmMDEyMzQ1Njc4OQ=="
+
+func keyFileWith(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "keys")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+// Each step is tried at each stage, twice if it is the right one.
+func TestRotateTakesTheStepsInOrder(t *testing.T) {
+	for text, old := range map[string]string{
+		"# ours\n" + oldKey: "old", "\ufeff# ours\r\n\r\n " + oldKey + " # May\r\n": "old",
+		oldKey + "\n# ours\n" + olderKey + "\n": "old older", "# ours\nnone\n": "none",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			name := keyFileWith(t, text)
+			names := map[string]string{oldKey: "old", olderKey: "older", "": "none"}
+			for _, step := range []struct {
+				number string
+				code   int
+				keys   string // empty: the file is unchanged
+			}{
+				{"2", exitFailed, ""}, {"3", exitFailed, ""}, {"1", exitOK, old + " new"}, {"1", exitOK, ""}, {"3", exitFailed, ""},
+				{"2", exitOK, "new " + old}, {"2", exitOK, ""}, {"1", exitFailed, ""}, {"3", exitOK, "new"}, {"3", exitFailed, ""},
+			} {
+				before, _ := os.ReadFile(name)
+				code, out, errs := runs(t, "rotate", step.number, name)
+				after, keys, err := readKeys(t.Context(), name)
+				var got []string
+				for _, key := range keys {
+					text := base64.StdEncoding.EncodeToString(key)
+					if len(names) == 3 && len(key) == 32 {
+						names[text] = "new"
+					}
+					if got = append(got, names[text]); text != "" && strings.Contains(out+errs, text) {
+						t.Errorf("a key is printed: %s%s", out, errs)
+					}
+				}
+				if code != step.code || err != nil || !strings.Contains(string(after), "# ours") ||
+					step.keys == "" && string(after) != string(before) || step.keys != "" && strings.Join(got, " ") != step.keys {
+					t.Fatalf("%q, step %v: exits with %d, and leaves %v, %v\n%s%s", before, step, code, got, err, out, errs)
+				}
+			}
+		})
+	}
+}
+
+// The three commands run back to back, on nodes that read the file at different times.
+func TestRotateDisturbsNoNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		name := keyFileWith(t, oldKey)
+		var network nektontest.Network
+		var nodes []*nekton.Node
+		for _, host := range []string{"a", "b", "c"} {
+			text, keys, _ := readKeys(t.Context(), name)
+			node, err := nekton.Start(nekton.Config{Name: host, Join: []string{"a"}, Keys: keys, Network: network.Host(host), Logger: quiet()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer node.Kill()
+			go (&keyFile{name: name, used: text}).follow(t.Context(), nil, node, quiet())
+			nodes = append(nodes, node)
+			time.Sleep(1330 * time.Millisecond)
+		}
+		old := nodes[0].Stats().KeyFingerprint
+		for _, step := range []string{"1", "2", "3"} {
+			runs(t, "rotate", step, name)
+			for _, node := range nodes {
+				if s := node.Stats(); s.Alive != 3 || len(s.Refused) > 0 || (s.KeyFingerprint == old) != (step == "1") {
+					t.Errorf("after step %s, %v has %d members and the key %s, and rejected %v", step, node, s.Alive, s.KeyFingerprint, s.Refused)
+				}
+			}
+		}
+	})
+}
+
+func TestRotateKeepsLinkAndMode(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files have no modes there")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		name, link := keyFileWith(t, oldKey), filepath.Join(t.TempDir(), "link")
+		if os.Chmod(name, 0o440) != nil || os.Symlink(name, link) != nil {
+			t.Fatal("cannot prepare the file")
+		}
+		code, _, errs := runs(t, "rotate", "1", link)
+		_, keys, _ := readKeys(t.Context(), name)
+		info, _ := os.Stat(name)
+		if files, _ := os.ReadDir(filepath.Dir(name)); code != exitOK || len(keys) != 2 || info.Mode() != 0o440 || len(files) != 1 {
+			t.Errorf("exits with %d, and leaves %d keys with mode %v in %v: %s", code, len(keys), info.Mode(), files, errs)
+		}
+	})
+}
+
+func TestRotateReportsWhatItCannotUse(t *testing.T) {
+	invalid := keyFileWith(t, "not a key!")
+	for name, want := range map[string]string{invalid: "line 1", filepath.Dir(invalid): "not a regular file", invalid + "2": "keys2: "} {
+		if code, _, errs := runs(t, "rotate", "1", name); code != exitFailed || !strings.Contains(errs, want) {
+			t.Errorf("%s: exits with %d: %s", name, code, errs)
+		}
+	}
+	for _, args := range [][]string{{"rotate"}, {"rotate", invalid}, {"rotate", "4", invalid}, {"rotate", "", invalid}} {
+		if code, _, _ := runs(t, args...); code != exitUsage {
+			t.Errorf("%q exits with %d", args, code)
+		}
+	}
+}
