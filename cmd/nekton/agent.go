@@ -34,16 +34,18 @@ has membership and quorum changes too, with the reason for each failure.
 
 The -keys file has one base64 key of 16, 24 or 32 random bytes per line (see nekton keygen).
 The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
-a comment. The agent reloads the file when it changes and on SIGHUP, so you can rotate keys or
-enable encryption without a restart. Roll out each step to all nodes before the next:
+a comment. The agent reloads the file when it changes, so you can rotate keys or enable encryption
+without a restart or a signal (see nekton rotate). Roll out each step to all nodes before the next:
 
                        step 1       step 2       step 3
   rotate a key         old, new     new, old     new
   enable encryption    none, new    new, none    new
 
 The -voters-file is a JSON array of names, such as ["a", "b", "c"]. The agent starts with that list.
-When the file changes, and on SIGHUP, it waits until every added voter is a live member, and then
-changes the voters of the whole cluster without losing quorum. Keep the file the same on all nodes.
+When the file changes, the agent waits until every added voter is a live member, and then changes
+the voters of the whole cluster without losing quorum. Any agent's file can do that, so keep it
+the same on all nodes. SIGHUP applies both files even if they have not changed, so with an outdated
+voters file it undoes a change of the voters.
 
 The exit status is 0 after a graceful leave, 1 if the node could not run, 2 for a usage error,
 and 3 if no peer acknowledged the leave.
@@ -101,17 +103,27 @@ func agent(ctx context.Context, c *command) error {
 	if *votersName != "" && len(cfg.Voters) > 0 {
 		return usageError{errors.New("use either -voters or -voters-file")}
 	}
-	cfg.Logger = slog.New(slog.NewTextHandler(c.err, &slog.HandlerOptions{Level: level}))
+	signal.Ignore(syscall.SIGPIPE) // it would end the process without a goodbye
+	stderr := &errorLog{to: c.err}
+	defer stderr.flush()
+	cfg.Logger, c.err = stderr.logger(level), stderr
+	if level == slog.LevelWarn { // the default must show that a file was applied, since operators wait for that
+		level = slog.LevelInfo
+	}
+	fileLog := stderr.logger(level)
 	file, err := openKeys(ctx, *keys)
 	if err != nil {
 		return err
 	}
 	defer signal.Stop(file.asked)
 	cfg.Keys = file.keys
+	hangup := make(chan os.Signal, 1)
 	if *votersName != "" {
 		if cfg.Voters, err = readVoters(*votersName); err != nil {
 			return err
 		}
+		signal.Notify(hangup, syscall.SIGHUP)
+		defer signal.Stop(hangup)
 	}
 	c.warnOfEmptyFlags(&cfg)
 	var listener net.Listener
@@ -126,12 +138,26 @@ func agent(ctx context.Context, c *command) error {
 		return err
 	}
 	defer node.Kill() // if it has not left
-	late, giveUp := context.WithCancel(context.Background())
-	defer giveUp()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, giveUp) })()
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
-	signal.Ignore(syscall.SIGPIPE) // it would end the process without a goodbye
+
+	// These start before the first line is printed, since standard output may block.
+	go file.follow(ctx, leave, node, fileLog)
+	if *votersName != "" {
+		voters := votersFile{name: *votersName, node: node, log: fileLog, applied: cfg.Voters}
+		go voters.follow(ctx, hangup)
+	}
+	if listener != nil {
+		go serveHTTP(listener, node, *dashboard)
+	}
+	late, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	go func() {
+		for range node.Events(ctx) { // until the agent is stopped, or its node is replaced
+		}
+		time.AfterFunc(outputTimeout, giveUp)
+	}()
+
 	p := printer{late, leave, c.out, node, map[string]told{}}
 	self, _ := node.Member(node.Name())
 	p.say(time.Now(), "%s listens on %v", logs.Word(node.Name()), self.Addr)
@@ -140,21 +166,15 @@ func agent(ctx context.Context, c *command) error {
 		if *dashboard {
 			p.say(time.Now(), "the dashboard is on http://%v/", listener.Addr())
 		}
-		go serveHTTP(listener, node, *dashboard)
-	}
-	go file.follow(ctx, leave, node, cfg.Logger)
-	if *votersName != "" {
-		hangup := make(chan os.Signal, 1)
-		signal.Notify(hangup, syscall.SIGHUP)
-		defer signal.Stop(hangup)
-		voters := votersFile{name: *votersName, node: node, log: cfg.Logger, applied: cfg.Voters}
-		go voters.follow(ctx, hangup)
 	}
 	for e := range node.Events(ctx) {
 		p.tell(e)
 		if e.Kind == nekton.Gone && e.Member.Name == node.Name() {
-			return errors.New("another process has taken over the name " + logs.Word(node.Name()))
+			break
 		}
+	}
+	if ctx.Err() == nil {
+		return errors.New("another process has taken over the name " + logs.Word(node.Name()))
 	}
 	p.say(time.Now(), "leaving")
 	if err := node.Close(); err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode/utf16"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/nektontest"
@@ -137,7 +139,43 @@ func TestAnOldCopyOfTheFileUndoesNothing(t *testing.T) {
 		c.nodes["b"].hangup <- syscall.SIGHUP // unless it is asked to
 		c.keepQuorum(10 * time.Second)
 		c.allHave("abc")
+		c.logs("b", `level=INFO msg="voters file applied" voters="[a b c]" previous="[a b c d e]" signal=SIGHUP`, 1)
+		c.nodes["b"].hangup <- syscall.SIGHUP
+		c.keepQuorum(time.Second)
+		c.logs("b", `msg="voters file applied" voters="[a b c]" signal=SIGHUP`, 1)
 	})
+}
+
+// Such files load as they are written, as in earlier releases, so that one file means one list in a mixed cluster.
+func TestMisspelledVotersAreExplained(t *testing.T) {
+	for text, want := range map[string]string{
+		`["a,b,c"]`: `\"a,b,c\" is one name with a comma`, `["a b c"]`: "is one name with spaces",
+		`["a", " b", "c"]`: `\" b\" begins or ends with a space`, `["A", "B", "C"]`: `the member \"b\" only in case`,
+		`["a", "b", "c.example.com"]`: "only in its domain", "[\"a\", \"b\", \"Z\xfcrich\"]": "save the file as UTF-8",
+		`["a", "b", "Zu\u0308rich"]`: "combining accent",
+	} {
+		synctest.Test(t, func(t *testing.T) { // at the start
+			c := &followers{T: t, nodes: map[string]*follower{}}
+			c.start(text, "a", "b", "c")
+			c.logs("a", want, 1)
+			time.Sleep(time.Minute)
+			c.logs("a", want, 1)
+		})
+		withFollowers(t, func(c *followers) { // in a change
+			c.write(text, "a")
+			c.keepQuorum(5 * time.Second)
+			c.allHave("abc")
+			c.logs("a", want, 1)
+		})
+	}
+}
+
+func TestValidNamesAreNoMisspellings(t *testing.T) {
+	for _, voter := range []string{"a", "A", " b", "x,y", "c", "db 1", "node-10", "10.0.0.11"} {
+		if cause := misspelling(voter, []string{"a", "A", " b", "x,y", "db", "node-1", "10.0.0.1"}); cause != "" {
+			t.Errorf("%q %s", voter, cause)
+		}
+	}
 }
 
 // One kubectl apply may change the file and add the pods, which then start with the new list.
@@ -206,8 +244,36 @@ func TestVotersFilesAreParsedStrictly(t *testing.T) {
 	}
 }
 
+func TestVotersFilesAsPeopleSaveThem(t *testing.T) {
+	const text = "[\"Zürich\", \"a\", \"🐟\"]\r\n"
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		for _, mark := range []string{"", "\ufeff"} {
+			file, _ := binary.Append(nil, order, utf16.Encode([]rune(mark+text)))
+			if got, err := parseVoters(file); err != nil || !slices.Equal(got, []string{"Zürich", "a", "🐟"}) {
+				t.Errorf("UTF-16, %v, mark %q: got %q, %v", order, mark, got, err)
+			}
+			for end := range len(file) - 4 {
+				if got, err := parseVoters(file[:end]); err == nil {
+					t.Errorf("the half-written %q gives %q", file[:end], got)
+				}
+			}
+		}
+	}
+	for text, want := range map[string]string{
+		"": "is empty", " \r\n": "is empty", `["a", ]`: "comma after the last", "// voters\n[\"a\"]": "no comments",
+		`["a"] # voters`: "no comments", "```json\n[\"a\"]\n```": "Markdown", `['a']`: "straight double quotes",
+		`[“a”]`: "straight double quotes", "[\"a\",\u00a0\"b\"]": "U+00A0", "\xff\xfe\x00\x00[\x00\x00\x00": "as UTF-8",
+		`["a/`: "at byte 4; want", `["a",`: "at byte 5; want",
+	} {
+		if got, err := parseVoters([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q gives %q, %v; want the error %q", text, got, err, want)
+		}
+	}
+}
+
 func FuzzVotersFile(f *testing.F) {
 	f.Add([]byte(five))
+	f.Add([]byte("\xff\xfe[\x00\"\x00a\x00\"\x00]\x00"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		voters, err := parseVoters(text)
 		if err != nil {

@@ -113,7 +113,7 @@ func (f *keyFile) update(asked bool, node *nekton.Node, log *slog.Logger) {
 	if err == nil && bytes.Equal(text, f.used) {
 		f.failed = false
 		if asked {
-			log.Warn("key file reloaded; keys are unchanged", "keys", len(keys))
+			log.Info("key file reloaded; keys are unchanged", "keys", len(keys))
 		}
 		return
 	}
@@ -125,7 +125,7 @@ func (f *keyFile) update(asked bool, node *nekton.Node, log *slog.Logger) {
 	}
 	if err == nil {
 		f.used = text
-		log.Warn("key file reloaded; keys changed", "keys", len(keys))
+		log.Info("key file reloaded; keys changed", "keys", len(keys))
 	} else if asked || !f.failed {
 		log.Error("cannot reload the key file; keeping the current keys", "error", err)
 	}

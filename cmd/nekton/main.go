@@ -114,7 +114,7 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 	case errors.Is(err, errTold):
 		return exitFailed
 	}
-	fmt.Fprintf(errs, "nekton %s: %v\n", args[0], strings.TrimPrefix(err.Error(), "nekton: "))
+	fmt.Fprintf(c.err, "nekton %s: %v\n", args[0], strings.TrimPrefix(err.Error(), "nekton: "))
 	switch {
 	case errors.As(err, &usage):
 		return exitUsage

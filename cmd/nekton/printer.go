@@ -34,16 +34,9 @@ type told struct {
 }
 
 func (p *printer) say(at time.Time, format string, args ...any) {
-	line, written := fmt.Sprintf("%s %s\n", at.Format("15:04:05.000"), fmt.Sprintf(format, args...)), make(chan struct{})
-	go func() {
-		defer close(written)
-		if _, err := io.WriteString(p.out, line); errors.Is(err, syscall.EPIPE) {
-			p.leave()
-		}
-	}()
-	select {
-	case <-written:
-	case <-p.late.Done():
+	line := fmt.Sprintf("%s %s\n", at.Format("15:04:05.000"), fmt.Sprintf(format, args...))
+	if err := write(p.late, p.out, line); errors.Is(err, syscall.EPIPE) {
+		p.leave()
 	}
 }
 
