@@ -7,6 +7,7 @@ import (
 	"time"
 
 	today "github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A released node would show an announcement as metadata, which agree rejects. So there are hints only while no member is released.
@@ -39,3 +40,22 @@ func TestLeaseHintsWaitForTheEndOfAnUpgrade(t *testing.T) {
 
 // dropInDiagnosis is what doctor says of a cluster with a drop-in node of this release.
 const dropInDiagnosis = "Healthy: 3 members.*old.*version of nekton does not support queries"
+
+// The holder never hears from the released member directly, and must not take its features for those of a relay.
+func TestNoLeaseHintLeaksBehindABrokenLink(t *testing.T) {
+	behindABrokenLink(t, func(c *cluster, _ nektontest.Link, releases []release) {
+		e := elect(c, releases...)
+		e.campaign("a", time.Hour)
+		e.awaitLeader("a")
+		for range 20 {
+			time.Sleep(time.Second)
+			for name, m := range c.nodes {
+				for _, listed := range m.view().Members {
+					if len(listed.Values) > 0 {
+						c.Fatalf("%s, of %s release, shows the metadata %q of %s", name, m.release, listed.Values, listed.Name)
+					}
+				}
+			}
+		}
+	})
+}

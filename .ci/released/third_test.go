@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	today "github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
 	released "released.invalid/nekton"
 )
 
@@ -59,32 +58,6 @@ func TestEachReleaseKeepsConnectionsToTheOther(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A tally records the numbers that each member handles on the topic "count".
-type tally struct {
-	mu      sync.Mutex
-	handled map[[2]string][]int // by sender and receiver
-}
-
-func newTally(c *cluster) *tally {
-	t := &tally{handled: map[[2]string][]int{}}
-	for name, m := range c.nodes {
-		m.handle("count", func(from string, body []byte) ([]byte, error) {
-			number, err := strconv.Atoi(string(body))
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			t.handled[[2]string{from, name}] = append(t.handled[[2]string{from, name}], number)
-			return nil, err
-		})
-	}
-	return t
-}
-
-func (t *tally) of(from, to string) []int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Clone(t.handled[[2]string{from, to}])
 }
 
 // A member is cut off for longer than gossip lasts. Only members of the other release have what it has missed.
@@ -189,6 +162,65 @@ func TestEachReleaseStopsAtAVoterConflictWithTheOther(t *testing.T) {
 		for name, m := range c.nodes {
 			if !m.InMajority() {
 				c.Errorf("%s, of %s release, has no quorum after ChangeVoters", name, m.release)
+			}
+		}
+	})
+}
+
+// Only today's members repair broadcasts over TCP. What passes between them must arrive, and nothing may be repeated or reordered.
+func TestAMemberWithoutUDPDisturbsNeitherRelease(t *testing.T) {
+	bothWays(t, func(c *cluster, first, second release) {
+		c.faulty = true
+		for i, r := range []release{first, second, first, second, first} {
+			c.start(r, string(rune('a'+i)))
+		}
+		got := newTally(c)
+		c.agree()
+		c.network.Delay(nektontest.Link{}, time.Millisecond, 5*time.Millisecond)
+		time.Sleep(10 * time.Second)
+		heal := c.network.Cut(nektontest.Link{From: "a", Only: nektontest.UDP})
+		sent := countTo(c, 200)
+		for name, m := range c.nodes {
+			if response, err := m.Ask(c.Context(), "a", "say", []byte(name)); string(response) != "a hears "+name {
+				c.Errorf("%s, of %s release, asks the member without UDP: %q, %v", name, m.release, response, err)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		check := func(isDue func(from, to string) bool) {
+			c.Helper()
+			for from := range c.nodes {
+				for to := range c.nodes {
+					list := got.of(from, to)
+					if from != to && (len(list) > len(sent) || !slices.Equal(list, sent[:len(list)]) || isDue(from, to) && len(list) < len(sent)) {
+						c.Errorf("%s, of %s release, has handled from %s: %v", to, c.nodes[to].release, from, list)
+					}
+				}
+			}
+		}
+		check(func(from, to string) bool {
+			return from != "a" && to != "a" || c.nodes[from].release == current && c.nodes[to].release == current
+		})
+		heal() // within the retention, so released members catch up too
+		time.Sleep(time.Minute)
+		check(func(string, string) bool { return true })
+		c.agree()
+	})
+}
+
+// The holder a and the member d know each other's features only through a relay.
+func TestLeaseHintsCrossABrokenLink(t *testing.T) {
+	behindABrokenLink(t, func(c *cluster, _ nektontest.Link, releases []release) {
+		e := elect(c, releases...)
+		e.campaign("a", time.Hour)
+		e.awaitLeader("a")
+		time.Sleep(10 * time.Second)
+		c.agree()
+		if releases[0] == old || releases[1] == old && releases[2] == old {
+			return // a released node neither passes on features nor reads those that are passed on
+		}
+		for name, m := range c.nodes {
+			if hint := leaseHint(m.node); hint.Holder != "a" {
+				c.Errorf("%s, of %s release, has the hint %+v", name, m.release, hint)
 			}
 		}
 	})
