@@ -16,6 +16,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // answerAfter returns a handler that takes that long.
@@ -214,6 +215,41 @@ func TestRequestsShareAConnectionWithoutADirectAck(t *testing.T) {
 			c.Errorf("%d connections were opened", len(all))
 		}
 	})
+}
+
+func TestCallersLogAMemberThatAcceptsNoTCP(t *testing.T) {
+	inbound := nektontest.Link{To: "n1", OneWay: true, Only: nektontest.TCP}
+	refuse := func(c *cluster) func() { return c.Break(inbound, network.Fault{Refuse: true}) }
+	for name, test := range map[string]struct {
+		fault func(*cluster)
+		want  int
+	}{
+		"its firewall drops":   {func(c *cluster) { c.Firewall(inbound) }, 1},
+		"its firewall rejects": {func(c *cluster) { refuse(c) }, 1},
+		"its proxy restarts now and then": {func(c *cluster) {
+			for i := range time.Duration(5) {
+				time.AfterFunc(i*10*time.Second, func() { time.AfterFunc(3*time.Second, refuse(c)) })
+			}
+		}, 0},
+		"the link is cut":  {func(c *cluster) { c.Cut(nektontest.Link{From: "n0", To: "n1"}) }, 0},
+		"a partition ends": {func(c *cluster) { c.Split([]string{"n1"}); time.AfterFunc(15*time.Second, c.Heal) }, 0},
+		"it has crashed":   {func(c *cluster) { c.nodes[1].Kill() }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 3, nil, func(c *cluster) {
+				c.nodes[1].Handle("get", answerAtOnce)
+				time.Sleep(2 * time.Second)
+				test.fault(c)
+				for range 500 {
+					_ = askWithin(100*time.Millisecond, c.nodes[0], "n1", "get", nil)
+					time.Sleep(100 * time.Millisecond)
+				}
+				if got := c.log.count("accepts no TCP connections"); got != test.want {
+					c.Errorf("%d warnings, want %d", got, test.want)
+				}
+			})
+		})
+	}
 }
 
 // A lateContext delays whoever reads its deadline after that has passed, as a busy scheduler might.

@@ -175,11 +175,18 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
 	e.pool.register(c)
 	started := e.streams.Run(func() {
-		c.end(e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
+		began, connected := time.Now(), false
+		err := e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
+			connected = true
+			e.pool.outages.end(to)
 			c.end(e.readResponses(c, s, &hello)) // before the socket is closed, so that a writer finds the cause
 			return nil
-		}))
+		})
+		c.end(err)
 		e.pool.unregister(c)
+		if !connected {
+			e.noteDialFailure(to, began, err)
+		}
 	})
 	if !started {
 		c.end(net.ErrClosed)

@@ -1,0 +1,87 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/transport"
+)
+
+// A member that accepts no TCP connections but acks probes stays alive, so only its callers can tell. A dial also fails while a member
+// crashes or is partitioned. The warning therefore needs two failed dials some time apart, each followed by an acked UDP ping, and no
+// successful dial in between.
+
+const (
+	// outageAfter is how long dials must have failed. A proxy or firewall may reject them for three seconds while it restarts.
+	outageAfter = 5 * time.Second
+	// forgetOutageAfter is how long a failed dial counts as evidence.
+	forgetOutageAfter = time.Minute
+)
+
+// outages tracks the endpoints whose latest dial has failed. The zero value is ready for use.
+type outages struct {
+	mu sync.Mutex // guards of, and its values
+	of map[endpoint]*outage
+}
+
+type outage struct {
+	failed   time.Time // the latest dial
+	pinged   time.Time // the latest ping
+	acked    bool      // whether that was acked
+	reported bool
+}
+
+// noteDialFailure logs an outage once it is certain. It may block for a ping.
+func (e *Engine) noteDialFailure(to endpoint, began time.Time, err error) {
+	if transport.IsExhausted(err) || e.life.Err() != nil {
+		return
+	}
+	o, isDue := e.pool.outages.extend(to, began)
+	if !isDue {
+		return
+	}
+	_, silence := e.Ping(e.life, to.name, to.addr)
+	const message = "nekton: member responds over UDP but accepts no TCP connections, so requests to it fail; check its firewall"
+	e.pool.outages.mu.Lock()
+	isReported := o.acked && silence == nil && e.pool.outages.of[to] == o && e.pace.Due(message)
+	o.acked, o.reported = silence == nil, isReported
+	e.pool.outages.mu.Unlock()
+	if !isReported {
+		return
+	}
+	if errors.Is(err, context.Canceled) { // the pool has given up on the dial
+		err = ErrNoAnswer
+	}
+	e.cfg.Logger.Warn(message, "member", to.name, "addr", to.addr, "error", err)
+}
+
+// extend notes a failed dial, and reports whether a ping is due.
+func (s *outages) extend(to endpoint, began time.Time) (o *outage, isDue bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(s.of, func(_ endpoint, o *outage) bool { return now.Sub(o.failed) > forgetOutageAfter })
+	if s.of == nil {
+		s.of = map[endpoint]*outage{}
+	}
+	if s.of[to] == nil {
+		s.of[to] = new(outage)
+	}
+	o = s.of[to]
+	o.failed = now
+	if o.reported || began.Sub(o.pinged) < outageAfter {
+		return o, false
+	}
+	o.pinged = now
+	return o, true
+}
+
+// end notes a successful dial.
+func (s *outages) end(to endpoint) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.of, to)
+}
