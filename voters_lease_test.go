@@ -298,9 +298,11 @@ func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
 	}
 }
 
-// The holder is a, or w, which is no voter. Each other voter is down for a second, and the next one stops two seconds after it.
+// The holder is a, or w, which is no voter. The other voters restart one after the other, all within their quiet periods.
 func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
-	for _, ttl := range []time.Duration{3 * time.Second, 5 * time.Second, lease.MaxTerm} {
+	const s = time.Second
+	for _, times := range [][3]time.Duration{{3 * s, s, s}, {5 * s, s, s}, {5 * s, 3 * s, 2 * s}} {
+		ttl, down, up := times[0], times[1], times[2]
 		for holder, voters := range map[string]string{"a": "b c b c", "w": "a b c"} {
 			for how, end := range map[string]func(*campaign, string){"stop": (*campaign).stop, "crash": (*campaign).crash} {
 				campaigning(t, ttl, func(c *campaign) {
@@ -316,14 +318,14 @@ func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
 					c.takeVacancy()
 					for _, name := range strings.Fields(voters) {
 						end(c, name)
-						time.Sleep(time.Second)
+						time.Sleep(down)
 						c.start(name, "a b c")
 						c.stand(name)
-						time.Sleep(time.Second)
+						time.Sleep(up)
 					}
 					time.Sleep(2 * lease.MaxTerm)
 					if vacant := c.takeVacancy(); vacant > 0 {
-						c.Errorf("holder %s, TTL %v, %s: no holder for %v", holder, ttl, how, vacant)
+						c.Errorf("holder %s, TTL %v, %s for %v: no holder for %v", holder, ttl, how, down, vacant)
 					}
 				})
 			}

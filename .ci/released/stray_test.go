@@ -1,0 +1,30 @@
+//go:build go1.25 && !fc4bf6f
+
+package released
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	today "github.com/nekton-go/nekton"
+)
+
+// Today's voters go on beside a released node that is its own voter only if that node stops. Node.VoterList came with conflict detection.
+func TestExactlyOneSideHasQuorumBesideAReleasedStray(t *testing.T) {
+	play(t, func(c *cluster) {
+		voters := []string{"a", "b", "c"}
+		for _, name := range voters {
+			c.startWith(current, today.Config{Name: name, Voters: voters})
+		}
+		stray := c.startWith(old, today.Config{Name: "d", Voters: []string{"d"}})
+		c.agree()
+		time.Sleep(10 * time.Second)
+		detects := reflect.ValueOf(stray.node).MethodByName("VoterList").IsValid()
+		for name, m := range c.nodes {
+			if want := detects != (m == stray); m.InMajority() != want {
+				c.Errorf("%s has quorum: %v, want %v", name, m.InMajority(), want)
+			}
+		}
+	})
+}
