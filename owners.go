@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/nekton-go/nekton/internal/rendezvous"
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -18,15 +19,13 @@ import (
 // [Node.Owners], which is faster. Duplicate names count once, and an empty list yields no owners.
 //
 // Ownership is not a lock. Two nodes may choose different owners while their lists differ: briefly after a join, a leave or a
-// process crash, for seconds after a host failure, and throughout a network partition. For mutual exclusion, use package lease.
-//
-// If rebalancing is expensive, delay it: a failed member often restarts under the same name within a minute. If many members fail
-// at once, a partition is the likelier cause; see [Node.InMajority]. The program in examples/shards shows how to wait.
+// process crash, for seconds after a host failure, and throughout a network partition. Keys also move with every restart, and
+// whenever a member flaps. Package shard gives each key one owner, moves keys rarely, and has zones and weights.
 func Owners(key string, members []Member, count int) []Member {
 	count = max(0, min(count, len(members)))
 	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
 	for i := range members {
-		if w := weight(member.Hash(members[i].Name), keyHash); w >= least {
+		if w := rendezvous.Score(member.Hash(members[i].Name), keyHash); w >= least {
 			best, least = rank(best, count, bid{w, members[i].Name, i})
 		}
 	}
@@ -49,7 +48,7 @@ func (n *Node) Owners(key string, count int) []Member {
 	count = max(0, min(count, len(names)))
 	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
 	for i, nameHash := range hashes {
-		if w := weight(nameHash, keyHash); w >= least {
+		if w := rendezvous.Score(nameHash, keyHash); w >= least {
 			best, least = rank(best, count, bid{w, names[i], i})
 		}
 	}
@@ -62,14 +61,6 @@ func (n *Node) Owners(key string, count int) []Member {
 
 // usualOwners is the number of owners that can be ranked without an allocation.
 const usualOwners = 8
-
-// weight equals member.Hash(name, keyHash), computed from the hash of the name. All releases must agree on it.
-func weight(nameHash, keyHash uint64) uint64 {
-	x := nameHash + keyHash + 0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
-}
 
 // A bid is a member's weight for one key.
 type bid struct {

@@ -53,24 +53,20 @@ func TestWorkStopsBeforeTheNodeLeaves(t *testing.T) {
 	})
 }
 
-func TestOnlyServingMembersOwnKeys(t *testing.T) {
+func TestEachQueueIsConsumedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
-		a := c.Running()["a"]
-		if err := errors.Join(a.Set("serving", true), c.Running()["b"].Set("serving", true)); err != nil {
-			t.Fatal(err)
+		var consumers atomic.Int32
+		queues := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+		for _, node := range nektontest.NewCluster(t, nekton.Start, "a", "b", "c").Running() {
+			go consumeQueues(t.Context(), node, queues, func(ctx context.Context, _ string, _ int64) error {
+				consumers.Add(1)
+				<-ctx.Done()
+				return nil
+			})
 		}
-		var list atomic.Pointer[[]nekton.Member]
-		go trackServing(t.Context(), a, &list)
-		keys := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
-		time.Sleep(5 * time.Second)
-		if got := moves(a, *list.Load(), keys); len(got) != 1 || len(got["b"]) == 0 || len(got["b"]) == len(keys) {
-			t.Errorf("keys move to %v, want some of them to move to b", got)
-		}
-		c.Crash("b")
 		time.Sleep(15 * time.Second)
-		if got := moves(a, *list.Load(), keys); len(got) != 0 {
-			t.Errorf("after the crash of b, keys move to %v", got)
+		if got := int(consumers.Load()); got != len(queues) {
+			t.Errorf("%d consumers for %d queues", got, len(queues))
 		}
 	})
 }

@@ -67,16 +67,17 @@ var below = map[string][]string{
 	"internal/lab/wasm": {"internal/lab"},
 	"nektontest":        {"", "transport/network", "transport"},
 	"lease":             {""}, // so it shows what a program can do with the public API
+	"shard":             {"", "lease", "swim/member", "internal/rendezvous"},
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/rendezvous",
 		"internal/carrier", "internal/inbox", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
 		"internal/wirev2", "internal/gobwire", "internal/logs", "internal/inspect", "internal/seeds", "report",
 	},
-	"internal/bounds": {}, "internal/chaos": {}, "internal/laws": {}, "internal/leak": {}, "internal/mutants": {},
+	"internal/bounds": {}, "internal/chaos": {}, "internal/laws": {}, "internal/leak": {}, "internal/mutants": {}, "internal/rendezvous": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.

@@ -16,7 +16,9 @@ import (
 // notices: its package and name.
 type mutant struct{ does, by, file, old, bug string }
 
-var mutants = slices.Concat(swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants)
+var mutants = slices.Concat(
+	swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants, shardMutants,
+)
 
 // With NEKTON_MUTANTS=1 each bug is planted, and its test has to notice. Otherwise the test only checks that
 // the old code of each bug is there.

@@ -1,0 +1,166 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// serveAsVoter judges the members and stands for coordinator whenever this node is a voter. All voters judge, so that a new coordinator
+// knows the members' history.
+func (g *Group) serveAsVoter() {
+	for ok := true; ok; ok = pause(g.ctx, ttl/4) {
+		if !g.isVoter(g.node.Name()) {
+			continue
+		}
+		ctx, cancel := context.WithCancel(g.ctx)
+		var campaign sync.WaitGroup
+		var latest atomic.Pointer[verdict]
+		spawn(&campaign, func() {
+			for ok := true; ok; ok = pause(ctx, ttl/4) { // after resigning, it gives the others a turn
+				_ = g.leases.Campaign(ctx, g.config.key("coordinator"), ttl, func(ctx context.Context, _ int64) error {
+					g.coordinate(ctx, &latest)
+					return nil
+				})
+			}
+		})
+		j := newJudge(g.config.Grace)
+		for pause(ctx, tick) && g.isVoter(g.node.Name()) {
+			if g.node.InMajority() {
+				latest.Store(j.observe(g.view.Load()))
+			} else {
+				latest.Store(nil)
+			}
+		}
+		cancel()
+		campaign.Wait()
+		_ = g.node.Delete(g.config.key("roster")) // fails only if the node is closed
+	}
+}
+
+// coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try.
+func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict]) {
+	stall := &stall{log: g.log, message: "nekton: cannot issue a shard roster, so no key can start or move"}
+	for isFirst := true; ; { // the first publishes a roster under this voter's name, since the other copies may be those of former voters
+		if v, verdict := g.view.Load(), latest.Load(); verdict != nil && verdict.basis == v.Number {
+			isOutdated, err := g.isOutdated(ctx, v, verdict)
+			if err == nil && (isOutdated || isFirst) {
+				err = g.issue(ctx, v, verdict)
+				isFirst = isFirst && err != nil
+			}
+			if ctx.Err() == nil && stall.note(err) {
+				return
+			}
+		}
+		if !pause(ctx, tick) {
+			return
+		}
+	}
+}
+
+// admissible returns one tenure for each member that has begun one, by session.
+func (v *view) admissible() map[uint64]uint64 {
+	terms, tenures := map[string]term{}, map[uint64]uint64{}
+	for _, l := range v.Sessions { // a member that this voter has lost sight of keeps running
+		if l.Term.Tenure != 0 {
+			terms[l.Name] = l.Term
+		}
+	}
+	for name, p := range v.peers {
+		if old := terms[name]; p.Term.Tenure != 0 && (p.Term.Session != old.Session || p.Term.Tenure > old.Tenure) {
+			terms[name] = p.Term
+		}
+	}
+	for _, t := range terms {
+		tenures[t.Session] = t.Tenure
+	}
+	return tenures
+}
+
+// isOutdated reports whether the roster has other members than the verdict, lists a session that has ended, or fails to admit a tenure.
+// It takes a census only about sessions that do not check in with this voter.
+func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool, error) {
+	if !slices.Equal(v.Members, verdict.members) || !maps.Equal(v.Excluded, verdict.excluded) {
+		return true, nil
+	}
+	listed, wanted := map[uint64]uint64{}, v.admissible()
+	for _, l := range v.Sessions {
+		listed[l.Term.Session], wanted[l.Term.Session] = l.Term.Tenure, wanted[l.Term.Session]
+	}
+	live := g.registry.live(time.Now())
+	if slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), func(id uint64) bool { return live[id] == "" }) {
+		var err error
+		if live, err = g.takeCensus(ctx); err != nil {
+			return false, err
+		}
+	}
+	maps.DeleteFunc(wanted, func(id, _ uint64) bool { return live[id] == "" })
+	return !maps.Equal(listed, wanted), nil
+}
+
+// issue publishes a roster. docs/shard-safety.md rests on the order of its steps, R1 to R3.
+func (g *Group) issue(ctx context.Context, v *view, verdict *verdict) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*ttl)
+	defer cancel()
+	tenures := v.admissible()
+	r := roster{Members: verdict.members, Excluded: verdict.excluded}
+	err := g.leases.Hold(ctx, g.config.key("roster"), ttl, func(_ context.Context, token int64) error {
+		r.Number = token
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if r.Number <= v.Number {
+		return fmt.Errorf("fencing token %d is not above the number of the roster, %d: a voter's clock was wrong", r.Number, v.Number)
+	}
+	live, err := g.takeCensus(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(live)) {
+		t := term{id, tenures[id]}
+		old, _ := v.admission(t)
+		r.Sessions = append(r.Sessions, listing{live[id], t, cmp.Or(old.From, r.Number)})
+	}
+	if g.view.Load().Number != v.Number {
+		return errors.New("another voter has issued a roster meanwhile")
+	}
+	return g.adopt(r)
+}
+
+// takeCensus returns the members' names by session, for all sessions that may have had a tenure when it was called.
+func (g *Group) takeCensus(ctx context.Context) (map[uint64]string, error) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	bodies, err := g.askVoters(ctx, &tasks, request{Kind: census})
+	if err != nil {
+		return nil, err
+	}
+	took := elapsed(began)
+	if took >= usable {
+		return nil, errors.New("the voters responded too late")
+	}
+	var entries []entry
+	for _, body := range bodies {
+		var r reply
+		if err := json.Unmarshal(body, &r); err != nil {
+			return nil, fmt.Errorf("a voter's census: %w", err)
+		}
+		if r.Roster > g.view.Load().Number {
+			return nil, fmt.Errorf("roster %d has not reached this voter", r.Roster)
+		}
+		entries = append(entries, r.Sessions...)
+	}
+	return liveSessions(entries, took), nil
+}

@@ -1,0 +1,202 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+)
+
+// ErrConfig means that an argument is invalid, the node has no voters, or a call was made twice. Retrying does not help.
+var ErrConfig = errors.New("invalid configuration")
+
+const (
+	ttl          = 5 * time.Second        // of check-ins and of the group's leases
+	tick         = 250 * time.Millisecond // how often a voter judges the members
+	defaultGrace = 30 * time.Second
+	maxGroupName = 200 // bytes, so that it fits a topic, a metadata key and a lease's name
+)
+
+// A Config configures a node's part in a group. The zero value is usable.
+type Config struct {
+	// Name tells groups apart if a cluster has several, in at most 200 bytes. Each group has its own members and keys.
+	Name string
+	// Zone and Weight describe this node as a [Member].
+	Zone   string
+	Weight int
+	// Grace is how long a member may be down before its keys move. If zero, the default of 30 s is used; negative values are an error.
+	// Any positive value is safe, but the keys of a crashed member never start elsewhere in less than about 5 s. Only the voters use it.
+	Grace time.Duration
+}
+
+// Stats describes a group as one node sees it.
+type Stats struct {
+	Name     string            // of the group
+	Members  int               // in the placement
+	Excluded map[string]string // the members that have lost their keys through a fault, each with the reason
+	Owned    int               // the keys of this node's Run that the placement gives to it
+	Running  int               // those of them that have been started
+	Moves    uint64            // keys that changes of the placement have given to this node, or taken from it
+}
+
+// A Group is one node's part in the assignment of keys. Its methods are safe for concurrent use.
+type Group struct {
+	node     *nekton.Node
+	leases   *lease.Leases
+	config   Config
+	log      *slog.Logger
+	ctx      context.Context // ends when the group or the node is closed
+	cancel   context.CancelFunc
+	tasks    sync.WaitGroup
+	closing  sync.Once
+	registry *registry
+	view     atomic.Pointer[view]
+
+	mu      sync.Mutex // guards what follows, and orders changes of view and of the metadata
+	own     status
+	stats   Stats
+	endRun  func() // ends the latest Run, and waits for it
+	isEnded bool   // no further Run may begin
+}
+
+// Join makes a node follow a group. The node owns keys only while it calls [Group.Run]. Every voter must join each group, even one that
+// owns no keys, right after [lease.New]. Join does not wait for other nodes. The error wraps [ErrConfig] or [net.ErrClosed].
+//
+// The group uses the topics, metadata keys and leases whose names begin with "nekton/shard/".
+func Join(node *nekton.Node, leases *lease.Leases, c Config) (*Group, error) {
+	if err := c.validate(node, leases); err != nil {
+		return nil, fmt.Errorf("shard: join %.200q: %w", c.Name, err)
+	}
+	c.Grace = cmp.Or(c.Grace, defaultGrace)
+	g := &Group{node: node, leases: leases, config: c, log: node.Logger().With("group", c.Name), registry: newRegistry(time.Now())}
+	g.own, g.stats, g.endRun = status{Zone: c.Zone, Weight: max(c.Weight, 1)}, Stats{Name: c.Name}, func() {}
+	if err := node.Set(c.key("status"), g.own); err != nil {
+		return nil, fmt.Errorf("shard: join %q: %w", c.Name, err)
+	}
+	g.ctx, g.cancel = context.WithCancel(context.Background())
+	g.view.Store(&view{placement: &Placement{}, replaced: make(chan struct{})})
+	node.Handle(c.key("voter"), g.handle)
+	spawn(&g.tasks, g.follow)
+	spawn(&g.tasks, g.serveAsVoter)
+	return g, nil
+}
+
+func (c Config) validate(node *nekton.Node, leases *lease.Leases) error {
+	if node == nil || leases == nil {
+		return fmt.Errorf("%w: the node or its Leases is nil", ErrConfig)
+	}
+	self, _ := node.Member(node.Name())
+	switch _, err := nekton.Get[status](self, c.key("status")); {
+	case len(node.VoterList().Names) == 0:
+		return fmt.Errorf("%w: the node has no voters: set nekton.Config.Voters", ErrConfig)
+	case len(c.Name) > maxGroupName:
+		return fmt.Errorf("%w: the name has %d bytes, the limit is %d", ErrConfig, len(c.Name), maxGroupName)
+	case c.Grace < 0:
+		return fmt.Errorf("%w: Grace %v is negative", ErrConfig, c.Grace)
+	case err == nil:
+		return fmt.Errorf("%w: the node has already joined this group", ErrConfig)
+	}
+	return Member{Name: node.Name(), Zone: c.Zone, Weight: c.Weight}.validate()
+}
+
+// key returns the name of one of the group's topics, metadata keys or leases.
+func (c Config) key(kind string) string { return "nekton/shard/" + kind + "/" + c.Name }
+
+// Close ends [Group.Run] and waits for it, so a running call must not call Close. The node keeps its keys for [Config.Grace]; see
+// [Group.Drain]. Closing the node also ends the group, but then the others have to wait for about 5 s, as after a crash.
+func (g *Group) Close() {
+	g.closing.Do(func() {
+		g.mu.Lock()
+		g.isEnded = true
+		endRun := g.endRun
+		g.mu.Unlock()
+		endRun() // first, because a session has to follow the rosters until its calls have returned
+		g.cancel()
+		g.tasks.Wait()
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		_ = g.node.Delete(g.config.key("status")) // fails only if the node is closed
+	})
+}
+
+// Placement returns the current placement. It takes no lock and sends nothing, so call it for every request. It has no members until the
+// voters have issued one, and lags behind a move by the gossip delay: the node that gets a request has to check that it runs the key.
+func (g *Group) Placement() *Placement { return g.view.Load().placement }
+
+// Watch yields the current placement, and then each change, including one of [Member.Down]. If it changes several times while the loop
+// body is running, only the latest is delivered. The loop ends when ctx ends, or the group or the node is closed.
+func (g *Group) Watch(ctx context.Context) iter.Seq[*Placement] {
+	return func(yield func(*Placement) bool) {
+		var last *Placement
+		for v := range g.views(ctx) {
+			if v.placement != last && !yield(v.placement) {
+				return
+			}
+			last = v.placement
+		}
+	}
+}
+
+// Drain gives up this node's keys for as long as the Group exists, and waits until they are assigned to others and their calls have
+// returned. Call it before a scale-down, while Run is still running, and not before a restart. It takes about 5 s. If ctx ends first, the
+// node goes on draining. The error wraps that of ctx, or [net.ErrClosed].
+func (g *Group) Drain(ctx context.Context) error {
+	g.publish(func(s *status) { s.Draining = true })
+	for v := range g.views(ctx) {
+		self := v.peers[g.node.Name()]
+		isStopped := self.Term.Session == 0 || self.Seen == v.Number && len(self.Busy) == 0
+		if v.Number != 0 && self.Draining && isStopped && !v.placement.has(g.node.Name()) {
+			return nil
+		}
+	}
+	return fmt.Errorf("shard: drain %q: %w", g.config.Name, cmp.Or(ctx.Err(), net.ErrClosed))
+}
+
+// Stats returns the group's current gauges and counters. The caller owns the map.
+func (g *Group) Stats() Stats {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s, v := g.stats, g.view.Load()
+	s.Members, s.Excluded = len(v.Members), maps.Clone(v.Excluded)
+	return s
+}
+
+// publish changes this node's status. An equal status sends nothing.
+func (g *Group) publish(change func(*status)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	change(&g.own)
+	if g.ctx.Err() == nil {
+		g.set("status", g.own)
+	}
+}
+
+func (g *Group) set(kind string, value any) {
+	if err := g.node.Set(g.config.key(kind), value); err != nil && !errors.Is(err, net.ErrClosed) {
+		g.log.Error("nekton: cannot publish shard metadata", "key", g.config.key(kind), "error", err)
+	}
+}
+
+func spawn(tasks *sync.WaitGroup, f func()) {
+	tasks.Add(1)
+	go func() { defer tasks.Done(); f() }()
+}
+
+// pause waits for d, and reports whether ctx is still live.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

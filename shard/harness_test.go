@@ -1,0 +1,227 @@
+//go:build go1.25
+
+package shard
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+// A world is a cluster on a network with latency. It checks every call for one owner and for increasing tokens.
+type world struct {
+	*nektontest.Cluster[*app]
+	t    *testing.T
+	keys []string
+	setup
+
+	mu      sync.Mutex // guards what follows
+	calls   map[string]*callRecord
+	moves   int           // starts on another member than the key's previous one
+	stops   int           // calls that were canceled on a member that was not shutting down
+	handoff time.Duration // the longest time from a call's return to the key's start on another member
+	slow    map[string]time.Duration
+	sick    map[string]bool
+	logs    bytes.Buffer
+}
+
+type setup struct {
+	members int // a, b, c and so on; the first three are the voters
+	grace   time.Duration
+	routers string // the members that do not call Run
+}
+
+type callRecord struct {
+	member   string
+	token    int64
+	returned time.Time // zero while it runs
+}
+
+type app struct {
+	*nekton.Node
+	group *Group
+	stop  context.CancelFunc
+	done  chan struct{}
+}
+
+func (a *app) Close() error {
+	a.stop()
+	a.group.Close()
+	<-a.done
+	return a.Node.Close()
+}
+
+// play runs a test on a cluster in which all keys have started.
+func play(t *testing.T, s setup, test func(w *world)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t, setup: s, calls: map[string]*callRecord{}, slow: map[string]time.Duration{}, sick: map[string]bool{}}
+		for i := range 60 {
+			w.keys = append(w.keys, fmt.Sprint("key-", i))
+		}
+		w.Cluster = nektontest.NewCluster(t, w.start, strings.Split("abcdefghijklmnop"[:s.members], "")...)
+		w.OnCrash = func(a *app) { a.stop(); a.Kill(); <-a.done; a.group.Close() }
+		w.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+		w.await("the first keys", lease.MaxTerm+ttl, w.allRun)
+		w.count()
+		test(w)
+		if t.Failed() {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			t.Log(w.logs.String())
+		}
+	})
+}
+
+func (w *world) start(c nekton.Config) (*app, error) {
+	c.Voters, c.Logger = []string{"a", "b", "c"}, slog.New(slog.NewTextHandler(w, nil)).With("node", c.Name)
+	if a := w.anyApp(); a != nil {
+		c.Voters = a.VoterList().Names
+	}
+	c.Check = func(context.Context) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.sick[c.Name] {
+			return errors.New("disk full")
+		}
+		return nil
+	}
+	node, err := nekton.Start(c)
+	if err != nil {
+		return nil, err
+	}
+	group, err := Join(node, lease.New(node), Config{Grace: w.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
+	if err != nil {
+		return nil, err
+	}
+	alive, stop := context.WithCancel(context.Background())
+	a := &app{node, group, stop, make(chan struct{})}
+	go func() {
+		defer close(a.done)
+		if !strings.Contains(w.routers, c.Name) {
+			_ = group.Run(context.Background(), w.keys, func(ctx context.Context, key string, token int64) error {
+				w.work(ctx, alive, c.Name, key, token)
+				return nil
+			})
+		}
+	}()
+	return a, nil
+}
+
+func (w *world) anyApp() *app {
+	if w.Cluster != nil {
+		for _, a := range w.Running() {
+			return a
+		}
+	}
+	return nil
+}
+
+func (w *world) Write(line []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.logs.Write(line)
+}
+
+func (w *world) work(ctx, alive context.Context, member, key string, token int64) {
+	w.mu.Lock()
+	if last := w.calls[key]; last != nil {
+		if last.returned.IsZero() {
+			w.t.Errorf("%s starts on %s while it runs on %s", key, member, last.member)
+		}
+		if token <= last.token {
+			w.t.Errorf("%s starts on %s with token %d after %d", key, member, token, last.token)
+		}
+		if last.member != member {
+			w.moves, w.handoff = w.moves+1, max(w.handoff, time.Since(last.returned))
+		}
+	}
+	record := &callRecord{member: member, token: token}
+	w.calls[key] = record
+	w.mu.Unlock()
+	<-ctx.Done()
+	w.mu.Lock()
+	w.stops += count(alive.Err() == nil)
+	slow := w.slow[key]
+	delete(w.slow, key)
+	w.mu.Unlock()
+	time.Sleep(slow)
+	w.locked(func() { record.returned = time.Now() })
+}
+
+func (w *world) locked(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+// keysOf returns the keys that run on a member, or on any if the name is empty.
+func (w *world) keysOf(member string) (keys []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, key := range w.keys {
+		if c := w.calls[key]; c != nil && c.returned.IsZero() && (member == "" || c.member == member) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func (w *world) allRun() bool { return len(w.keysOf("")) == len(w.keys) }
+
+// count returns the moves and stops since its previous call.
+func (w *world) count() (moves, stops int) {
+	w.locked(func() { moves, stops, w.moves, w.stops = w.moves, w.stops, 0, 0 })
+	return moves, stops
+}
+
+func (w *world) expect(moves, stops int) {
+	w.t.Helper()
+	if m, s := w.count(); m != moves || stops >= 0 && s != stops {
+		w.t.Errorf("%d keys have moved and %d were stopped, want %d and %d", m, s, moves, stops)
+	}
+}
+
+func (w *world) await(what string, limit time.Duration, isDone func() bool) {
+	w.t.Helper()
+	for began := time.Now(); !isDone(); time.Sleep(50 * time.Millisecond) {
+		if time.Since(began) > limit {
+			w.locked(func() { w.t.Log(w.logs.String()) })
+			w.t.Fatalf("no sign of %s after %v; %d keys run", what, limit, len(w.keysOf("")))
+		}
+	}
+}
+
+func (w *world) expectLog(parts ...string) {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+lines:
+	for line := range strings.Lines(w.logs.String()) {
+		for _, part := range parts {
+			if !strings.Contains(line, part) {
+				continue lines
+			}
+		}
+		return
+	}
+	w.t.Errorf("no log line has %q", parts)
+}
+
+func (w *world) group(name string) *Group { return w.Running()[name].group }
+
+func (w *world) coordinator() string {
+	hint, _ := w.anyApp().LeaseHint(Config{}.key("coordinator"))
+	return hint.Holder
+}

@@ -1,0 +1,63 @@
+package shard
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// A roster says which members keys are hashed onto, and which sessions may be running keys. The voters publish it as metadata, so other
+// releases rely on the field names of this file. A roster is immutable.
+type roster struct {
+	Number   int64 // a fencing token of the group's roster lease; the highest wins
+	Members  []Member
+	Sessions []listing
+	Excluded map[string]string // the reason, by member
+}
+
+// A listing is a session in a roster.
+type listing struct {
+	Name string
+	Term term  // its Tenure is zero unless the roster admits it
+	From int64 // the number of the roster since which all have admitted that tenure
+}
+
+// A term identifies one tenure of one session.
+type term struct{ Session, Tenure uint64 }
+
+// A status is what a member publishes about itself.
+type status struct {
+	Zone     string
+	Weight   int
+	Term     term // Session is zero outside Run, and Tenure is zero while the member can run no keys
+	Lossy    bool // its health score is high
+	Draining bool
+	Seen     int64    // the roster that it acknowledges
+	Busy     []uint32 // the hashes of the keys whose canceled calls have not returned, sorted
+}
+
+// maxNumber is beyond every token that a clock can produce.
+const maxNumber = 1 << 53
+
+// placement validates a roster, and returns its placement.
+func (r roster) placement() (*Placement, error) {
+	if r.Number <= 0 || r.Number >= maxNumber {
+		return nil, fmt.Errorf("its number %d is out of range", r.Number)
+	}
+	isAdmitted := map[string]bool{}
+	for _, l := range r.Sessions {
+		if l.Term.Tenure != 0 && isAdmitted[l.Name] || l.From > r.Number {
+			return nil, errors.New("it admits a member twice, or from a later roster on")
+		}
+		isAdmitted[l.Name] = isAdmitted[l.Name] || l.Term.Tenure != 0
+	}
+	return NewPlacement(r.Members)
+}
+
+// admission returns the listing that admits a tenure, if there is one.
+func (r roster) admission(t term) (l listing, ok bool) {
+	if i := slices.IndexFunc(r.Sessions, func(l listing) bool { return l.Term == t }); i >= 0 && t.Tenure != 0 {
+		return r.Sessions[i], true
+	}
+	return listing{}, false
+}

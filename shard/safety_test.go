@@ -1,0 +1,186 @@
+//go:build go1.25
+
+package shard
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+func TestOneOwnerThroughRandomFaults(t *testing.T) {
+	seeds := 3
+	if os.Getenv("NEKTON_LONG") != "" {
+		seeds = 150
+	}
+	for seed := range seeds {
+		grace := []time.Duration{1, 2 * time.Second, defaultGrace}[seed%3]
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			play(t, setup{members: 5, grace: grace}, func(w *world) {
+				w.Faults = nektontest.AllFaults
+				w.RandomFaults(uint64(seed), 3*time.Minute, func() error {
+					w.locked(func() { w.slow[w.keys[0]] = ttl/10 - time.Millisecond })
+					return nil
+				})
+				w.await("all keys", lease.MaxTerm+3*ttl, w.allRun)
+			})
+		})
+	}
+}
+
+func TestAMemberThatIsCutOffStopsBeforeItsKeysStart(t *testing.T) {
+	play(t, setup{members: 5, grace: 1}, func(w *world) {
+		for _, key := range slices.Concat(w.keysOf("d"), w.keysOf("a")) {
+			w.locked(func() { w.slow[key] = ttl/10 - time.Millisecond })
+		}
+		w.Split([]string{"a", "d"})
+		w.await("the takeover", 3*ttl, func() bool { return w.allRun() && len(w.keysOf("d"))+len(w.keysOf("a")) == 0 })
+		w.expectLog("node=d", "shard keys stopped", "no quorum")
+	})
+}
+
+// A census must find a session although the voter that takes it has never heard of the member, or of a roster.
+func TestACensusFindsAMemberThatItsVoterDoesNotKnow(t *testing.T) {
+	play(t, setup{members: 4}, func(w *world) {
+		g, id := w.group("a"), w.group("d").view.Load().peers["d"].Term.Session
+		w.Cut(nektontest.Link{From: "a", To: "d"})
+		time.Sleep(3 * ttl)
+		if g.registry.live(time.Now())[id] != "" {
+			w.t.Fatal("d checks in with a")
+		}
+		if live, err := g.takeCensus(w.t.Context()); live[id] != "d" {
+			w.t.Errorf("census %v, %v", live, err)
+		}
+		w.expect(0, 0)
+	})
+}
+
+// Any voter may issue a roster at any time, from any view, and publish it late.
+func TestRivalIssuersCannotOverlapCalls(t *testing.T) {
+	play(t, setup{members: 5}, func(w *world) {
+		all := w.group("a").view.Load().Members
+		for round := range 20 {
+			for i, name := range []string{"a", "b", "c"} {
+				g, members := w.group(name), slices.Delete(slices.Clone(all), (round+i)%5, (round+i)%5+1)
+				w.locked(func() { w.slow[w.keys[round]] = time.Second })
+				go g.issue(w.t.Context(), g.view.Load(), &verdict{members: members})
+				time.Sleep(time.Duration(round*round) * time.Millisecond)
+			}
+		}
+		time.Sleep(3 * ttl)
+		if moves, _ := w.count(); moves < 100 || !w.allRun() {
+			w.t.Errorf("%d moves, and %d keys run", moves, len(w.keysOf("")))
+		}
+	})
+}
+
+func TestASlowCallDelaysOnlyItsOwnKey(t *testing.T) {
+	for name, leave := range map[string]func(g *Group){
+		"Drain": func(g *Group) { _ = g.Drain(context.Background()) },
+		"Close": (*Group).Close,
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, setup{members: 5, grace: 6 * time.Second}, func(w *world) {
+				slow, left := w.keysOf("d")[0], make(chan time.Time, 1)
+				w.locked(func() { w.slow[slow] = time.Minute })
+				began, g := time.Now(), w.group("d")
+				go func() { leave(g); left <- time.Now() }()
+				onlyTheSlowOneWaits := func() bool { return w.allRun() && slices.Equal(w.keysOf("d"), []string{slow}) }
+				w.await("the other moves", 2*ttl, onlyTheSlowOneWaits)
+				w.Restart("e")
+				w.await("the keys of a restarted member", 2*time.Second, onlyTheSlowOneWaits)
+				w.Crash("e")
+				w.await("a failover", 2*ttl, onlyTheSlowOneWaits)
+				if took := (<-left).Sub(began); took < time.Minute {
+					w.t.Errorf("it returned after %v, before the call", took)
+				}
+				w.await("the slow key", time.Second, func() bool { return w.allRun() && len(w.keysOf("d")) == 0 })
+			})
+		})
+	}
+}
+
+// The member reaches the voters, but no roster reaches it. It must not hold up the others for good.
+func TestAMemberThatAcknowledgesNothingIsRefused(t *testing.T) {
+	play(t, setup{members: 5}, func(w *world) {
+		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 300)
+		w.Restart("e")
+		w.await("the keys of a restarted member", 4*ttl, func() bool { return len(w.keysOf("e")) > 0 })
+	})
+}
+
+// A process whose clocks were frozen finds its tenure admitted again, but others may have run its keys with higher tokens.
+func TestCallsRestartAfterAMissedRoster(t *testing.T) {
+	play(t, setup{members: 4}, func(w *world) {
+		g := w.group("a")
+		v := *g.view.Load()
+		v.Sessions = slices.DeleteFunc(slices.Clone(v.Sessions), func(l listing) bool { return l.Name == "d" })
+		own := len(w.keysOf("d"))
+		if err := g.issue(w.t.Context(), &v, &verdict{members: v.Members}); err != nil {
+			w.t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		w.expect(0, own)
+		w.await("all keys", 0, w.allRun)
+	})
+}
+
+func TestTheGroupFollowsVoterChanges(t *testing.T) {
+	play(t, setup{members: 6, routers: "f"}, func(w *world) {
+		for _, voters := range [][]string{{"b", "c", "d"}, {"c", "d", "e"}, {"d", "e", "f"}} {
+			if err := w.Running()["a"].ChangeVoters(w.t.Context(), voters...); err != nil {
+				w.t.Fatal(err)
+			}
+			time.Sleep(3 * ttl)
+		}
+		w.expect(0, 0)
+		for _, name := range []string{"a", "b", "c"} {
+			_ = w.Stop(name)
+		}
+		w.await("all keys", defaultGrace+2*ttl, w.allRun)
+	})
+}
+
+func TestRegistry(t *testing.T) {
+	start := time.Now()
+	abc := []string{"a", "b", "c"}
+	stable, changed := nekton.VoterList{Names: abc, StableFor: time.Hour}, nekton.VoterList{Names: abc, StableFor: lease.MaxTerm - 1}
+	for _, c := range []struct {
+		name       string
+		age        time.Duration
+		voters     nekton.VoterList
+		request    request
+		isAccepted bool
+	}{
+		{"a check-in counts from the start", 0, nekton.VoterList{Names: abc}, request{checkIn, 7, abc}, true},
+		{"a check-in with other voters", time.Hour, stable, request{checkIn, 7, abc[:2]}, false},
+		{"a check-in during a conflict", time.Hour, nekton.VoterList{Names: abc, Conflict: abc[:1]}, request{checkIn, 7, abc}, false},
+		{"a check-in of a session that the member has not published", time.Hour, stable, request{checkIn, 8, abc}, false},
+		{"a checkout of an unknown session", time.Hour, stable, request{checkOut, 7, abc}, false},
+		{"a census", lease.MaxTerm, stable, request{census, 0, abc}, true},
+		{"a census after a restart", lease.MaxTerm - 1, stable, request{census, 0, abc}, false},
+		{"a census after a voter change", time.Hour, changed, request{census, 0, abc}, false},
+		{"a census with other voters", time.Hour, stable, request{census, 0, abc[:2]}, false},
+		{"a request of a later release", time.Hour, stable, request{"other", 7, abc}, false},
+	} {
+		v := &view{peers: map[string]peer{"d": {status: status{Term: term{Session: 7}}}}}
+		if _, err := newRegistry(start).answer(start.Add(c.age), c.voters, v, "d", c.request); (err == nil) != c.isAccepted {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+// An entry's age is from the reply, which may have been written at the very end of the census.
+func TestASlowCensusListsOlderSessions(t *testing.T) {
+	entries := []entry{{Name: "d", Session: 7, Age: ttl + time.Second}}
+	if fast, slow := liveSessions(entries, time.Second), liveSessions(entries, time.Second+1); len(fast) != 0 || len(slow) != 1 {
+		t.Errorf("got %v and %v", fast, slow)
+	}
+}

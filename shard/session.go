@@ -1,0 +1,110 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	usable     = ttl - ttl/10          // how long a member relies on a check-in; the rest covers clock drift, and the time to stop
+	firstPause = 25 * time.Millisecond // between the first check-ins, which can overtake the member's status; it doubles up to ttl/4
+	lossyScore = 3                     // the health score from which a member counts as losing most packets
+)
+
+// A tenure is a period in which a quorum of voters knows without interruption that a session may be running keys.
+type tenure struct {
+	number uint64
+	ctx    context.Context // the parent of its calls
+	cancel context.CancelFunc
+	since  atomic.Pointer[time.Time] // when the latest check-in that a quorum accepted was sent
+}
+
+// elapsed returns the time since t. The wall clock counts too, because the monotonic one stops while the host is suspended.
+func elapsed(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }
+
+func (t *tenure) left() time.Duration { return usable - elapsed(*t.since.Load()) }
+
+// check ends the tenure if it has expired, and reports whether it goes on. t may be nil.
+func (t *tenure) check() bool {
+	if t != nil && t.left() <= 0 {
+		t.cancel()
+	}
+	return t != nil && t.ctx.Err() == nil
+}
+
+// A session is one call of Run, as the voters know it. docs/shard-safety.md rests on its rules S1 and S2.
+type session struct {
+	*Group
+	id      uint64
+	tenure  atomic.Pointer[tenure] // the latest; nil before the first
+	changed chan struct{}          // signaled when a tenure begins or ends; capacity 1
+}
+
+// keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
+func (s *session) keep(ctx, parent context.Context) {
+	var tasks sync.WaitGroup
+	accepted, stall := make(chan time.Time), &stall{log: s.log, message: "nekton: shard member cannot check in, and runs no keys"}
+	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
+	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
+		spawn(&tasks, func() {
+			sent, err := time.Now(), errors.New("this node has no quorum")
+			if s.node.InMajority() {
+				_, err = s.askVoters(ctx, &tasks, request{Kind: checkIn, Session: s.id})
+			}
+			if stall.note(err); err == nil {
+				select {
+				case accepted <- sent:
+				case <-ctx.Done():
+				}
+			}
+		})
+		isLossy := s.node.Stats().HealthScore >= lossyScore
+		s.publish(func(own *status) { own.Lossy = isLossy })
+	}
+	tasks.Wait()
+	last, cancel := context.WithTimeout(context.Background(), ttl/10)
+	defer cancel()
+	_, _ = s.askVoters(last, &tasks, request{Kind: checkOut, Session: s.id}) // without it, the session expires
+	tasks.Wait()
+}
+
+// watch begins, extends and ends tenures. It calls nothing that could wait for the node, so that it cancels calls in time.
+func (s *session) watch(ctx, parent context.Context, accepted <-chan time.Time) {
+	var t *tenure
+	for count := uint64(1); ctx.Err() == nil; {
+		var sent time.Time
+		var due <-chan time.Time
+		if t != nil {
+			due = time.After(min(t.left(), tick))
+		}
+		select {
+		case sent = <-accepted:
+		case <-due:
+		case <-ctx.Done():
+		}
+		switch {
+		case t != nil && !t.check(): // even if a check-in has just been accepted: a census may have missed the session in between
+			t = nil
+			signal(s.changed)
+		case t != nil && sent.After(*t.since.Load()):
+			t.since.Store(&sent)
+		case t == nil && !sent.IsZero():
+			t = &tenure{number: count}
+			t.ctx, t.cancel = context.WithCancel(parent)
+			t.since.Store(&sent)
+			count++
+			s.tenure.Store(t)
+			signal(s.changed)
+		}
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,171 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/nekton-go/nekton"
+)
+
+// A view is what a node knows about its group at one moment. It is immutable.
+type view struct {
+	roster
+	placement *Placement      // of the roster, with Member.Down
+	peers     map[string]peer // the live members that have joined the group, this node included
+	replaced  chan struct{}   // closed when there is a later view
+}
+
+type peer struct {
+	status
+	problem   string // of its Check
+	isSuspect bool
+}
+
+// views yields the current view and then each later one, until ctx or the group ends. A slow loop skips some.
+func (g *Group) views(ctx context.Context) iter.Seq[*view] {
+	return func(yield func(*view) bool) {
+		for v := g.view.Load(); ctx.Err() == nil && g.ctx.Err() == nil && yield(v); v = g.view.Load() {
+			select {
+			case <-v.replaced:
+			case <-ctx.Done():
+			case <-g.ctx.Done():
+			}
+		}
+	}
+}
+
+// follow keeps the view up to date with the members' metadata.
+func (g *Group) follow() {
+	defer g.cancel()
+	isReported := map[string]bool{} // by member, while its metadata is invalid
+	for e := range g.node.Events(g.ctx) {
+		err := errors.Join(g.readStatus(e), g.readRoster(e))
+		if err != nil && !isReported[e.Member.Name] {
+			g.log.Warn("nekton: ignoring invalid shard metadata", "member", e.Member.Name, "error", err)
+		}
+		if isReported[e.Member.Name] = true; err == nil {
+			delete(isReported, e.Member.Name)
+		}
+	}
+}
+
+// read decodes one of the group's values. A member that is gone has none.
+func read[T any](g *Group, e nekton.Event, kind string) (value T, ok bool, err error) {
+	value, err = nekton.Get[T](e.Member, g.config.key(kind))
+	if e.Kind == nekton.Gone || errors.Is(err, nekton.ErrNoValue) {
+		return value, false, nil
+	}
+	return value, err == nil, err
+}
+
+func (g *Group) readStatus(e nekton.Event) error {
+	name := e.Member.Name
+	s, ok, err := read[status](g, e, "status")
+	if ok {
+		err = Member{Name: name, Zone: s.Zone, Weight: s.Weight}.validate()
+		ok = err == nil
+	}
+	p := peer{s, e.Member.Problem(), e.Member.State != nekton.Alive}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	v := g.view.Load()
+	if old, was := v.peers[name]; was == ok && (!ok || reflect.DeepEqual(old, p)) {
+		return err
+	}
+	peers := map[string]peer{}
+	maps.Copy(peers, v.peers)
+	if peers[name] = p; !ok {
+		delete(peers, name)
+	}
+	g.replaceLocked(v.roster, v.placement, peers)
+	return err
+}
+
+func (g *Group) readRoster(e nekton.Event) error {
+	r, ok, err := read[roster](g, e, "roster")
+	switch {
+	case !ok || r.Number > 0 && r.Number <= g.view.Load().Number:
+		return err
+	case !g.isVoter(e.Member.Name):
+		return errors.New("it publishes a roster, but is not a voter of this node")
+	}
+	return g.adopt(r)
+}
+
+func (g *Group) isVoter(name string) bool { return slices.Contains(g.node.VoterList().Names, name) }
+
+// adopt makes a roster the current one, unless that has a higher number. Every voter publishes it, so that it outlasts its issuer.
+func (g *Group) adopt(r roster) error {
+	p, err := r.placement()
+	if err != nil {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	old := g.view.Load()
+	if r.Number <= old.Number {
+		return nil
+	}
+	if g.isVoter(g.node.Name()) {
+		g.set("roster", r)
+	}
+	g.replaceLocked(r, p, old.peers)
+	for _, name := range slices.Sorted(maps.Keys(r.Excluded)) {
+		if old.Excluded[name] == "" {
+			g.log.Warn("nekton: shard member excluded", "member", name, "reason", r.Excluded[name])
+		}
+	}
+	if !slices.Equal(old.Members, r.Members) {
+		g.log.Info("nekton: shard placement changed", "members", len(r.Members), "reason", describeChange(old.roster, r))
+	}
+	return nil
+}
+
+// replaceLocked installs the next view. The placement stays the same pointer while nothing in it changes.
+func (g *Group) replaceLocked(r roster, p *Placement, peers map[string]peer) {
+	next, old := *p, g.view.Load()
+	next.members = p.Members()
+	isListed := map[term]bool{}
+	for _, l := range r.Sessions {
+		isListed[l.Term] = true
+	}
+	for i, m := range next.members {
+		p := peers[m.Name]
+		next.members[i].Down = p.Term.Tenure == 0 || !isListed[p.Term] || p.isSuspect
+	}
+	if p = &next; slices.Equal(next.members, old.placement.members) {
+		p = old.placement
+	}
+	g.view.Store(&view{r, p, peers, make(chan struct{})})
+	close(old.replaced)
+}
+
+// describeChange says how the members of two rosters differ, as in "a excluded, d added".
+func describeChange(old, next roster) (text string) {
+	const mostNamed = 5
+	changes := map[string]string{}
+	for _, m := range old.Members {
+		if changes[m.Name] = "drained"; next.Excluded[m.Name] != "" {
+			changes[m.Name] = "excluded"
+		}
+	}
+	for _, m := range next.Members {
+		if changes[m.Name] == "" {
+			changes[m.Name] = "added"
+		} else if changes[m.Name] = "reconfigured"; slices.Contains(old.Members, m) {
+			delete(changes, m.Name)
+		}
+	}
+	for i, name := range slices.Sorted(maps.Keys(changes)) {
+		if i == mostNamed {
+			return text[2:] + " and others"
+		}
+		text += ", " + name + " " + changes[name]
+	}
+	return cmp.Or(text, ", none")[2:]
+}
