@@ -54,6 +54,7 @@ func groups(size sizes) []group {
 		{"ask", load, (*bench).askRows},
 		{"leases", load, (*bench).leaseRows},
 		{"calls", load, (*bench).callRows},
+		{"shards", shardHeader, (*bench).shardRows},
 	}
 }
 

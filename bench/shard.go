@@ -1,0 +1,288 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/shard"
+)
+
+const (
+	shardKeys   = 1000
+	shardZones  = 3
+	shardHeader = "| 1,000 keys, three voters in three zones | `Owners` | package `shard` |"
+)
+
+// A ledger records which members run which keys.
+type ledger struct {
+	mu      sync.Mutex // guards what follows
+	keys    [shardKeys]keyHistory
+	moves   int           // starts on another member than the previous one
+	stops   int           // on members that were not shutting down
+	overlap time.Duration // summed over the keys
+	gap     time.Duration // the longest time for which a key did not run
+}
+
+type keyHistory struct {
+	last    string
+	runners int
+	changed time.Time
+}
+
+// note records that a member starts (1) or stops (-1) a key.
+func (l *ledger) note(key int, member string, change int, isRunning bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	k := &l.keys[key]
+	if k.runners > 1 {
+		l.overlap += time.Since(k.changed)
+	} else if k.runners == 0 {
+		l.gap = max(l.gap, time.Since(k.changed))
+	}
+	switch {
+	case change > 0 && (k.last != member || k.runners > 0):
+		l.moves, k.last = l.moves+1, member
+	case change < 0 && isRunning:
+		l.stops++
+	}
+	k.runners, k.changed = k.runners+change, time.Now()
+}
+
+// A tally is what a ledger has counted.
+type tally struct{ moves, stops, overlap, gap float64 }
+
+// take returns the counts since its previous call.
+func (l *ledger) take() tally {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := tally{float64(l.moves), float64(l.stops), l.overlap.Seconds(), l.gap.Seconds()}
+	l.moves, l.stops, l.overlap, l.gap = 0, 0, 0, 0
+	if slices.ContainsFunc(l.keys[:], func(k keyHistory) bool { return k.runners == 0 }) {
+		t.gap = time.Hour.Seconds()
+	}
+	return t
+}
+
+// A sharder owns the same keys in two ways: by Node.Owners, and by package shard.
+type sharder struct {
+	*nekton.Node
+	group *shard.Group
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+}
+
+func (s *sharder) Close() error {
+	s.stop()
+	s.tasks.Wait()
+	s.group.Close()
+	return s.Node.Close()
+}
+
+func startSharder(c nekton.Config, config shard.Config, ledgers *[2]ledger) (*sharder, error) {
+	node, err := nekton.Start(c)
+	if err != nil {
+		return nil, err
+	}
+	s, keys, index := &sharder{Node: node}, make([]string, shardKeys), map[string]int{}
+	if s.group, err = shard.Join(node, lease.New(node), config); err != nil {
+		return nil, err
+	}
+	for i := range keys {
+		keys[i] = fmt.Sprint("key-", i)
+		index[keys[i]] = i
+	}
+	var alive context.Context
+	alive, s.stop = context.WithCancel(context.Background())
+	s.tasks.Go(func() { s.followOwners(alive, keys, &ledgers[0]) })
+	s.tasks.Go(func() {
+		_ = s.group.Run(alive, keys, func(ctx context.Context, key string, _ int64) error {
+			ledgers[1].note(index[key], c.Name, 1, true)
+			<-ctx.Done()
+			ledgers[1].note(index[key], c.Name, -1, alive.Err() == nil)
+			return nil
+		})
+	})
+	return s, nil
+}
+
+func (s *sharder) followOwners(ctx context.Context, keys []string, l *ledger) {
+	var changes [shardKeys]int // 1 for its own keys
+	update := func(isRunning bool) {
+		for i, key := range keys {
+			now := 0
+			if isRunning && s.Owners(key, 1)[0].Name == s.Name() {
+				now = 1
+			}
+			if now != changes[i] {
+				l.note(i, s.Name(), now-changes[i], isRunning)
+				changes[i] = now
+			}
+		}
+	}
+	defer update(false)
+	if s.WaitJoined(ctx) != nil {
+		return
+	}
+	members := 0
+	for range s.Events(ctx) {
+		if n := len(s.Members()); n != members && ctx.Err() == nil {
+			members = n
+			update(true)
+		}
+	}
+}
+
+// A shardRun is a cluster on a network with a round trip of 2 ms. Member i is in zone i % 3, and the first three are the voters.
+type shardRun struct {
+	*nektontest.Cluster[*sharder]
+	names []string
+}
+
+// playShards applies a fault to a cluster in which all keys run, and returns the tallies of Owners and of package shard.
+func (b *bench) playShards(members int, grace time.Duration, fault func(shardRun)) (tallies [2]tally) {
+	b.virtual(func(t *testing.T) {
+		var ledgers [2]ledger
+		var r shardRun
+		for i := range members {
+			r.names = append(r.names, fmt.Sprint("m", i))
+		}
+		r.Cluster = nektontest.NewCluster(t, func(c nekton.Config) (*sharder, error) {
+			c.Voters, c.Logger = r.names[:3], slog.New(slog.DiscardHandler)
+			return startSharder(c, shard.Config{Zone: fmt.Sprint(slices.Index(r.names, c.Name) % shardZones), Grace: grace}, &ledgers)
+		}, r.names...)
+		r.OnCrash = func(s *sharder) { s.stop(); s.Kill(); s.tasks.Wait() }
+		r.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+		time.Sleep(20 * time.Second)
+		ledgers[0].take()
+		ledgers[1].take()
+		fault(r)
+		tallies = [2]tally{ledgers[0].take(), ledgers[1].take()}
+	})
+	return tallies
+}
+
+func (r shardRun) last() string { return r.names[len(r.names)-1] }
+
+func (r shardRun) flap() {
+	for range 10 {
+		heal := r.Cut(nektontest.Link{To: r.last()})
+		time.Sleep(20 * time.Second)
+		heal()
+		time.Sleep(20 * time.Second)
+	}
+}
+
+func rollingRestart(apart, down time.Duration) func(shardRun) {
+	return func(r shardRun) {
+		for _, name := range r.names {
+			_ = r.Stop(name)
+			time.Sleep(down)
+			r.Start(name)
+			time.Sleep(apart - down)
+		}
+		time.Sleep(20 * time.Second)
+	}
+}
+
+func (r shardRun) cutZone() {
+	var zone []string
+	for i := 0; i < len(r.names); i += shardZones {
+		zone = append(zone, r.names[i])
+	}
+	r.Split(zone)
+	time.Sleep(120 * time.Second)
+	r.Heal()
+	time.Sleep(20 * time.Second)
+}
+
+func (r shardRun) crash() {
+	r.Crash(r.last())
+	time.Sleep(50 * time.Second)
+}
+
+// shardRows prints the table of docs/sharding.md. Each cell is one run.
+func (b *bench) shardRows() {
+	sizes := []int{10, 50}
+	if b.size.runs == 1 {
+		sizes = []int{4}
+	}
+	whole := func(n float64) string { return fmt.Sprintf("%.0f", n) }
+	for _, n := range sizes {
+		what := func(text string) string { return fmt.Sprintf("%d members: %s", n, text) }
+		t := b.playShards(n, 0, shardRun.flap)
+		b.figure(what("a member flaps ten times: key moves"), whole, func(i int) float64 { return t[i].moves })
+		t = b.playShards(n, 0, rollingRestart(15*time.Second, 5*time.Second))
+		b.figure(what("rolling restart, 15 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
+		t = b.playShards(n, 0, rollingRestart(2*time.Second, time.Second))
+		b.figure(what("rolling restart, 2 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
+		b.figure(what("the same: keys of running members that stop"), whole, func(i int) float64 { return t[i].stops })
+		b.alone(what("the same: longest wait of a restarted member's key"), duration(t[1].gap))
+		t = b.playShards(n, 0, shardRun.cutZone)
+		b.figure(what("a zone is cut off for 120 s: key-seconds with two owners"), whole, func(i int) float64 { return t[i].overlap })
+		b.shardTrafficAndHandoff(n, what)
+		for _, grace := range []time.Duration{time.Nanosecond, 10 * time.Second, 30 * time.Second} {
+			t = b.playShards(n, grace, shardRun.crash)
+			b.figure(what(fmt.Sprint("failover after a process crash, `Grace` ", grace)), duration, func(i int) float64 { return t[i].gap })
+		}
+	}
+	b.placementRows()
+}
+
+func (b *bench) shardTrafficAndHandoff(members int, what func(string) string) {
+	const window = 20 * time.Second
+	var rates [2]float64
+	t := b.playShards(members, 0, func(r shardRun) {
+		total := func(name string) float64 {
+			s := r.Running()[name].Stats()
+			return float64(s.BytesSent + s.BytesReceived + s.TCPBytesSent + s.TCPBytesReceived)
+		}
+		voter, other := total(r.names[0]), total(r.last())
+		time.Sleep(window)
+		rates = [2]float64{(total(r.names[0]) - voter) / window.Seconds(), (total(r.last()) - other) / window.Seconds()}
+		b.check(r.Running()[r.last()].group.Drain(context.Background()))
+		time.Sleep(5 * time.Second)
+	})
+	b.alone(what("planned handoff, slowest key"), duration(t[1].gap))
+	b.alone(what("traffic at rest, sent and received: a voter; another member"), fmt.Sprintf("%.1f; %.1f kB/s", rates[0]/1e3, rates[1]/1e3))
+}
+
+// placementRows compares the pure functions.
+func (b *bench) placementRows() {
+	place := func(n int) (members []nekton.Member, p *shard.Placement) {
+		var zoned []shard.Member
+		for i := range n {
+			members = append(members, nekton.Member{Name: fmt.Sprint("m", i)})
+			zoned = append(zoned, shard.Member{Name: members[i].Name, Zone: fmt.Sprint(i % shardZones)})
+		}
+		p, err := shard.NewPlacement(zoned)
+		b.check(err)
+		return members, p
+	}
+	members, p := place(10)
+	zoneOf := func(name string) byte { return name[1] % shardZones }
+	var shared [2]float64
+	for i := range shardKeys {
+		key := fmt.Sprint("key-", i)
+		if o := nekton.Owners(key, members, 2); zoneOf(o[0].Name) == zoneOf(o[1].Name) {
+			shared[0]++
+		}
+		if o := p.Owners(key, 2); o[0].Zone == o[1].Zone {
+			shared[1]++
+		}
+	}
+	percent := func(n float64) string { return fmt.Sprintf("%.0f %%", 100*n/shardKeys) }
+	b.figure("10 members: keys with both of two replicas in one zone", percent, func(i int) float64 { return shared[i] })
+	amidMany(b.size.table/10, func(n *nekton.Node, _ float64) {
+		_, p := place(b.size.table / 10)
+		took := timeCalls(b.size.calls, func(key string) { n.Owners(key, 1) }, func(key string) { p.Owners(key, 1) })
+		b.percentiles(fmt.Sprintf("owner of a key among %d members", b.size.table/10), func(i int) []float64 { return took[i] })
+	})
+}
