@@ -74,6 +74,7 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
 	c.noteInput(now)
 	c.handleOutcome(now, c.probes.Meet(now, c.view)) // here, so that all candidates of a batch of inputs are queued first
+	c.continueLeave(now)
 	*r, c.ready = c.ready, r.emptied()
 	c.appGossip = more
 	c.wakeAt = max(now, min(c.members.Next(), c.probes.Next(), c.nextRound(), c.nextAntiEntropy(), c.nextReachCheck()))
@@ -137,6 +138,7 @@ func (c *Core) recordChange(now time.Duration, change member.Change) {
 		c.probes.Refuted() // Lifeguard §IV-A
 	case !m.State.Live():
 		c.probes.Forget(m.Name)
+		c.noteOtherLeave(&m)
 	}
 	c.updateReach(now, change)
 }

@@ -23,6 +23,7 @@ func (c *Core) dialPings(out *probe.Outcome) {
 		if m := c.view.Get(d.To.Name); m.State > member.Alive && !c.CutOff() {
 			ping.Rows = []repair.Row{{Claim: m.Claim}}
 		}
+		ping.Rows = c.appendLeaves(ping.Rows)
 		c.dial(Dial{To: d.To.Addr, Name: d.To.Name, First: ping, Verify: d.Life == member.Life{}})
 	}
 }

@@ -6,56 +6,163 @@ import (
 
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
 )
 
 // Extension: acknowledged leave. SWIM disseminates a leave like any update (§3.2), so a process that exits at once is usually reported as
 // failed. Here the leave is piggybacked on pings, whose acks say when the process can exit.
+//
+// Only a member that stays can take over a leave, so an ack from one that is leaving is not enough. And a member that has taken over may
+// leave a moment later, so it passes recent leaves on with its own. The last member to leave thus hands them to one that stays.
 type leave struct {
-	told    []string // the members that were pinged
-	acked   int
-	pending int
-	silent  int // members that have neither acked nor refused a connection
+	remaining map[string]bool // the members that have neither left nor refused a connection, and whether each has acked
+	takers    int             // how many of them have acked
+	acks      int             // from all members, also those that are leaving
+	untold    []string        // the members that were not pinged yet, nearest first
+	pending   map[string]bool // the remaining members whose ack is outstanding
+	probing   int             // the probes in progress, also of members that have left since
+
+	others  []member.Claim // the leaves of other members during this one or just before it, latest first
+	hasNews bool           // some of them have arrived after the latest pings began
 }
 
-// leaveAcks is the number of members that must ack a leave. They disseminate it to the rest.
-const leaveAcks = 3
+const (
+	// leaveAcks is the number of members that must take over a leave. They disseminate it to the rest.
+	leaveAcks = 3
+
+	// leaveWindow is how many members are pinged at a time, and how many other leaves are passed on. It bounds the traffic when a large
+	// cluster leaves together.
+	leaveWindow = 64
+
+	// recentLeave is how long after its arrival the leave of another member is still passed on.
+	recentLeave = time.Second
+)
 
 func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
 
 // Leave starts a graceful leave. Departed reports its progress.
 func (c *Core) Leave(now time.Duration) {
-	if !c.hasLeft() {
-		c.handleChanges(now, c.members.Leave(now))
-		c.announceLeave(now, 2*MaxIdleStreams)
+	if c.hasLeft() {
+		return
+	}
+	l := &c.leave
+	for m := range c.view.All() {
+		if m.State == member.Left && now-m.Since < recentLeave {
+			l.addOther(m.Claim)
+		}
+	}
+	c.handleChanges(now, c.members.Leave(now))
+	l.remaining, l.pending = map[string]bool{}, map[string]bool{}
+	for i := range c.view.Live() {
+		name := c.view.At(i - MaxIdleStreams).Name // the neighbors come first, since their idle connections are about to close
+		l.untold, l.remaining[name] = append(l.untold, name), false
+	}
+	c.continueLeave(now)
+	for _, m := range l.others { // they may still be counting on this node
+		c.send(probe.Peer{Name: m.Name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name})
 	}
 }
 
-// Departed returns how many members have acked the leave, and how many may be alive and have not. done is true when enough have acked,
-// or no ping is outstanding.
+// Departed returns how many members have acked the leave, and how many may be alive and have not. done is true when enough members
+// that stay have acked, or no ack is worth waiting for.
 func (c *Core) Departed() (heard, missed int, done bool) {
 	l := &c.leave
-	return l.acked, l.silent + l.pending, c.hasLeft() && (l.acked >= leaveAcks || l.pending == 0)
+	return l.acks, len(l.remaining) - l.takers, c.hasLeft() && (l.takers >= leaveAcks || l.isAnswered())
 }
 
-// announceLeave pings up to count more members. The neighbors come first, since their idle connections are about to close.
-func (c *Core) announceLeave(now time.Duration, count int) {
+// isAnswered reports whether no ack is worth waiting for. That of a leaving member is, if it would be the first: when all leave at once,
+// each then stays long enough to ack the others.
+func (l *leave) isAnswered() bool { return l.probing == 0 || len(l.pending) == 0 && l.acks > 0 }
+
+// continueLeave pings further members until enough have taken over. If fewer remain, it pings those again with the leaves that have
+// arrived in the meantime, whose senders may have no link to them.
+func (c *Core) continueLeave(now time.Duration) {
 	l := &c.leave
-	for i := 0; i < c.view.Live() && count > 0; i++ {
-		if m := c.view.At(i - MaxIdleStreams); !slices.Contains(l.told, m.Name) {
-			l.told, l.pending, count = append(l.told, m.Name), l.pending+1, count-1
-			c.probeFor(now, m, probe.Farewell)
+	if l.takers >= leaveAcks {
+		return
+	}
+	window := leaveWindow
+	if c.cfg.ByesWait {
+		window = 2 * MaxIdleStreams
+	}
+	for len(l.untold) > 0 && len(l.pending) < window {
+		name := l.untold[0]
+		l.untold = l.untold[1:]
+		if _, remains := l.remaining[name]; remains {
+			c.announceLeave(now, c.view.Get(name))
+		}
+	}
+	if l.hasNews && len(l.pending) == 0 {
+		l.hasNews = false
+		for _, m := range c.view.Pick(c.cfg.Rand, leaveAcks, func(m member.Member) bool { return l.remaining[m.Name] }) {
+			c.announceLeave(now, m)
 		}
 	}
 }
 
-func (c *Core) noteLeaveResult(now time.Duration, v probe.Verdict) {
-	c.leave.pending--
-	if !v.Alive && !v.Refused {
-		c.leave.silent++
+func (c *Core) announceLeave(now time.Duration, to member.Member) {
+	c.leave.pending[to.Name] = true
+	c.leave.probing++
+	c.probeFor(now, to, probe.Farewell)
+}
+
+// addLeaves adds this node's leave and the other recent ones to a probe message, whatever the retransmit limit says. An ack then proves
+// that the member has them, and shows whether it is leaving too.
+func (c *Core) addLeaves(p *Packet, to *member.Member) {
+	if !c.hasLeft() || p.Probe.Kind == 0 || to.State == member.Unknown || to.Addr != p.To.Addr {
+		return
 	}
-	if v.Alive {
-		c.leave.acked++
-	} else if c.leave.acked < leaveAcks {
-		c.announceLeave(now, 1)
+	p.For = Mark(to.Name, to.Stamp.Life) // an isolated node sends no other updates
+	c.addOwnUpdate(p)
+	for i := range c.leave.others {
+		if other := &c.leave.others[i]; other.Name != to.Name {
+			c.addUpdate(p, other, 0)
+		}
 	}
+}
+
+// appendLeaves is addLeaves for a ping over TCP, which has this node's entry anyway.
+func (c *Core) appendLeaves(rows []repair.Row) []repair.Row {
+	for _, other := range c.leave.others {
+		rows = append(rows, repair.Row{Claim: other})
+	}
+	return rows
+}
+
+func (c *Core) noteLeaveResult(v probe.Verdict) {
+	l, name := &c.leave, v.Member.Name
+	delete(l.pending, name)
+	l.probing--
+	switch acked, remains := l.remaining[name]; {
+	case v.Refused:
+		l.forget(name)
+	case v.Alive && remains && !acked:
+		l.remaining[name] = true
+		l.acks, l.takers = l.acks+1, l.takers+1
+	case v.Alive && !remains:
+		l.acks++
+	}
+}
+
+// noteOtherLeave stops counting on a member that leaves while this node does.
+func (c *Core) noteOtherLeave(m *member.Member) {
+	l := &c.leave
+	if _, remains := l.remaining[m.Name]; remains && m.State == member.Left {
+		l.forget(m.Name)
+		l.addOther(m.Claim)
+		l.hasNews = true
+	}
+}
+
+func (l *leave) addOther(other member.Claim) {
+	l.others = slices.Insert(l.others[:min(len(l.others), leaveWindow-1)], 0, other)
+}
+
+// forget removes a member that has left or exited.
+func (l *leave) forget(name string) {
+	if l.remaining[name] {
+		l.takers--
+	}
+	delete(l.remaining, name)
+	delete(l.pending, name)
 }

@@ -37,8 +37,13 @@ func (c *Core) addUpdate(p *Packet, update *member.Claim, reserved int) bool {
 }
 
 func (c *Core) addOwnUpdate(p *Packet) {
-	self := c.view.Self()
-	c.addUpdate(p, &self.Claim, 0)
+	if self := c.view.Self(); !hasUpdate(p, self.Name) {
+		c.addUpdate(p, &self.Claim, 0)
+	}
+}
+
+func hasUpdate(p *Packet, name string) bool {
+	return slices.ContainsFunc(p.Claims, func(update member.Claim) bool { return update.Name == name })
 }
 
 func peerOf(m member.Member) probe.Peer { return probe.Peer{Name: m.Name, Addr: m.Addr} }
@@ -79,7 +84,7 @@ func (c *Core) notePing(now time.Duration, sender probe.Peer, p *Packet) {
 	if sender.Name == c.cfg.Self.Name && !c.view.Here(sender.Addr) { // an earlier process with this name is checking for its successor
 		c.ready.Rivals = append(c.ready.Rivals, member.Claim{Name: sender.Name, Addr: sender.Addr, State: member.Alive})
 	}
-	ping.Greets = ping.Life != (member.Life{}) && slices.ContainsFunc(p.Claims, func(c member.Claim) bool { return c.Name == p.From })
+	ping.Greets = ping.Life != (member.Life{}) && hasUpdate(p, p.From)
 	c.members.Pinged(sender.Name)
 	c.probes.Pinged(sender.Name)
 	if c.view.Answers(sender.Name, ping.Name, ping.Life) {

@@ -35,7 +35,7 @@ func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool 
 		c.reportAdmission(now, v.Member.Claim, v.Alive)
 		c.handleAdmission(now, c.members.Met(now, v.Member.Claim, v.Alive), v.Why)
 	case v.Why == probe.Farewell:
-		c.noteLeaveResult(now, v)
+		c.noteLeaveResult(v)
 	case v.Moved:
 		c.useOtherAddr(v.Member.Claim)
 	case v.Why == probe.Command || v.Alive && c.cfg.Payloads:
