@@ -180,6 +180,22 @@ func TestAHeadAloneIsNoLoss(t *testing.T) {
 	}
 }
 
+// The last messages of a sender that has crashed have reached nobody. Its head outlives it, and reaches a new process.
+func TestALostTailFromBeforeTheStartIsNoLoss(t *testing.T) {
+	c := newCluster(t, 2)
+	c.stream(c.nodes[0], 10, time.Second)
+	c.run(time.Second)
+	n := c.start("new")
+	c.run(5 * time.Second)
+	s := c.nodes[0].sender.stream
+	c.loss = 1
+	n.Receive(c.now, n.view, "n1", (&piece{kind: kindHead, stream: s.id, seq: s.done + 3}).encode())
+	c.run(2 * retentionTime)
+	if n.skipped != 0 {
+		t.Errorf("%d messages were counted as lost", n.skipped)
+	}
+}
+
 // The last messages have expired, and the sender is idle and has no link to the member that returns.
 func TestAReturnedMemberCountsTheGapWithoutALinkToTheSender(t *testing.T) {
 	c := newCluster(t, 5)

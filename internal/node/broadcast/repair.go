@@ -158,11 +158,11 @@ func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *strea
 	s.floor, s.gap.requestAt = f, now
 }
 
-// giveUp ends the wait for messages that no member has supplied. If this node has seen nothing but a head, all of them may predate it,
-// so it counts none, and waits for the next head.
+// giveUp ends the wait for messages that no member has supplied. If this node has delivered none of the stream, all of them may
+// predate it, so it counts none, and waits for the next head.
 func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
-	if len(s.held) == 0 && b.lacksPosition(view, s) {
-		s.head = 0
+	if len(s.held) == 0 && s.delivered == 0 && b.mayPredate(view, s) {
+		s.head = s.done
 		return
 	}
 	b.skip(now, view, s, s.gap.overdue)
@@ -171,7 +171,7 @@ func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
 // skip gives up on the missing messages up to seq, and reports them. If this node cannot tell from which message on it was a member,
 // it reports only the last.
 func (b *Broadcaster) skip(now time.Duration, view member.View, s *stream, seq uint64) {
-	if seq > 0 && b.lacksPosition(view, s) {
+	if seq > 0 && s.done == 0 && b.mayPredate(view, s) {
 		for s.has(seq) && seq > 1 {
 			seq--
 		}

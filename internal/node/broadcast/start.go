@@ -41,14 +41,13 @@ func (b *Broadcaster) passOver(now time.Duration, s *stream, f floor) {
 	}
 }
 
-// lacksPosition reports whether this node has nothing yet of a process that may have sent messages before this one started.
-func (b *Broadcaster) lacksPosition(view member.View, s *stream) bool {
-	m := view.Get(s.sender)
-	if streamID(&m) == s.id {
-		return s.done == 0 && predates(view, s.sender)
+// mayPredate reports whether the process of a stream may have sent messages before this one started.
+func (b *Broadcaster) mayPredate(view member.View, s *stream) bool {
+	if m := view.Get(s.sender); streamID(&m) == s.id {
+		return predates(view, s.sender)
 	}
 	_, isYounger := b.replaced[s.id]
-	return s.done == 0 && !isYounger
+	return !isYounger
 }
 
 // Contacted notes that a ping or a frame has arrived. No member can have listed this process before the first one.
