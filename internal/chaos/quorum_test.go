@@ -13,13 +13,19 @@ import (
 
 // The workload and the invariants of quorum.
 
-// quorumLoss is how long a node of a cluster of this size may take to notice that it has lost quorum.
-const quorumLoss = 20 * time.Second
+// quorumLoss returns how long a node of a cluster of this size may take to notice that it has lost quorum. Without UDP, no member
+// confirms a suspicion.
+func (w *world) quorumLoss() time.Duration {
+	if w.since(w.lastOnlyTCP) < time.Minute {
+		return time.Minute
+	}
+	return 20 * time.Second
+}
 
 // checkQuorum: a node that cannot reach a majority loses quorum, and of two voter lists that are in contact at most one has it: the
 // longer. It needs the world's lock.
 func (w *world) checkQuorum() {
-	lists := map[string]*process{}
+	lists, quorumLoss := map[string]*process{}, w.quorumLoss()
 	for _, p := range w.current() {
 		o := p.observed
 		reached := func(voter *machine) time.Duration {

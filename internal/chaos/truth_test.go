@@ -24,6 +24,7 @@ type truth struct {
 
 	lastFault    time.Duration // the network had a fault
 	lastSplit    time.Duration // two processes had neither a link, nor a third that both reach over UDP
+	lastOnlyTCP  time.Duration // UDP was blocked between two processes that had TCP
 	lastOld      time.Duration // a process of the old release ran
 	lastChurn    time.Duration // a process started or ended
 	lastChange   time.Duration // ChangeVoters was under way
@@ -48,7 +49,7 @@ type truth struct {
 func newTruth() truth {
 	t := truth{
 		lastFault: longAgo, lastSplit: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
-		lastOld: longAgo, lastHolder: map[string]*holder{},
+		lastOld: longAgo, lastOnlyTCP: longAgo, lastHolder: map[string]*holder{},
 	}
 	for i := range t.paths {
 		for j := range t.paths[i] {
@@ -126,6 +127,9 @@ func (w *world) notePaths() {
 		}
 		if from.process == nil || to.process == nil {
 			return
+		}
+		if p.udp == dead && p.tcp != dead {
+			w.lastOnlyTCP = now
 		}
 		isRelay := func(m *machine) bool { return m.process != nil && w.hasUDP(from, m) && w.hasUDP(m, to) }
 		if !linked && !slices.ContainsFunc(w.machines, isRelay) {
