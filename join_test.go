@@ -22,6 +22,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/status"
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // names is a network whose host names are looked up by a function.
@@ -434,27 +435,10 @@ func TestANodeThatIsIsolatedLaterHasStillJoined(t *testing.T) {
 	})
 }
 
-// trickle is a network on which the node reads 10 kB a second from the connections that it opens.
-type trickle struct{ nekton.Network }
-
-func (t trickle) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := t.Network.Dial(ctx, network, address)
-	return trickleConn{conn}, err
-}
-
-type trickleConn struct{ net.Conn }
-
-func (c trickleConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b[:min(len(b), 1000)])
-	time.Sleep(time.Duration(n) * 100 * time.Microsecond)
-	return n, err
-}
-
 func TestWaitJoinedBlamesASlowLinkAndNotAdvertise(t *testing.T) {
 	virtual(t, 1, func(config *nekton.Config) { config.Values = map[string]any{"large": make([]byte, 50_000)} }, func(c *cluster) {
-		n := c.start(func(config *nekton.Config) {
-			config.Network, config.Join = trickle{config.Network}, []string{"10.0.0.1"}
-		})
+		c.Break(nektontest.Link{}, network.Fault{Rate: 10_000})
+		n := c.start(nil)
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
 		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "the link may be slow") {
