@@ -166,6 +166,27 @@ func TestOnlyMessagesThatWereDueAreCounted(t *testing.T) {
 	}
 }
 
+// The sender is gone, and the only other member lacks its first messages too. There is no TCP to ask for the whole gap.
+func TestMessagesThatNoMemberHasCostNoOthers(t *testing.T) {
+	c := newCluster(t, 3)
+	sender, n := c.nodes[0], c.nodes[2]
+	c.send(sender, 10)
+	c.run(time.Second)
+	c.noTCP, c.loss, c.size = true, 1, 10
+	c.stream(sender, 1000, 200*time.Millisecond)
+	c.loss = 0
+	c.cut("n0", "n2")
+	c.stream(sender, 10_000, 50*time.Millisecond)
+	c.cut("n0", "n1")
+	c.stream(sender, 1000, time.Millisecond)
+	c.run(c.latency)
+	sender.down = true
+	c.run(3 * retentionTime)
+	if got := len(n.got["n0"]); got != 502 || n.skipped != 200 {
+		t.Errorf("%d messages were delivered and %d skipped, want 502 and 200", got, n.skipped)
+	}
+}
+
 func TestAHeadAloneIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
 	sender := c.nodes[0]

@@ -26,6 +26,7 @@ type gap struct {
 	peer     string // the member that is asked
 	first    uint64 // the first number of the latest request
 	batchEnd uint64 // its last number, if it had no room for all; the next request follows its arrival
+	scanned  uint64 // while the first messages do not come, requests go through the rest of the gap, and have got this far
 	failures int    // requests in a row that have not brought their first message
 	lacksUDP bool   // the peer has shown its head over TCP, as a probe does when it gets no ack
 }
@@ -83,7 +84,7 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 	} else {
 		g.failures = 0
 	}
-	missing := s.missing(batch)
+	missing := s.nextBatch(batch)
 	g.first, g.batchEnd, g.requestAt = 0, 0, now+b.repairDelay()
 	if len(missing) == 0 {
 		g.overdue = s.head
@@ -99,7 +100,7 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 	p.age = max(now-b.owedSince(s), 0) + (rtt+2*b.repairDelay())*time.Duration(1+g.failures)
 	b.post(to, p.encode())
 	if (g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)) && b.mayCall(now, to) {
-		p.more = s.missing(maxRequestedTCP)[1:]
+		p.more = s.missing(s.done, maxRequestedTCP)[1:]
 		b.postTCP(now, to, p.encode())
 		wait += 2 * rtt
 	}
@@ -109,9 +110,24 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 	}
 }
 
-// missing returns the numbers of the first overdue messages, up to limit.
-func (s *stream) missing(limit int) (numbers []uint64) {
-	for seq := s.done + 1; seq <= s.gap.overdue && len(numbers) < limit; seq++ {
+// nextBatch returns the numbers to request over UDP. After some failures the first ones may be lost for good, so half of the requests
+// move on through the rest of the gap. Otherwise those would be skipped too, although a member has them.
+func (s *stream) nextBatch(batch int) []uint64 {
+	g, numbers := &s.gap, s.missing(s.done, batch)
+	if len(numbers) < batch || g.failures/2%2 == 0 {
+		return numbers
+	}
+	numbers = append(numbers[:1], s.missing(max(g.scanned, numbers[batch-1]), batch-1)...)
+	g.scanned = 0
+	if len(numbers) == batch {
+		g.scanned = numbers[batch-1]
+	}
+	return numbers
+}
+
+// missing returns the numbers of the first overdue messages after a number, up to limit.
+func (s *stream) missing(after uint64, limit int) (numbers []uint64) {
+	for seq := after + 1; seq <= s.gap.overdue && len(numbers) < limit; seq++ {
 		if !s.has(seq) {
 			numbers = append(numbers, seq)
 		}
