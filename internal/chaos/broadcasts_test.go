@@ -139,18 +139,20 @@ func (w *world) checkDelivery() {
 	}
 }
 
-// supplier returns a process that had a broadcast, and was in contact with p for catchUp while it was retained.
-func (w *world) supplier(b *broadcast, p *process) *process {
+// supplier returns a process that had a broadcast, and was in contact with p for catchUp while it was retained, and the time of that.
+func (w *world) supplier(b *broadcast, p *process) (*process, span) {
 	for other, peer := range p.observed.peers {
 		since, has := other.handled[b]
 		if other == b.from {
 			since, has = b.at, true
 		}
-		if has && slices.ContainsFunc(peer.contacts, func(c span) bool { return min(c.to, b.at+retention)-max(c.from, since) >= catchUp }) {
-			return other
+		for _, c := range peer.contacts {
+			if c = (span{max(c.from, since), min(c.to, b.at+retention)}); has && c.to-c.from >= catchUp {
+				return other, c
+			}
 		}
 	}
-	return nil
+	return nil, span{}
 }
 
 // checkRepair: a process has handled every broadcast from before the given time that another could supply.
@@ -167,8 +169,8 @@ func (w *world) checkRepair(p *process, before time.Duration) {
 		if handled && b.topic == workTopic {
 			name = slowHandlerLosesNothing
 		}
-		if from := w.supplier(b, p); from != nil {
-			w.check(name, handled, "%s has lost %v, although %s had it, and was in contact for %v", p, b, from, catchUp)
+		if from, contact := w.supplier(b, p); from != nil {
+			w.check(name, handled, "%s has lost %v, although %s had it, and was in contact %v", p, b, from, contact)
 		}
 	}
 }

@@ -79,6 +79,10 @@ type peer struct {
 
 type span struct{ from, to time.Duration }
 
+func (s span) String() string {
+	return fmt.Sprintf("from %.3f to %.3f", s.from.Seconds(), s.to.Seconds())
+}
+
 func (p *process) peer(other *process) *peer {
 	if p.observed.peers[other] == nil {
 		p.observed.peers[other] = &peer{met: never, lastUnlisted: p.w.now(), lastOverdue: longAgo}
