@@ -148,17 +148,20 @@ func (tr trial) run(t *testing.T, seed uint64, length time.Duration) *referee {
 	}, names...)
 	for end := time.Now().Add(length); time.Now().Before(end) && !t.Failed(); {
 		time.Sleep(time.Minute)
-		switch name := names[random.IntN(len(names))]; {
+		switch {
 		case !tr.changes:
 		case random.IntN(2) == 0:
-			c.Crash(name)
-			c.Start(name)
+			for _, i := range random.Perm(len(names))[:1+random.IntN(3)] { // within each other's quiet period
+				c.Crash(names[i])
+				c.Start(names[i])
+				time.Sleep(time.Duration(random.Int64N(int64(MaxTerm / 2))))
+			}
 		default:
 			voters = nil
 			for _, i := range random.Perm(len(names))[:2+random.IntN(4)] {
 				voters = append(voters, names[i])
 			}
-			if err := c.Running()[name].ChangeVoters(t.Context(), voters...); err != nil {
+			if err := c.Running()[voters[0]].ChangeVoters(t.Context(), voters...); err != nil {
 				t.Fatal(err)
 			}
 		}

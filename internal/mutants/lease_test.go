@@ -67,7 +67,7 @@ var candidateMutants = []mutant{
 	{"candidate: an expiry is noticed at the next tick", adversary, "lease/holder.go", "min(c.ttl/100, c.left())", "c.ttl / 100"},
 	{"candidate: a term counts from the end of round 2", adversary, "lease/candidate.go",
 		"c.began = second", "c.began = second.latest(c.clock())"},
-	{"candidate: a renewal counts from its answer", adversary, "lease/holder.go", "v.voter, v.sent}", "v.voter, c.clock()}"},
+	{"candidate: a renewal counts from its answer", adversary, "lease/holder.go", "v.voter, v.sent,", "v.voter, c.clock(),"},
 	{"candidate: the latest renewal counts for the quorum", adversary, "lease/holder.go", "all[len(all)-1-len(voters)/2]", "all[len(all)-1]"},
 	{"candidate: an error counts as a renewal", adversary, "lease/holder.go", "if v.err != nil {", "if isHeld(v.err) {"},
 	{"candidate: the token follows the last answer", adversary, "lease/vote.go", "highest = max(highest, v.token)", "highest = v.token"},
