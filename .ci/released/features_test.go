@@ -23,9 +23,7 @@ func TestAskRecognizesTheErrorsOfTheOtherRelease(t *testing.T) {
 		target.handle("stuck", func(string, []byte) ([]byte, error) { <-unblock; return nil, nil })
 		c.agree()
 		for range 1100 { // more than the handler's queue holds
-			if err := asker.Broadcast("stuck", nil); err != nil {
-				c.Fatal(err)
-			}
+			go func() { _, _ = target.Ask(c.Context(), "target", "stuck", nil) }()
 		}
 		time.Sleep(5 * time.Second)
 		for topic, want := range map[string]map[release]error{
