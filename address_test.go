@@ -16,31 +16,15 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport"
 )
-
-// A filter lets no packets in at the host of a node.
-type filter struct{ nekton.Network }
-
-type filtered struct{ net.PacketConn }
-
-func (f filter) ListenPacket(network, address string) (net.PacketConn, error) {
-	conn, err := f.Network.ListenPacket(network, address)
-	return filtered{conn}, err
-}
-
-func (f filtered) ReadFrom(b []byte) (int, net.Addr, error) {
-	for {
-		if _, from, err := f.PacketConn.ReadFrom(b); err != nil {
-			return 0, from, err
-		}
-	}
-}
 
 // Others keep a node that gets no packets, by streams. Its log does not say that they cannot reach it.
 func TestPingsOnStreamsCount(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
-		c.start(func(config *nekton.Config) { config.Network = filter{config.Network} })
+		c.Cut(nektontest.Link{To: "n2", OneWay: true, Only: nektontest.UDP})
+		c.start(nil)
 		time.Sleep(5 * time.Minute)
 		if warnings := c.log.count("cannot reach this node"); warnings > 0 || !c.all(3) {
 			c.Errorf("all list all: %v; the log says %d times that they do not", c.all(3), warnings)

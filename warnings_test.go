@@ -11,13 +11,13 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -206,11 +206,9 @@ func TestSeedsBehindABalancerAreNamed(t *testing.T) {
 
 // Where packets are blocked, streams keep the node a member. Its log names the cause, and not its address.
 func TestBlockedPacketsAreNamed(t *testing.T) {
-	virtual(t, 4, func(cfg *nekton.Config) {
-		if cfg.Name == "n3" {
-			cfg.Network = filter{cfg.Network}
-		}
-	}, func(c *cluster) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.Cut(nektontest.Link{To: "n3", OneWay: true, Only: nektontest.UDP})
+		c.start(nil)
 		c.until(time.Minute, "the log asks for UDP", func() bool { return c.log.count("over TCP but not UDP") == 1 })
 		time.Sleep(5 * time.Minute)
 		if udp, advertise := c.log.count("over TCP but not UDP"), c.log.count("Advertise"); udp != 1 || advertise > 0 || !c.all(4) {
@@ -219,53 +217,9 @@ func TestBlockedPacketsAreNamed(t *testing.T) {
 	})
 }
 
-// On a narrow path, segments of full size get lost, and with them all that follows on the stream.
-type narrow struct{ nekton.Network }
-
-func (n narrow) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := n.Network.Dial(ctx, network, address)
-	return &narrowConn{Conn: conn}, err
-}
-
-func (n narrow) Listen(network, address string) (net.Listener, error) {
-	l, err := n.Network.Listen(network, address)
-	return narrowListener{l}, err
-}
-
-type narrowListener struct{ net.Listener }
-
-func (l narrowListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	return &narrowConn{Conn: conn}, err
-}
-
-type narrowConn struct {
-	net.Conn
-	lost atomic.Bool
-}
-
-func (c *narrowConn) Write(b []byte) (int, error) {
-	if len(b) > 1280 || c.lost.Load() {
-		c.lost.Store(true)
-		return len(b), nil
-	}
-	return c.Conn.Write(b)
-}
-
-// Close is what the other side never hears of, either.
-func (c *narrowConn) Close() error {
-	if c.lost.Load() {
-		return nil
-	}
-	return c.Conn.Close()
-}
-
 func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
-	virtual(t, 3, func(cfg *nekton.Config) {
-		if cfg.Name == "n2" {
-			cfg.Network = narrow{cfg.Network}
-		}
-	}, func(c *cluster) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.LimitMTU(nektontest.Link{To: "n2", Only: nektontest.TCP}, 1280)
 		_ = c.nodes[2].Set("large", make([]byte, 3000))
 		c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("MTU black hole") > 0 })
 		if c.log.count("the peer may be hung") > 0 || !c.all(3) {
