@@ -22,13 +22,13 @@ type Network struct {
 	dialed   sync.Cond  // on mu; signaled whenever a pending Dial may be over
 	mu       sync.Mutex // guards what follows, and all connections
 	net      *network.Network
-	timers   network.Virtual // orders the callbacks of the systemClock
+	timers   *network.Virtual // orders the callbacks of the systemClock
 	nextPort uint16
 }
 
 // NewNetwork returns an empty network.
 func NewNetwork() *Network {
-	n := &Network{began: time.Now(), nextPort: firstPort}
+	n := &Network{began: time.Now(), timers: new(network.Virtual), nextPort: firstPort}
 	n.dialed.L = &n.mu
 	n.net = network.New(systemClock{n}, rand.New(rand.NewPCG(1, 0)))
 	return n
@@ -55,7 +55,7 @@ func (c systemClock) After(d time.Duration, do func()) {
 		do()
 		return
 	}
-	timers := &c.n.timers
+	timers := c.n.timers
 	timers.After(c.Now()-timers.Now()+d, do)
 	time.AfterFunc(d, func() {
 		c.n.mu.Lock()
