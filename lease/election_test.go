@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net"
-	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -33,9 +31,7 @@ type election struct {
 	ctx       context.Context
 	holds     sync.WaitGroup
 	log       syncLog
-	firewalls map[string]*firewall
 	ahead     atomic.Int64 // how far the wall clocks of a, b and c are ahead. Nanoseconds
-	latency   atomic.Int64 // of a request, on average. Nanoseconds
 }
 
 type elector struct {
@@ -47,7 +43,7 @@ type elector struct {
 func elect(t *testing.T, voters, nodes string, test func(*election)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		e := &election{t: t, voters: strings.Fields(voters), ctx: ctx, firewalls: map[string]*firewall{}}
+		e := &election{t: t, voters: strings.Fields(voters), ctx: ctx}
 		defer e.holds.Wait()
 		defer cancel()
 		e.Cluster = nektontest.NewCluster(t, e.start, strings.Fields(nodes)...)
@@ -60,8 +56,7 @@ func elect(t *testing.T, voters, nodes string, test func(*election)) {
 }
 
 func (e *election) start(c nekton.Config) (*elector, error) {
-	e.firewalls[c.Name] = &firewall{Network: c.Network, latency: &e.latency}
-	c.Voters, c.Network, c.Logger = e.voters, e.firewalls[c.Name], slog.New(slog.NewTextHandler(&e.log, nil))
+	c.Voters, c.Logger = e.voters, slog.New(slog.NewTextHandler(&e.log, nil))
 	if e.configure != nil {
 		e.configure(&c)
 	}
@@ -128,82 +123,6 @@ func (l *syncLog) count(part string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Count(l.text.String(), part)
-}
-
-// A firewall, once it is up, lets its host open TCP connections and blocks everything else. It can also slow connections down.
-type firewall struct {
-	nekton.Network
-	up      atomic.Bool
-	latency *atomic.Int64
-}
-
-func (f *firewall) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := f.Network.Dial(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return slowConn{c, f.latency}, nil
-}
-
-type slowConn struct {
-	net.Conn
-	latency *atomic.Int64
-}
-
-func (c slowConn) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(float64(c.latency.Load()) * (0.5 + rand.Float64())))
-	return c.Conn.Write(b)
-}
-
-func (f *firewall) Listen(network, address string) (net.Listener, error) {
-	l, err := f.Network.Listen(network, address)
-	return blockedListener{l, f}, err
-}
-
-func (f *firewall) ListenPacket(network, address string) (net.PacketConn, error) {
-	c, err := f.Network.ListenPacket(network, address)
-	return blockedPackets{c, f}, err
-}
-
-func (f *firewall) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
-	return f.Network.(interface {
-		LookupNetIP(context.Context, string, string) ([]netip.Addr, error)
-	}).LookupNetIP(ctx, network, host)
-}
-
-type blockedListener struct {
-	net.Listener
-	*firewall
-}
-
-func (l blockedListener) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil || !l.up.Load() {
-			return c, err
-		}
-		_ = c.Close()
-	}
-}
-
-type blockedPackets struct {
-	net.PacketConn
-	*firewall
-}
-
-func (c blockedPackets) ReadFrom(b []byte) (int, net.Addr, error) {
-	for {
-		if n, from, err := c.PacketConn.ReadFrom(b); err != nil || !c.up.Load() {
-			return n, from, err
-		}
-	}
-}
-
-func (c blockedPackets) WriteTo(b []byte, to net.Addr) (int, error) {
-	if c.up.Load() {
-		return len(b), nil
-	}
-	return c.PacketConn.WriteTo(b, to)
 }
 
 // a and b get no request while they are not voters, so only their nodes know that the list has changed twice.
@@ -310,7 +229,8 @@ func TestAHolderThatNobodyCanReachStepsDown(t *testing.T) {
 		e.stand(ttl, "a")
 		e.await(time.Second, "a")
 		e.stand(ttl, "b", "c")
-		e.firewalls["a"].up.Store(true)
+		e.Firewall(nektontest.Link{To: "a", OneWay: true}) // it can still open connections
+		e.Cut(nektontest.Link{To: "a", Only: nektontest.UDP})
 		e.await(10*time.Second+ttl*3/2, "b", "c")
 		token := e.job.last()
 		if time.Sleep(2 * ttl); e.job.last() != token {
@@ -344,7 +264,7 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 				if len(candidates) == 0 {
 					holder, candidates = "a", strings.Fields(test.candidates)
 				}
-				e.latency.Store(int64(2 * time.Millisecond))
+				e.Delay(nektontest.Link{Only: nektontest.TCP}, time.Millisecond/2, 3*time.Millisecond/2)
 				e.stand(test.ttl, holder)
 				e.await(time.Second, holder)
 				if test.restarted != "" {
@@ -397,7 +317,7 @@ func TestAStaleGrantOfOneVoterDoesNotBlockALease(t *testing.T) {
 // Every answer comes after the poll has timed out, and after the cutoff for a contested round.
 func TestALeaseIsHandedOverOnASlowNetwork(t *testing.T) {
 	elect(t, "a b c", "a b c w", func(e *election) {
-		e.latency.Store(int64(250 * time.Millisecond))
+		e.Delay(nektontest.Link{Only: nektontest.TCP}, 60*time.Millisecond, 190*time.Millisecond)
 		e.stand(2*time.Second, "a")
 		e.await(5*time.Second, "a")
 		e.stand(2*time.Second, "b", "c", "w")
