@@ -32,10 +32,11 @@ import (
 // are outstanding at a time, and further ones wait in order. A dead or slow member does not delay requests to other members, as long as
 // fewer than 256 pairs of member and topic are stalled. Topics that begin with "nekton/" are reserved for nekton's own packages, and have
 // separate capacity.
+//
+// A request copies its body only when its turn comes, so any number of calls may share one. Do not change it until Ask has returned.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
 	defer n.asks.count(topic, time.Now(), &err)
-	text, err := pack(topic, body, MaxMessage)
-	if err == nil {
+	if err = checkSize(topic, body, MaxMessage); err == nil {
 		err = n.closed()
 	}
 	if err != nil {
@@ -43,7 +44,7 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []by
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
 	defer cancel()
-	r, err := n.ask(ctx, lane{name, topic}, text)
+	r, err := n.ask(ctx, lane{name, topic}, body)
 	err = withEnd(ctx, err)
 	if err == nil && r.err != nil && r.err.Error() == tooMany {
 		err = ErrBusy
@@ -66,12 +67,12 @@ func withEnd(ctx context.Context, err error) error {
 }
 
 // ask gets the response of a member. The error says why there is none.
-func (n *Node) ask(ctx context.Context, to lane, text []byte) (reply, error) {
+func (n *Node) ask(ctx context.Context, to lane, body []byte) (reply, error) {
 	if ctx.Err() != nil {
 		return reply{}, context.Cause(ctx)
 	}
 	if to.member == n.name {
-		r, err := n.wait(ctx, n.name, text)
+		r, err := n.wait(ctx, n.name, packChecked(to.topic, body))
 		return r, maybeHandled(err)
 	}
 	if _, live := n.Member(to.member); !live && !n.cluster.failedLately(to.member) {
@@ -84,7 +85,7 @@ func (n *Node) ask(ctx context.Context, to lane, text []byte) (reply, error) {
 		return reply{}, whyUnsent(ctx, ErrBusy)
 	}
 	defer slots.release(to)
-	return n.send(ctx, to.member, text)
+	return n.send(ctx, to.member, packChecked(to.topic, body)) // only now, since any number of waiting requests may share one body
 }
 
 // send sends a request, and repeats it while it is certain that the member has not handled it.
