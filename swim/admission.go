@@ -22,8 +22,15 @@ func (c *Core) isPartOfMassStart(change member.Change) bool {
 	return change.Was == member.Unknown && change.Member.State == member.Alive && c.updates.Len() >= massStartUpdates && !c.cfg.GossipAll
 }
 
+// isListIncomplete reports whether candidates are queued. The fingerprint is then left out, as it is in a greeting: it would differ from
+// that of every receiver, and make them all start a push-pull with this node.
+func (c *Core) isListIncomplete() bool { return c.probes.Queued() > 0 }
+
 // addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members.
 func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
+	if c.dialect == nil && (p.Probe.Greets || c.isListIncomplete()) {
+		p.Print = 0
+	}
 	switch life := p.Probe.Life; {
 	case p.Probe.Greets && life != (member.Life{}) && life != peer.Stamp.Life:
 		p.For = Mark(p.To.Name, life)

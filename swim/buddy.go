@@ -20,12 +20,11 @@ func buddy(to probe.Peer, msg probe.Message) string {
 // addAccusation adds a member's entry to a packet unless it is alive, and then returns its name. This does not count toward the
 // retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
 func (c *Core) addAccusation(p *Packet, name string) (included string) {
-	m := c.view.Get(name)
+	m := c.asToldIn(p, name)
 	if m.State <= member.Alive || m.State == member.Suspect && c.cfg.Rules == PlainSWIM {
 		return ""
 	}
 	if !c.isWithheldDeath(&m) {
-		c.signAccusation(p, &m)
 		c.addUpdate(p, &m.Claim, 0)
 	}
 	return name

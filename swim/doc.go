@@ -42,6 +42,8 @@
 // These run under all rules, and are deviations from the papers:
 //
 //	admission.go     a member is listed only after it has acked a ping; that probe uses TCP too
+//	window.go        the probes of a join, a mass start or a healed partition are paced by their acks
+//	timers.go        the earliest timer of all suspects is cached
 //	life.go          instance IDs tell a restart from a refutation
 //	leave.go         a leave is acknowledged
 //	rounds.go        dedicated gossip packets, unless GossipInterval is zero; early and along a graph only under nekton's rules

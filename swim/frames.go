@@ -20,7 +20,7 @@ func (c *Core) ownRow() repair.Row { return repair.Row{Claim: c.view.Self().Clai
 func (c *Core) dialPings(out *probe.Outcome) {
 	for _, d := range out.Dials {
 		ping := Frame{Kind: FramePing, From: c.ownRow(), Seq: d.Seq, Print: c.view.Fingerprint(), Name: d.To.Name, Life: d.Life}
-		if m := c.view.Get(d.To.Name); m.State > member.Alive && !c.CutOff() {
+		if m := c.asToldTo(d.To.Name, d.To.Name); m.State > member.Alive && !c.CutOff() {
 			ping.Rows = []repair.Row{{Claim: m.Claim}}
 		}
 		ping.Rows = c.appendLeaves(ping.Rows)

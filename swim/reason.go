@@ -14,6 +14,8 @@ func (c *Core) verifyChange(now time.Duration, change member.Change) {
 	switch m := change.Member; {
 	case change.Meet:
 		c.probeFor(now, m, probe.Meet)
+	case change.Check && m.Suspicion.Disputed:
+		c.probeFor(now, m, probe.Dispute)
 	case change.Check && m.Refused:
 		c.checkRefusal(now, m)
 	case change.Check:

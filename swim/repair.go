@@ -19,9 +19,14 @@ func (c *Core) Publish(name string, values uint64) { c.members.Publish(name, val
 // Repairs returns the scheduler of push-pulls, so that the caller can report what they have done for its metadata.
 func (c *Core) Repairs() *repair.Repairer { return c.repairs }
 
-// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs.
+// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while this
+// node's list is incomplete, and of a member that has only just been admitted: earlier releases put a fingerprint into their greetings.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
-	if m := c.view.Get(name); theirs != 0 && name != c.cfg.Self.Name && m.State.Live() {
+	m := c.view.Get(name)
+	if c.dialect == nil && theirs != c.view.Fingerprint() && (m.Came == now || c.isListIncomplete()) {
+		return
+	}
+	if theirs != 0 && name != c.cfg.Self.Name && m.State.Live() {
 		c.repairs.Seen(now, m.Addr, c.view.Fingerprint(), theirs)
 		if theirs == c.view.Fingerprint() {
 			c.reach.dropWitness(name)

@@ -51,3 +51,22 @@ func TestACutHealsAmongManyDead(t *testing.T) {
 		}
 	}
 }
+
+// After a partition, each side lists the other as dead. Reading that list makes no node suspect the members of its own side.
+func TestAHealedPartitionRaisesFewSuspicions(t *testing.T) {
+	t.Parallel()
+	nodes := seeds(45, 150)
+	for seed := range seeds(1, 5) {
+		c := start(t, nodes, setting{seed: seed})
+		c.split(numbers(0, nodes/3), numbers(nodes/3, nodes))
+		c.run(time.Minute)
+		before := len(c.doubts)
+		c.heal()
+		took := c.until(20*time.Second, "all know each other", c.agreed)
+		c.run(5 * time.Second)
+		each := float64(len(c.doubts)-before) / float64(nodes)
+		if t.Logf("seed %d: healed in %v, with %.1f suspicions per node", seed, took, each); each > 3 {
+			t.Error("the bound is 3")
+		}
+	}
+}

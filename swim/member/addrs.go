@@ -124,7 +124,8 @@ func (t *Table) Found(c Claim) Change {
 	}
 	former := m.Claim
 	m.Claim = m.At(c.Addr)
-	clear(t.newcomers.byAddr)
+	t.newcomers.byAddr = nil
+	t.retimeAll()
 	t.forgetSource(m)
 	return Change{Member: *m, Was: m.State, Former: former}
 }

@@ -101,6 +101,7 @@ func (m *Member) withOwnRefusal() Claim {
 func (t *Table) Refused(now time.Duration, name string) {
 	if m := t.members[name]; m != nil && m.State == Suspect && m.Suspicion.Refused == 0 {
 		m.Suspicion.Refused = now
+		t.retime(m)
 	}
 }
 
@@ -108,6 +109,7 @@ func (t *Table) Refused(now time.Duration, name string) {
 func (t *Table) CrashedAt(now time.Duration, name string) {
 	if m := t.members[name]; m != nil && m.State == Suspect && !m.Suspicion.Crashed {
 		m.Suspicion.Crashed, m.Suspicion.Refused = true, now
+		t.retime(m)
 	}
 }
 
@@ -115,6 +117,7 @@ func (t *Table) CrashedAt(now time.Duration, name string) {
 func (t *Table) NoGossip(name string) {
 	if m := t.members[name]; m != nil && m.State == Suspect {
 		m.Suspicion.NoGossip = true
+		t.retime(m)
 	}
 }
 
@@ -122,5 +125,6 @@ func (t *Table) NoGossip(name string) {
 func (t *Table) Pinged(name string) {
 	if len(t.suspects) > 0 && t.members[name] != nil {
 		t.members[name].Suspicion.Crashed = false
+		t.retime(t.members[name])
 	}
 }

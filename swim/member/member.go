@@ -74,7 +74,7 @@ type Member struct {
 	Since     time.Duration // when it entered its state
 	Came      time.Duration // when this instance was added (newcomers.go)
 	Heard     time.Duration // when its latest message arrived (newcomers.go)
-	Suspicion Suspicion     // valid while it is suspect
+	Suspicion Suspicion     // valid while it is suspect, except for Disputed
 	Values    uint64        // a hash of its metadata (fingerprint.go)
 	Place     uint64        // its position on the ring: the hash of its name
 	Sum       uint64        // its term of the fingerprint; zero unless it is live (fingerprint.go)
@@ -96,6 +96,7 @@ type Suspicion struct {
 	Crowd    bool          // there were other suspects at the same time (history.go)
 	Crashed  bool          // it has closed its idle connection, refuses new ones, and has not pinged since (crash.go)
 	NoGossip bool          // it refuses connections, and this node receives no UDP, hence no confirmation (crash.go)
+	Disputed bool          // it is alive here, and dead in the list of another member (recheck.go)
 	CutOff   bool          // this node was isolated when it declared the member dead (history.go)
 }
 

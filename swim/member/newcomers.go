@@ -9,21 +9,65 @@ import (
 // Extension: newcomers. A member that joins after another has failed never lists the failed one, so it neither probes it nor confirms
 // its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
-	latest   time.Duration                    // when a member was last added
-	earliest []time.Duration                  // a cache: when the first K of the alive members were added; nil: not computed
-	byAddr   map[netip.AddrPort]time.Duration // a cache of latestArrivalAt
+	latest   time.Duration               // when a member was last added
+	earliest []*Member                   // a cache: the first K of the alive members, in the order of Came; nil: not computed
+	byAddr   map[netip.AddrPort]arrivals // a cache of the alive members, kept only while there are suspects; nil: not computed
+}
+
+// arrivals describes the alive members at one address.
+type arrivals struct {
+	count  int
+	latest time.Duration
 }
 
 func (t *Table) noteArrival(now time.Duration, m, was *Member) {
-	if m.State == Alive || was.State == Alive {
-		t.newcomers.earliest = nil
-		clear(t.newcomers.byAddr)
-	}
 	if m.State.Live() && (!was.State.Live() || m.Stamp.Life != was.Stamp.Life) {
 		m.Came, m.Heard = now, now
 		if m != t.self {
 			t.newcomers.latest = now
 		}
+	}
+	t.updateCaches(m, was)
+}
+
+// updateCaches follows a change of state. It seldom drops a cache, since filling it again takes a pass over all members.
+func (t *Table) updateCaches(m, was *Member) {
+	n := &t.newcomers
+	if slices.Contains(n.earliest, m) {
+		n.earliest = nil
+	}
+	if len(t.suspects) == 0 || was.State == Alive && n.byAddr[was.Addr].count > 1 {
+		n.byAddr = nil
+	} else if was.State == Alive {
+		delete(n.byAddr, was.Addr)
+	}
+	if n.earliest != nil {
+		t.addToEarliest(m)
+	}
+	if n.byAddr != nil {
+		n.addToAddr(m)
+	}
+}
+
+func (t *Table) addToEarliest(o *Member) {
+	if o != t.self && o.State == Alive {
+		n := &t.newcomers
+		n.earliest = slices.Insert(n.earliest, n.countBefore(o.Came+1), o)[:min(len(n.earliest)+1, t.cfg.Confirmations)]
+	}
+}
+
+// countBefore returns how many of the earliest members were added before a time.
+func (n *newcomers) countBefore(at time.Duration) (count int) {
+	for count < len(n.earliest) && n.earliest[count].Came < at {
+		count++
+	}
+	return count
+}
+
+func (n *newcomers) addToAddr(m *Member) {
+	if m.State == Alive {
+		at := n.byAddr[m.Addr]
+		n.byAddr[m.Addr] = arrivals{at.count + 1, max(at.latest, m.Came)}
 	}
 }
 
@@ -31,6 +75,7 @@ func (t *Table) noteArrival(now time.Duration, m, was *Member) {
 func (t *Table) Heard(now time.Duration, name string) {
 	if m := t.members[name]; m != nil {
 		m.Heard = now
+		t.retime(m)
 	}
 }
 
@@ -44,30 +89,24 @@ func (t *Table) expectedConfirmations(m *Member, k int) int {
 	}
 	n := &t.newcomers
 	if n.earliest == nil {
-		n.earliest = make([]time.Duration, 0, t.cfg.Confirmations+1)
+		n.earliest = make([]*Member, 0, t.cfg.Confirmations+1)
 		for _, o := range t.ring {
-			if o != t.self && o.State == Alive {
-				i, _ := slices.BinarySearch(n.earliest, o.Came)
-				n.earliest = slices.Insert(n.earliest, i, o.Came)[:min(len(n.earliest)+1, t.cfg.Confirmations)]
-			}
+			t.addToEarliest(o)
 		}
 	}
-	k, _ = slices.BinarySearch(n.earliest, m.Heard)
-	return k
+	return n.countBefore(m.Heard)
 }
 
 // latestArrivalAt returns when an alive member was last added at an address, or zero.
 func (t *Table) latestArrivalAt(addr netip.AddrPort) time.Duration {
-	latest, cached := t.newcomers.byAddr[addr]
-	if !cached {
+	n := &t.newcomers
+	if n.byAddr == nil {
+		n.byAddr = make(map[netip.AddrPort]arrivals, len(t.ring)-len(t.suspects))
 		for _, m := range t.ring {
-			if m.Addr == addr && m.State == Alive {
-				latest = max(latest, m.Came)
-			}
+			n.addToAddr(m)
 		}
-		t.newcomers.byAddr[addr] = latest
 	}
-	return latest
+	return n.byAddr[addr].latest
 }
 
 // Before returns a view of the ring without the members that were added after a time. It shows only the ring.

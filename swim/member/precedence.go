@@ -47,6 +47,7 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
 	case c.State == Alive:
 		return t.applyAlive(now, m, c, trust)
 	case m != nil && c.Stamp.Life == m.Stamp.Life:
+		defer t.retime(m)
 		return t.applyFailure(now, m, c, trust)
 	default:
 		return t.applyToUnknownLife(now, m, c, trust) // a leave is recorded, and anything else is ignored

@@ -6,13 +6,19 @@ import "time"
 // Here a node verifies them with probes of its own, which prevents most false positives under packet loss and partial partitions.
 
 // verifyDeath applies a dead update from another member. The member gets the shortest suspicion timeout to refute, counted from when
-// this node first held it suspect. A dead entry of a push-pull may be stale, so it only starts an ordinary suspicion.
+// this node first held it suspect.
+//
+// A dead entry of a push-pull may be the view from the other side of a partition, where half of all members are dead. So an alive member
+// is only disputed: this node probes it, and tells it to refute. Where members may not be nekton's, an ordinary suspicion starts.
 func (t *Table) verifyDeath(now time.Duration, m *Member, c Claim, trust Trust) (change Change) {
 	switch current := supersedes(Dead, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation); {
 	case !current && m.State == Suspect && t.cfg.Rules == Nekton:
 		return t.confirm(now, m, c, trust) // the sender has missed a refutation, so it can confirm in no other way
 	case !current:
 		return Change{}
+	case trust == Exchange && m.State == Alive && t.cfg.Rules == Nekton && m.Stamp.Life != Life{}:
+		m.Suspicion.Disputed = true
+		return Change{Member: *m, Was: Alive, Check: true}
 	case trust == Exchange && !(c.Refused && m.Suspicion.Refused > 0): // unless this node has missed the gossip about a crash
 		c.State = Suspect
 		return t.applyFailure(now, m, c, trust)

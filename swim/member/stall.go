@@ -4,6 +4,7 @@ import "time"
 
 // Forgive postpones all suspicion timers by the length of a local stall, but moves no start beyond now. See swim/stall.go.
 func (t *Table) Forgive(now, stall time.Duration) {
+	t.retimeAll()
 	for _, m := range t.suspects {
 		s := &m.Suspicion
 		s.Start = min(s.Start+stall, now)

@@ -83,14 +83,14 @@ func (t *Table) deadline(m *Member) time.Duration {
 	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
 	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, or receives no UDP and was refused.
 	k = t.expectedConfirmations(m, k)
-	end := s.Start + t.cfg.SuspicionTimeout(n, len(s.Accusers)-1, k)
+	end := s.Start + t.timeout(len(s.Accusers)-1, k)
 	end = t.shortenForCrash(m, end)   // crash.go: a tenth of a period after a crash, one period if its address was taken over
 	return t.adjustForRecheck(m, end) // recheck.go: not before this node's final probe has had a period
 }
 
 // Expire declares the suspects dead whose timeout has passed (SWIM §4.2), and removes old tombstones.
 func (t *Table) Expire(now time.Duration) (changes []Change) {
-	for _, m := range slices.Clone(t.suspects) {
+	for _, m := range t.suspectsToCheck(now) {
 		end := t.deadline(m)
 		recheck, postponed := t.maybeRecheck(now, m, end)
 		if postponed {
@@ -107,11 +107,7 @@ func (t *Table) Expire(now time.Duration) (changes []Change) {
 
 // Next returns when Expire has work to do.
 func (t *Table) Next() time.Duration {
-	next := Never
-	for _, m := range t.suspects {
-		end := t.deadline(m)
-		next = min(next, end, t.nextRecheck(m, end))
-	}
+	next := t.nextTimer()
 	if len(t.tombstones) > 0 {
 		next = min(next, t.tombstones[0].Since+t.cfg.TombstoneTTL)
 	}

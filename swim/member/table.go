@@ -46,13 +46,13 @@ type Table struct {
 	history     history
 	lives       lives
 	newcomers   newcomers
+	timers      timers
 }
 
 // New returns a list with one member, self.
 func New(cfg Config, self Claim) *Table {
 	t := &Table{cfg: cfg, members: map[string]*Member{}, lives: lives{self.Stamp.Boot}}
 	t.addrs.other, t.history.deaths = map[string]otherAddrs{}, map[string]Suspicion{}
-	t.newcomers.byAddr = map[netip.AddrPort]time.Duration{}
 	t.self = t.entry(self.Name)
 	self.State, self.Stamp.Incarnation = Alive, max(1, self.Stamp.Incarnation)
 	t.setState(0, t.self, self)
@@ -78,6 +78,7 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 		m.Suspicion = Suspicion{Start: now, Accusers: []string{c.From}}
 	}
 	t.relist(m, was.State)
+	t.retimeAll()
 
 	t.noteArrival(now, m, &was)
 	t.recordHistory(m, &was)

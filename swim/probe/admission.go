@@ -17,12 +17,16 @@ import (
 //	a ◀─ ack and ping ────── b     a lists b
 //	a ── ack ──────────────▶ b     b lists a
 //
-// A queue paces the probes of a mass start, so that 1,000 nodes converge in five seconds with at most 500 packets per second each.
+// Candidates wait in a queue, which the acks pace (window.go). However fast those are, a node of a mass start sends at most 500 packets
+// per second, with which 1,000 nodes converge in five seconds.
 type admission struct {
 	queue    []*candidate  // in ring order
 	probing  int           // admission probes in progress
 	booked   time.Duration // the time up to which the packet budget is spent
 	resumeAt time.Duration // when the queue continues
+	window   window
+	burst    burst
+	disputed []string // members that wait for a probe with the reason Dispute
 }
 
 type candidate struct {
@@ -82,19 +86,29 @@ func (a *admission) book(now time.Duration, packets int) {
 	a.booked = max(a.booked, now) + time.Duration(packets)*packetCost
 }
 
-// next returns when Meet has work to do.
-func (a *admission) next() time.Duration {
-	if len(a.queue) == 0 || a.probing >= maxProbing {
+// nextQueued returns when Meet has work to do.
+func (p *Prober) nextQueued() time.Duration {
+	switch a := &p.admission; {
+	case len(a.queue)+len(a.disputed) == 0 || p.isWindowFull():
 		return member.Never
+	case len(a.disputed) > 0:
+		return a.burst.next()
+	case a.probing >= maxProbing:
+		return member.Never
+	default:
+		return max(a.resumeAt, a.burst.next())
 	}
-	return a.resumeAt
 }
 
 // Meet probes the queued candidates, as far as the pacing allows. It starts with this node's successors on the ring, so that the load
 // is even, and two nodes seldom probe each other at once.
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 	out, a := p.out.reset(), &p.admission
-	for now >= a.next() {
+	for now >= p.nextQueued() {
+		if len(a.disputed) > 0 {
+			p.probeDisputed(now, view)
+			continue
+		}
 		self := view.Self()
 		i := a.search(self.Place) % len(a.queue)
 		c := a.queue[i]
@@ -112,13 +126,32 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 			a.book(now, 2) // the ping, and the ack to its ping
 		}
 		a.dequeue(i)
+		a.burst.add(now)
 		p.startProbe(now, c.target, c.why)
+	}
+	if !p.Meeting() && len(a.disputed) == 0 {
+		a.window = window{} // what it has measured says nothing about the next occasion
 	}
 	return out
 }
 
+// probeDisputed probes the next disputed member, unless it has refuted or become suspect in the meantime.
+func (p *Prober) probeDisputed(now time.Duration, view member.View) {
+	a := &p.admission
+	m := view.Get(a.disputed[0])
+	a.disputed = a.disputed[1:]
+	if len(a.disputed) == 0 {
+		a.disputed = nil
+	}
+	if m.Suspicion.Disputed {
+		a.burst.add(now)
+		p.startProbe(now, m.Claim, Dispute)
+	}
+}
+
 // noteOpened counts an admission probe, and restricts it to the announced instance.
 func (a *admission) noteOpened(q *probe) {
+	q.inWindow = q.why.isPaced()
 	if q.why.IsStranger() {
 		a.probing, q.life = a.probing+1, q.target.Stamp.Life
 	}
@@ -168,6 +201,9 @@ func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
 
 // Meeting reports whether any candidate is queued or being probed.
 func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
+
+// Queued returns the number of candidates that wait for their probe.
+func (p *Prober) Queued() int { return len(p.admission.queue) }
 
 // Joining returns the candidates that have joined through this node.
 func (p *Prober) Joining() (claims []member.Claim) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -20,10 +21,10 @@ func TestCandidatesAreProbedInRingOrder(t *testing.T) {
 			t.Errorf("%d of %d candidates are queued", queued, size)
 		}
 		var distances []uint64
-		for p.Meeting() {
-			for _, s := range slices.Clone(p.Meet(0, view).Sends) {
+		for now := time.Duration(0); p.Meeting(); now += burstPeriod {
+			for _, s := range slices.Clone(p.Meet(now, view).Sends) {
 				distances = append(distances, member.Hash(s.To.Name)-view.Self().Place)
-				p.Receive(0, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
+				p.Receive(now, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
 			}
 		}
 		if len(distances) != queued || !slices.IsSorted(distances) {

@@ -33,7 +33,7 @@ const finTimeoutDivisor = 50
 func (p *Prober) hurryAfterFIN(now time.Duration, q *probe) {
 	if q.why == StreamEnded {
 		q.refusal.afterFIN, q.next = true, now+(q.deadline-q.start)/finTimeoutDivisor
-		p.dial(q)
+		p.dial(now, q)
 	}
 }
 

@@ -24,9 +24,6 @@ const (
 	// oneRelayAbove is the cluster size above which one relay is asked about a closed idle connection, because ten neighbors ask at once.
 	// In a small cluster, a single relay has too often crashed as well.
 	oneRelayAbove = 32
-
-	// noRelayAbove is the number of admission probes above which they use no relays. In a mass start, all nodes know the same few.
-	noRelayAbove = 16
 )
 
 // preferredRelays returns how many relays to ask, and at most one that must be among them.
@@ -36,7 +33,7 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 	}
 	k, barred := max(2*q.detour.k, p.cfg.IndirectProbes), view.Get(q.target.Name).Addr != q.target.Addr
 	switch {
-	case q.why.IsStranger() && p.admission.probing > noRelayAbove:
+	case q.why.IsStranger() && p.isCrowded(): // in a mass start, all nodes know the same few relays
 		k = 0
 	case barred || q.why == StreamEnded && view.Live() > oneRelayAbove:
 		k = min(k, 1)

@@ -68,6 +68,7 @@ type probe struct {
 	deadline time.Duration // when the probe fails
 	relays   int           // ping-reqs sent
 	nacks    int           // nacks received
+	inWindow bool          // queued probes may be waiting for its ack (window.go)
 
 	addrs   otherAddrs
 	detour  detour
@@ -103,7 +104,7 @@ func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 
 // Next returns when Tick has work to do.
 func (p *Prober) Next() time.Duration {
-	next := min(p.roundRobin.due, p.nextOnSchedule(), p.admission.next())
+	next := min(p.roundRobin.due, p.nextOnSchedule(), p.nextQueued())
 	for _, q := range p.probes {
 		next = min(next, q.next)
 	}

@@ -12,7 +12,7 @@ import (
 //
 //	Reason                      pings   relays                    relays are probed   raises the health score   success is reported
 //	Turn, Doubt                 3       k                         yes                 yes                       no
-//	Beside                      3       k                         no                  yes                       no
+//	Beside, Dispute             3       k                         no                  yes                       no
 //	StreamEnded                 1       k, one in large clusters  yes                 yes                       no
 //	Meet, Learn, Join           1       one, k for a suspect      no                  no                        yes
 //	Farewell, Command           3       if time remains           no                  no                        yes
@@ -33,11 +33,12 @@ const (
 	Lost                      // Deprecated: it is no longer used, and is treated as Command.
 	StreamEnded               // it has closed its idle connection
 	Join                      // admission of a node that has joined through this one
+	Dispute                   // another member lists it as dead (member/recheck.go)
 )
 
 // detectsFailure reports whether the target becomes suspect if the probe fails.
 func (r Reason) detectsFailure() bool {
-	return r == Turn || r == Doubt || r == Beside || r == StreamEnded
+	return r == Turn || r == Doubt || r == Beside || r == StreamEnded || r == Dispute
 }
 
 // IsStranger reports whether the probe is for admission: the target is added to the list if it responds.
@@ -65,6 +66,10 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 		out.Dials = append(out.Dials, Dial{To: Peer{m.Name, m.Addr}, Seq: p.rng.Uint32()})
 	case why.IsStranger() && len(m.Suspicion.Accusers) == 0: // a suspect that refutes has no time to queue
 		p.admission.enqueue(m.Claim, why)
+	case why == Dispute:
+		if a := &p.admission; len(a.disputed) < maxQueued { // the next push-pull repeats what is dropped
+			a.disputed = append(a.disputed, m.Name)
+		}
 	case why == StreamEnded && !measured: // it has never responded over UDP, so it could not report that it is still running
 		p.startProbe(now, m.Claim, Doubt)
 	default:
@@ -92,7 +97,7 @@ func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
 
 // probeRelay probes a relay too. That detects simultaneous failures sooner, and shows whether this node is isolated.
 func (p *Prober) probeRelay(now time.Duration, q *probe, relay member.Claim) {
-	if q.why.detectsFailure() && q.why != Beside && !p.isPlain(q) {
+	if q.why.detectsFailure() && q.why != Beside && q.why != Dispute && !p.isPlain(q) {
 		p.startProbe(now, relay, Beside)
 	}
 }

@@ -9,8 +9,9 @@ import (
 // Extension: retries. An overdue ping is repeated twice before relays are asked, and is also sent over TCP. A lost packet then costs one
 // more ping instead of 4k packets or a suspicion, and members stay alive where UDP is blocked. The whole probe fits in ProbeTimeout.
 type retry struct {
-	count  int  // pings after the first
-	dialed bool // the TCP ping was sent
+	count    int  // pings after the first
+	dialed   bool // the TCP ping was sent
+	dialedAt time.Duration
 }
 
 const maxRetries = 2
@@ -35,6 +36,10 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 	if p.isPlain(q) {
 		return false
 	}
+	postponed := p.maybeWaitForQueue(now, q)
+	if postponed {
+		return true
+	}
 	if p.mustWaitToDial(now, q) {
 		q.next = now + p.cfg.ProbeTimeout/5
 		return true
@@ -43,7 +48,7 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 		q.retry.dialed = false // dial again, because the kernel repeats a lost SYN only after a second
 	}
 	if p.cfg.DialSoon || q.why.IsStranger() {
-		p.dial(q)
+		p.dial(now, q)
 	}
 	switch {
 	case !q.why.affectsMembership() && (q.refusal.refused || q.next >= q.deadline):
@@ -61,14 +66,14 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 // prepareIndirectStage sends the TCP ping if that is still to do, and leaves the relays enough time, however long the retries took.
 func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
 	if !p.isPlain(q) {
-		p.dial(q)
+		p.dial(now, q)
 		q.next = max(q.deadline, now+(q.deadline-q.start)*2/5, now+p.timing.shortestStage())
 	}
 }
 
-func (p *Prober) dial(q *probe) {
+func (p *Prober) dial(now time.Duration, q *probe) {
 	if !q.retry.dialed {
-		q.retry.dialed = true
+		q.retry.dialed, q.retry.dialedAt = true, now
 		p.out.Dials = append(p.out.Dials, Dial{q.peer(), q.life, q.seq})
 	}
 }

@@ -10,8 +10,11 @@ import (
 // responses are slow, a probe takes longer instead of adding packets to a network that is already congested.
 type timing struct {
 	byName  map[string]roundTrip
-	typical time.Duration // the smoothed round-trip time of scheduled probes, over all members
+	typical time.Duration // the smoothed round-trip time over all members: of scheduled probes, and see window.go
 	timed   timedPing
+
+	admissions    int // in the current series (window.go)
+	lastAdmission time.Duration
 
 	acks      int           // of first pings
 	total     time.Duration // the sum of their round-trip times
@@ -74,6 +77,9 @@ func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message
 		if took <= max(p.cfg.ProbeTimeout, t.shortestStage()) {
 			t.sample(from.Name, took)
 		}
+	}
+	if q != nil {
+		p.paceByAck(now, q, from, ack)
 	}
 	if q == nil || ack.Kind != Ack || q.stage != direct || q.retry.count > 0 || q.refusal.afterFIN {
 		return

@@ -5,6 +5,7 @@ import "time"
 // Forgive postpones the probes that were in progress during a local stall by its length. See swim/stall.go.
 func (p *Prober) Forgive(now, stall time.Duration) {
 	p.timing.timed = timedPing{}
+	p.admission.window.resize(-maxProbing) // this node is short of CPU, and the acks that follow would look timely
 	for _, q := range p.probes {
 		if q.start+stall <= now {
 			q.start, q.deadline, q.next = q.start+stall, q.deadline+stall, q.next+stall

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,26 +12,53 @@ import (
 
 // Extension: reconnects. After a partition, each side lists the other as dead, and one has to find the other among perhaps hundreds of
 // members that have really failed. Trying them all would be expensive, and random attempts slow. But the other side has failed together,
-// and often last, so each attempt tries one member of the largest such group, one recent failure, and one seed.
+// and often last, so each attempt tries one member of the largest such group, one recent failure, and seeds.
+//
+// Most seeds may be stale, so they form a queue: new ones come first, and one that has been tried goes to the end.
 type reconnect struct {
 	seeds   []netip.AddrPort
-	seed    int           // the index of the last one tried, modulo their number
+	queue   []seed        // the same addresses, in the order in which to try them
+	shuffle uint64        // determines the order of new seeds, so that the nodes start with different ones
 	next    time.Duration // this node's next turn
 	backoff time.Duration // between two turns while this node is alone
 }
 
+type seed struct {
+	addr  netip.AddrPort
+	isNew bool // this node has neither tried it, nor seen a live member there
+}
+
 const (
-	minBackoff    = 250 * time.Millisecond
-	maxBackoff    = time.Second
-	attemptsAlone = 6                // addresses per turn while this node is alone
-	groupWindow   = 10 * time.Second // within which the other side of a partition is declared dead
+	minBackoff     = 250 * time.Millisecond
+	maxBackoff     = time.Second
+	attemptsAlone  = 6                // addresses per turn while this node is alone
+	groupWindow    = 10 * time.Second // within which the other side of a partition is declared dead
+	maxSeedsAtOnce = 32               // per turn of a node that is not alone
+	turnsPerSweep  = 8                // in which a node tries all seeds again, as far as that limit allows
 )
 
 // Seeds sets the seed addresses. If they have changed, they are tried at once.
 func (r *Repairer) Seeds(now time.Duration, seeds []netip.AddrPort) {
-	if c := &r.reconnect; !slices.Equal(seeds, c.seeds) {
-		c.seeds, c.next, c.backoff = seeds, now, minBackoff
+	c := &r.reconnect
+	if slices.Equal(seeds, c.seeds) {
+		return
 	}
+	added := map[netip.AddrPort]bool{}
+	for _, addr := range seeds {
+		added[addr] = true
+	}
+	kept := slices.DeleteFunc(c.queue, func(s seed) bool { return !added[s.addr] })
+	for _, s := range kept {
+		delete(added, s.addr)
+	}
+	var queue []seed
+	for _, addr := range seeds {
+		if added[addr] {
+			queue, added[addr] = append(queue, seed{addr, true}), false
+		}
+	}
+	rand.New(rand.NewPCG(c.shuffle, 0)).Shuffle(len(queue), func(i, j int) { queue[i], queue[j] = queue[j], queue[i] })
+	c.seeds, c.queue, c.next, c.backoff = seeds, append(queue, kept...), now, minBackoff
 }
 
 // IsSeed reports whether an address is one of the seeds.
@@ -44,6 +72,7 @@ func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (
 		return nil
 	}
 	alone = alone || view.Live() == 1
+	justJoined := c.backoff > minBackoff // most of its seeds may be members that it has yet to admit
 	if alone {
 		c.next, c.backoff = now+c.backoff, min(2*c.backoff, maxBackoff)
 	} else {
@@ -53,13 +82,20 @@ func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (
 			return nil
 		}
 	}
-	strategies := r.strategies(view)
-	count := len(strategies)
-	if alone && count > 0 {
-		count = attemptsAlone
+	taken, dead := occupancy(view)
+	seeds, draws := c.seedsDue(taken), 1
+	switch {
+	case alone && len(dead) == 0:
+		seeds = attemptsAlone
+	case alone && seeds == 0:
+		draws = attemptsAlone / 2
+	case alone:
+		seeds, draws = attemptsAlone/3, attemptsAlone/3
+	case justJoined:
+		seeds = 1
 	}
-	for i := range count {
-		addr := strategies[i%len(strategies)]()
+	places = c.takeSeeds(taken, seeds)
+	for _, addr := range r.drawDead(dead, draws) {
 		if !slices.Contains(places, addr) {
 			places = append(places, addr)
 		}
@@ -67,21 +103,50 @@ func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (
 	return places
 }
 
-// strategies returns functions that each draw an address to try.
-func (r *Repairer) strategies(view member.View) (all []func() netip.AddrPort) {
-	seeds, dead := r.vacant(view)
-	if len(seeds) > 0 {
-		all = append(all, func() netip.AddrPort { r.reconnect.seed++; return seeds[r.reconnect.seed%len(seeds)] })
+// seedsDue returns how many seeds to try in a turn: the new ones, or else a share of those without a live member.
+func (c *reconnect) seedsDue(taken map[netip.AddrPort]bool) int {
+	vacant, untried := 0, 0
+	for _, s := range c.queue {
+		if !taken[s.addr] {
+			vacant++
+			if s.isNew {
+				untried++
+			}
+		}
 	}
-	if n := len(dead); n > 0 {
-		group := largestGroup(dead)
-		all = append(all,
-			func() netip.AddrPort { return group[r.rng.IntN(len(group))].Addr },
-			func() netip.AddrPort { // log-uniform: one of the latest 10 as often as one of the 90 before them
-				return dead[n-int(math.Pow(float64(n+1), r.rng.Float64()))].Addr
-			})
+	return min(max(untried, (vacant+turnsPerSweep-1)/turnsPerSweep), maxSeedsAtOnce)
+}
+
+// takeSeeds returns the first seeds without a live member. It moves them to the end of the queue, behind those with one.
+func (c *reconnect) takeSeeds(taken map[netip.AddrPort]bool, count int) (places []netip.AddrPort) {
+	var waiting, occupied, tried []seed
+	for _, s := range c.queue {
+		switch {
+		case taken[s.addr]:
+			occupied = append(occupied, seed{addr: s.addr})
+		case len(places) < count:
+			places, tried = append(places, s.addr), append(tried, seed{addr: s.addr})
+		default:
+			waiting = append(waiting, s)
+		}
 	}
-	return all
+	c.queue = slices.Concat(waiting, occupied, tried)
+	return places
+}
+
+// drawDead draws pairs of addresses of dead members: one of the largest group, and one of a recent failure.
+func (r *Repairer) drawDead(dead []member.Member, pairs int) (places []netip.AddrPort) {
+	n := len(dead)
+	if n == 0 {
+		return nil
+	}
+	group := largestGroup(dead)
+	for range pairs {
+		places = append(places, group[r.rng.IntN(len(group))].Addr)
+		recent := n - int(math.Pow(float64(n+1), r.rng.Float64())) // log-uniform: one of the latest 10 as often as one of the 90 before them
+		places = append(places, dead[recent].Addr)
+	}
+	return places
 }
 
 // largestGroup returns the most members that have failed within groupWindow, and of equal groups the latest. dead is sorted by time.
@@ -98,9 +163,9 @@ func largestGroup(dead []member.Member) (group []member.Member) {
 	return group
 }
 
-// vacant returns the seeds and the dead members, oldest first, at whose addresses no live member is.
-func (r *Repairer) vacant(view member.View) (seeds []netip.AddrPort, dead []member.Member) {
-	taken := map[netip.AddrPort]bool{}
+// occupancy returns the addresses of live members, and the dead members, oldest first, that were at other addresses.
+func occupancy(view member.View) (taken map[netip.AddrPort]bool, dead []member.Member) {
+	taken = map[netip.AddrPort]bool{}
 	for m := range view.All() { // live members come first
 		if m.State.Live() {
 			for _, at := range view.Addrs(m) {
@@ -110,5 +175,5 @@ func (r *Repairer) vacant(view member.View) (seeds []netip.AddrPort, dead []memb
 			dead = append(dead, m)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.reconnect.seeds), func(at netip.AddrPort) bool { return taken[at] }), dead
+	return taken, dead
 }

@@ -48,7 +48,7 @@ func New(cfg Config, rng *rand.Rand) *Repairer {
 	cfg.WholeTables = cfg.WholeTables || cfg.Memberlist
 	r := &Repairer{cfg: cfg, rng: rng, next: member.Never, regularAt: member.Never, delay: minDelay}
 	r.maxDelay = cmp.Or(cfg.PushPullInterval, 30*time.Second)
-	r.reconnect = reconnect{backoff: minBackoff, seed: rng.IntN(1 << 16)}
+	r.reconnect = reconnect{backoff: minBackoff, shuffle: uint64(rng.IntN(1 << 16))}
 	if cfg.WholeTables && cfg.PushPullInterval > 0 {
 		r.regularAt = cfg.PushPullInterval + time.Duration(rng.Int64N(int64(cfg.PushPullInterval))) // the join has just synchronized
 	}

@@ -61,8 +61,8 @@ func TestReconnectsSkipAddressesOfLiveMembers(t *testing.T) {
 	r := New(Config{}, rand.New(rand.NewPCG(1, 2)))
 	r.Seeds(0, []netip.AddrPort{tab.View().Get("live").Addr})
 	want := tab.View().Get("gone away").Addr // the others have names of equal length, and so one address
-	if seeds, dead := r.vacant(tab.View()); len(seeds) > 0 || len(dead) != 1 || dead[0].Addr != want {
-		t.Errorf("it tries %v and %v, want only %v", seeds, dead, want)
+	if places := r.Seek(0, 0, tab.View(), true); len(places) != 1 || places[0] != want {
+		t.Errorf("it tries %v, want only %v", places, want)
 	}
 }
 

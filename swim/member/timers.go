@@ -1,0 +1,81 @@
+package member
+
+import (
+	"slices"
+	"time"
+)
+
+// Extension: the timer cache. A zone that fails leaves thousands of suspects, and every input ends with the question which of their timers
+// is next. The answer is kept until it can have changed, so that most inputs cost the same however many members are suspect.
+type timers struct {
+	isValid   bool
+	due       time.Duration // the earliest timer
+	first     *Member       // whose it is
+	cutOff    bool          // the Table's exported fields, as they were when the cache was filled
+	encrypted bool
+
+	size     int               // the number of members for which timeouts were computed
+	timeouts [][]time.Duration // SuspicionTimeout by expected and by actual confirmations
+}
+
+// timerOf returns when Expire has work to do for a suspect.
+func (t *Table) timerOf(m *Member) time.Duration {
+	end := t.deadline(m)
+	return min(end, t.nextRecheck(m, end))
+}
+
+// nextTimer returns the earliest timer of all suspects.
+func (t *Table) nextTimer() time.Duration {
+	c := &t.timers
+	if !c.isValid || c.cutOff != t.CutOff || c.encrypted != t.Encrypted {
+		c.isValid, c.due, c.first, c.cutOff, c.encrypted = true, Never, nil, t.CutOff, t.Encrypted
+		for _, m := range t.suspects {
+			t.retime(m)
+		}
+	}
+	return c.due
+}
+
+// suspectsToCheck returns no suspect if no timer is due, and otherwise all. The caller may change them.
+func (t *Table) suspectsToCheck(now time.Duration) []*Member {
+	due := t.nextTimer()
+	if now < due {
+		return nil
+	}
+	t.retimeAll()
+	return slices.Clone(t.suspects)
+}
+
+// retime must follow each change that can move the timer of one member.
+func (t *Table) retime(m *Member) {
+	c := &t.timers
+	if !c.isValid || m.State != Suspect {
+		return
+	}
+	due := t.timerOf(m)
+	if due < c.due {
+		c.due, c.first = due, m
+	} else if due > c.due && m == c.first {
+		c.isValid = false
+	}
+}
+
+// retimeAll must accompany each change that can move the timers of several members.
+func (t *Table) retimeAll() { t.timers.isValid = false }
+
+// timeout is SuspicionTimeout for the current number of members, without computing its logarithms for each suspect.
+func (t *Table) timeout(confirmations, k int) time.Duration {
+	c := &t.timers
+	if c.size != len(t.ring) {
+		c.size, c.timeouts = len(t.ring), c.timeouts[:0]
+	}
+	k = max(k, 0)
+	for expected := len(c.timeouts); expected <= k; expected++ {
+		row := make([]time.Duration, expected+1)
+		for actual := range row {
+			row[actual] = t.cfg.SuspicionTimeout(c.size, actual, expected)
+		}
+		c.timeouts = append(c.timeouts, row)
+	}
+	return c.timeouts[k][min(confirmations, k)]
+}

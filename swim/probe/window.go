@@ -1,0 +1,151 @@
+package probe
+
+import (
+	"slices"
+	"time"
+)
+
+// Extension: the window. A join, a mass start and the end of a partition each make a node probe most members. These probes are paced by
+// their acks, as TCP's segments are, so that nodes that are short of CPU slow down instead of timing out:
+//
+//	a timely ack    + 1, so the window doubles with each round trip
+//	a late ack      − ½, so it halves; unless a later ping has had a timely one, which shows that the cause is distance
+//	no ack          + 1 if a later ping has had a timely one, since a member that is gone costs nothing
+//
+// An ack is timely if it takes at most a third of ProbeTimeout longer than the fastest one. While a node has a crowd of members to probe,
+// an overdue ack may just be waiting in a queue. No probe is then retried, or fails, until a later ping has been acked.
+//
+// The zero value is a new window.
+type window struct {
+	growth     float64       // the size, less initialWindow
+	fastest    time.Duration // the shortest round trip; zero: no ack yet
+	lastAcked  time.Duration // when the latest ping was sent that has been acked, over UDP or TCP
+	lastTimely time.Duration // the same for timely acks
+}
+
+const (
+	initialWindow = 4 // probes
+	minWindow     = 2
+
+	crowdAbove    = 16 // members to probe
+	crowdTimeouts = 10 // the longest wait for the ack of a later ping, in units of ProbeTimeout
+)
+
+func (w *window) resize(by float64) {
+	w.growth = min(max(w.growth+by, minWindow-initialWindow), maxProbing-initialWindow)
+}
+
+// isPaced reports whether a probe counts toward the window. Joins through this node do not: their connections have paced them already,
+// and a seed has twice as many members to probe as the other nodes.
+func (r Reason) isPaced() bool { return r == Meet || r == Learn || r == Dispute }
+
+// isWindowFull reports whether queued probes have to wait for an ack.
+func (p *Prober) isWindowFull() bool {
+	waiting := 0
+	for _, q := range p.probes {
+		if q.inWindow {
+			waiting++
+		}
+	}
+	return waiting >= initialWindow+int(p.admission.window.growth)
+}
+
+func (p *Prober) isCrowded() bool {
+	a := &p.admission
+	return a.probing+len(a.queue)+len(a.disputed) > crowdAbove
+}
+
+// paceByAck adapts the window to the ack of a first ping.
+func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message) {
+	if ack.Seq != q.seq || q.isRelayed(from) {
+		return
+	}
+	w, sent, timeout := &p.admission.window, q.start, p.cfg.ProbeTimeout
+	if ack.Kind != Ack {
+		sent = q.retry.dialedAt
+	}
+	took := max(now-sent, 1)
+	if w.fastest == 0 || took < w.fastest {
+		w.fastest = took
+	}
+	timely, counts := took <= min(w.fastest+timeout/3, timeout), q.inWindow && ack.Kind == Ack
+	switch {
+	case counts && timely:
+		w.resize(1)
+	case counts && (sent >= w.lastTimely || took > timeout):
+		w.resize(-0.5)
+	}
+	w.lastAcked = max(w.lastAcked, sent)
+	if timely {
+		w.lastTimely = max(w.lastTimely, sent)
+	}
+	if ack.Kind == Ack && q.why.IsStranger() {
+		p.sampleAdmission(now, took)
+	}
+}
+
+// sampleAdmission lets the typical round trip follow the acks of a series of admissions. A busy host delays them very unevenly, so it
+// rises at once and falls slowly. That also protects the probes of a node whose own queue is empty.
+func (p *Prober) sampleAdmission(now, took time.Duration) {
+	t, timeout := &p.timing, p.cfg.ProbeTimeout
+	if now > t.lastAdmission+crowdTimeouts*timeout {
+		t.admissions = 0
+	}
+	t.admissions, t.lastAdmission = t.admissions+1, now
+	switch excess := min(took, 2*timeout) - t.typical; {
+	case t.admissions <= initialWindow && !p.isCrowded():
+	case excess > 0:
+		t.typical += excess / 2
+	default:
+		t.typical += excess / 32
+	}
+}
+
+// maybeWaitForQueue postpones the retries of an overdue probe if its ack may still arrive, and reports whether it did.
+func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
+	w, timeout := &p.admission.window, p.cfg.ProbeTimeout
+	switch overdue := q.start + p.timing.shortestStage(); {
+	case !q.why.affectsMembership() || q.refusal != refusal{}:
+	case now < overdue: // other acks have become slower since the ping
+		q.next = overdue
+		return true
+	case p.isCrowded() && w.lastAcked <= q.start && now < q.start+crowdTimeouts*timeout:
+		if now >= q.start+timeout && !slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed }) {
+			p.dial(now, q) // one connection shows whether only UDP is blocked
+		}
+		q.next = now + timeout/3
+		return true
+	}
+	if q.inWindow && w.lastTimely > q.start {
+		w.resize(1)
+	}
+	q.inWindow = false
+	return false
+}
+
+// A burst counts the queued probes that were started in the last moments. Each goes to another address, so on a fast network the window
+// alone would flood the host's neighbor table and this node's receive buffer.
+type burst struct {
+	end    time.Duration
+	probes int
+}
+
+const (
+	maxBurst    = 120 // probes per burstPeriod
+	burstPeriod = 10 * time.Millisecond
+)
+
+func (b *burst) add(now time.Duration) {
+	if now >= b.end {
+		*b = burst{end: now + burstPeriod}
+	}
+	b.probes++
+}
+
+// next returns the earliest time for another probe.
+func (b *burst) next() time.Duration {
+	if b.probes >= maxBurst {
+		return b.end
+	}
+	return 0
+}

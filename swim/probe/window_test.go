@@ -1,0 +1,80 @@
+package probe
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A joining prober learns of 1,000 candidates at once. Each row says when the ack to the i-th ping arrives.
+func TestTheWindowFollowsTheAcks(t *testing.T) {
+	const ms, candidates = time.Millisecond, 1000
+	regions := func(times ...time.Duration) func(int, time.Duration) time.Duration {
+		return func(i int, now time.Duration) time.Duration { return now + times[i%len(times)] }
+	}
+	var busyUntil time.Duration
+	for _, tt := range []struct {
+		name    string
+		ackAt   func(i int, now time.Duration) time.Duration
+		within  time.Duration // all that respond are admitted
+		pending int           // pings that wait for their ack, at most
+		dials   int
+	}{
+		{"one network", regions(ms / 10), 100 * ms, maxBurst, 0},
+		{"three regions", regions(ms, 70*ms, 110*ms), 600 * ms, maxProbing, 0},
+		{"all are far away", regions(150 * ms), 1500 * ms, maxProbing, 0},
+		{"some are very far away", regions(ms, 220*ms, 300*ms), 4 * time.Second, maxProbing, 20},
+		{"a third is gone", regions(ms, ms, time.Hour), 3 * time.Second, maxProbing, candidates / 3},
+		{"a busy host takes 50 ms for each", func(_ int, now time.Duration) time.Duration {
+			busyUntil = max(busyUntil, now) + 50*ms
+			return busyUntil
+		}, 51 * time.Second, 12, 0},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			view, p := views(1)[0], newProber(0)
+			for i := range candidates {
+				p.Ask(0, member.Member{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: view.Self().Addr}}, Learn)
+			}
+			type ack struct {
+				at time.Duration
+				Send
+			}
+			var acks []ack
+			var pings []time.Duration
+			var last time.Duration
+			pending, dials := 0, 0
+			for now := ms; p.Meeting(); {
+				for len(acks) > 0 && acks[0].at <= now {
+					if len(p.Receive(now, acks[0].To, Message{Kind: Ack, Seq: acks[0].Msg.Seq}, view).Verdicts) == 0 {
+						t.Fatalf("%v: a probe has failed before its ack arrived", now)
+					}
+					acks, last = acks[1:], now
+				}
+				dials += len(p.Tick(now, now, view).Dials)
+				for _, s := range p.Meet(now, view).Sends {
+					if at := tt.ackAt(len(pings), now); at < time.Hour {
+						acks = append(acks, ack{at, s})
+					}
+					pings = append(pings, now)
+				}
+				slices.SortStableFunc(acks, func(a, b ack) int { return int(a.at - b.at) })
+				pending, now = max(pending, len(acks)), p.Next()
+				if len(acks) > 0 {
+					now = min(now, acks[0].at)
+				}
+			}
+			t.Logf("%v, %d pending, %d connections", last, pending, dials)
+			if len(pings) != candidates || last > tt.within || pending > tt.pending || dials > tt.dials {
+				t.Errorf("%d pings; the limits are %v, %d and %d", len(pings), tt.within, tt.pending, tt.dials)
+			}
+			for i := 256; i < len(pings); i++ {
+				if pings[i]-pings[i-256] < 10*ms {
+					t.Fatalf("more than 256 members are contacted in the 10 ms before %v", pings[i])
+				}
+			}
+		})
+	}
+}
