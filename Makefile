@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-quick papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
+.PHONY: help demo test race fuzz micro bench bench-large bench-quick papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -49,6 +49,9 @@ micro: ## run the micro-benchmarks
 
 bench: ## benchmark nekton against its peers, idle and under load; under 10 minutes
 	@cd bench && go run . -chart ../docs/benchmarks.png
+
+bench-large: ## print the table of growth for 1,000 members
+	@cd bench && go run . -rows growth -sizes 1000
 
 bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 	@cd bench && go run . -quick

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/rpc"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -105,7 +106,6 @@ type Echo struct{}
 func (Echo) Echo(request []byte, response *[]byte) error { *response = request; return nil }
 
 func (b *bench) askRows() {
-	var trips [2]roundTrips
 	body := make([]byte, 100)
 	server := rpc.NewServer()
 	b.check(server.Register(Echo{}))
@@ -120,13 +120,28 @@ func (b *bench) askRows() {
 	client, err := rpc.Dial("tcp", listener.Addr().String())
 	b.check(err)
 	defer client.Close()
-	b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
-	b.check(withEcho(func(ctx context.Context, n *nekton.Node) error {
-		return trips[1].measure(b.size.calls, func() error { _, err := n.Ask(ctx, "node-0", "echo", body); return err })
-	}))
+	var took, cpu [2][]float64
+	var ratios []float64
+	for range b.size.askRuns { // in turns, so that both meet the same load of the machine
+		var trips [2]roundTrips
+		b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
+		b.check(withEcho(func(ctx context.Context, n *nekton.Node) error {
+			return trips[1].measure(b.size.calls, func() error { _, err := n.Ask(ctx, "node-0", "echo", body); return err })
+		}))
+		for i, r := range trips {
+			took[i], cpu[i] = append(took[i], r.took...), append(cpu[i], r.cpu)
+		}
+		ratios = append(ratios, trips[1].cpu/trips[0].cpu)
+	}
 	const what = "Ask of 100 B on loopback, against net/rpc: "
-	b.percentiles(what+"round trip", func(i int) []float64 { return trips[i].took })
-	b.figure(what+"CPU time", duration, func(i int) float64 { return trips[i].cpu })
+	b.percentiles(what+"round trip", func(i int) []float64 { return took[i] })
+	b.row(what+"CPU time", func(i int) float64 { return median(cpu[i]) }, func(i int) string { return span(cpu[i], duration) })
+	b.alone(what+"ratio of CPU times in one run", span(ratios, plain))
+}
+
+// span shows the lowest and the highest of some figures.
+func span(all []float64, show func(float64) string) string {
+	return show(slices.Min(all)) + " to " + show(slices.Max(all))
 }
 
 // leaseRows counts the connections that candidates open while other members hold the leases.

@@ -85,18 +85,24 @@ type usage struct{ packets, bytes, dials, cpu float64 }
 
 // during returns the usage while f runs, divided by units.
 func (c *cluster) during(units float64, f func()) usage {
-	read := func() (u usage) {
-		u.packets, u.bytes = sent(c.hosts)
-		u.cpu, _ = used()
-		for _, h := range c.hosts {
-			u.dials += float64(h.dials.Load())
-		}
-		return u
-	}
-	a := read()
+	before := c.usage()
 	f()
-	b := read()
-	return usage{(b.packets - a.packets) / units, (b.bytes - a.bytes) / units, (b.dials - a.dials) / units, (b.cpu - a.cpu) / units}
+	return c.usage().minus(before, units)
+}
+
+// usage returns the usage so far.
+func (c *cluster) usage() (u usage) {
+	u.packets, u.bytes = sent(c.hosts)
+	u.cpu, _ = used()
+	for _, h := range c.hosts {
+		u.dials += float64(h.dials.Load())
+	}
+	return u
+}
+
+// minus returns the usage since an earlier one, divided by units.
+func (u usage) minus(a usage, units float64) usage {
+	return usage{(u.packets - a.packets) / units, (u.bytes - a.bytes) / units, (u.dials - a.dials) / units, (u.cpu - a.cpu) / units}
 }
 
 // loseHosts takes hosts away one after the other, after the first ones, which are gone. It returns how many seconds it took each time

@@ -19,6 +19,14 @@ type crowd struct {
 // impatience is how long we wait for that. Neither library always needs less. Seconds.
 const impatience = 40
 
+// orNever returns a number of seconds, or infinity if the wait was given up.
+func orNever(took float64) float64 {
+	if took > impatience {
+		return math.Inf(1)
+	}
+	return took
+}
+
 // measureCrowds measures both libraries in turns, while other processes want the processors, too.
 func measureCrowds(size sizes) (crowds [2]crowd, err error) {
 	for range size.busy {
@@ -72,10 +80,10 @@ func (c *crowd) gather(start kind, members int) error {
 		time.Sleep(5 * time.Millisecond)
 		took = time.Since(began).Seconds()
 	}
-	if took > impatience || errors.Join(errs...) != nil { // or a node has not joined at all
+	if errors.Join(errs...) != nil { // a node has not joined at all
 		took = math.Inf(1)
 	}
-	c.took = append(c.took, took)
+	c.took = append(c.took, orNever(took))
 	return nil
 }
 

@@ -23,6 +23,8 @@ type peer interface {
 	watch(changed func(of, value string)) // calls changed with the new values of other members
 	broadcast(body []byte) (accepted bool)
 	listen(received func(body []byte)) // calls received once for each broadcast of another member
+	failures() int                     // how often it has declared a member failed; memberlist counts those that have left too
+	leave()
 	stop()
 }
 
@@ -58,6 +60,8 @@ func (o ours) lists(name string) bool {
 }
 
 func (o ours) known() int           { return len(o.Members()) }
+func (o ours) failures() int        { return int(o.Stats().Failed) }
+func (o ours) leave()               { o.stop() }
 func (o ours) publish(value string) { _ = o.Set("key", value) } // it is short
 func (o ours) stop()                { _ = o.Close() }
 
@@ -87,6 +91,7 @@ func (o ours) listen(received func([]byte)) {
 type theirs struct {
 	*memberlist.Memberlist
 	messages atomic.Int64 // that have come
+	gone     atomic.Int64 // members
 
 	mu       sync.Mutex
 	own      string
@@ -122,6 +127,13 @@ func startMemberlist(name string, h *host, seed string) (peer, string, error) {
 
 func (m *theirs) known() int { return m.NumMembers() }
 func (m *theirs) stop()      { _ = m.Shutdown() }
+
+func (m *theirs) failures() int { return int(m.gone.Load()) }
+
+func (m *theirs) leave() {
+	_ = m.Leave(time.Second) // after that, the others detect a failure
+	m.stop()
+}
 
 func (m *theirs) lists(name string) bool {
 	return slices.ContainsFunc(m.Members(), func(n *memberlist.Node) bool { return n.Name == name })
@@ -209,7 +221,7 @@ func (rumor) Finished()                             {}
 func (rumor) UniqueBroadcast()                      {}
 
 func (m *theirs) NotifyJoin(*memberlist.Node)  {}
-func (m *theirs) NotifyLeave(*memberlist.Node) {}
+func (m *theirs) NotifyLeave(*memberlist.Node) { m.gone.Add(1) }
 func (m *theirs) GetBroadcasts(overhead, limit int) [][]byte {
 	return m.queue.GetBroadcasts(overhead, limit)
 }

@@ -50,7 +50,13 @@ func pause() { time.Sleep(3*time.Second + rand.N(time.Second)) }
 
 // until waits until something holds of all members, and returns how many seconds that took.
 func until(t *testing.T, began time.Time, all []peer, holds func(peer) bool) float64 {
-	for slices.ContainsFunc(all, func(m peer) bool { return !holds(m) }) {
+	first := 0 // the member that was behind last time, so that a large cluster is seldom searched whole
+	for {
+		behind := slices.IndexFunc(slices.Concat(all[first:], all[:first]), func(m peer) bool { return !holds(m) })
+		if behind < 0 {
+			break
+		}
+		first = (first + behind) % len(all)
 		if time.Since(began) > 5*time.Minute {
 			t.Error("the cluster did not converge within five minutes")
 			break

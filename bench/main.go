@@ -4,9 +4,11 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
+	"log"
 	"math"
 	"os"
 	"slices"
@@ -29,6 +31,11 @@ type sizes struct {
 	large   int           // members of the large cluster under load
 	load    time.Duration // of sustained load, in virtual time; heavy loads last a fraction of it
 	calls   int           // that are timed one by one
+	askRuns int           // of so many calls
+
+	growth     string // the sizes of the clusters in the table of growth, separated by commas
+	packed     int    // nodes on one core
+	packedRuns int
 }
 
 // A group is a measurement that yields some rows. The flag -rows selects groups by name.
@@ -55,10 +62,19 @@ func groups(size sizes) []group {
 		{"leases", load, (*bench).leaseRows},
 		{"calls", load, (*bench).callRows},
 		{"shards", shardHeader, (*bench).shardRows},
+		{"growth", "| Time; and per member bytes; connections; CPU time | memberlist v0.7.0 | nekton |", (*bench).growthRows},
+		{"packed", fmt.Sprintf("| %d nodes on one core, loopback | memberlist v0.7.0 | nekton |", size.packed), (*bench).packedRows},
 	}
 }
 
 func main() {
+	if setting := os.Getenv(packedEnv); setting != "" {
+		if err := runPackedHost(setting); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
+	growth := flag.String("sizes", "", "the `members` in the table of growth, separated by commas (default 100,300)")
 	quick := flag.Bool("quick", false, "use the smallest sizes, as a smoke test")
 	picture := flag.String("chart", "", "write a chart of convergence times to this `file`")
 	var names []string
@@ -77,7 +93,7 @@ func main() {
 			}
 		}
 		b := &bench{T: t, out: out, picture: *picture}
-		b.run(*quick, selected)
+		b.run(*quick, *growth, selected)
 	}}
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{test}, nil, nil)
 }
@@ -91,15 +107,16 @@ type bench struct {
 	behind  []string // rows in which the peer is better
 }
 
-func (b *bench) run(quick bool, selected []string) {
+func (b *bench) run(quick bool, growth string, selected []string) {
 	benchtime := "1s"
 	b.size = sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 5, pauses: 20,
-		large: 300, load: 30 * time.Second, calls: 20000}
+		large: 300, load: 30 * time.Second, calls: 20000, askRuns: 5, growth: "100,300", packed: 200, packedRuns: 3}
 	if quick {
 		benchtime = "1x"
 		b.size = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1,
-			large: 12, load: 10 * time.Second, calls: 100}
+			large: 12, load: 10 * time.Second, calls: 100, askRuns: 1, growth: "9", packed: 8, packedRuns: 1}
 	}
+	b.size.growth = cmp.Or(growth, b.size.growth)
 	b.check(flag.Set("test.benchtime", benchtime))
 	header := ""
 	for _, g := range groups(b.size) {

@@ -29,6 +29,7 @@ type host struct {
 	addr           string       // where it listens
 	packets, bytes atomic.Int64 // bytes with the headers of packets, and those of streams without
 	dials          atomic.Int64 // TCP connections that it has opened
+	accepts        atomic.Int64 // and those that it has accepted
 	delay          atomic.Int64 // each packet is late by a random time up to this. Nanoseconds
 
 	mu      sync.Mutex // guards what follows
@@ -74,6 +75,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err == nil {
 		l.host.keep(c)
+		l.host.accepts.Add(1)
 	}
 	return c, err
 }
