@@ -45,13 +45,24 @@ func Listen(ctx context.Context, r Resolver, addr string) (*Socket, error) {
 	if err != nil {
 		return nil, &AddrError{addr, cannotListen, err}
 	}
-	_, _ = udp.SetReadBuffer(socketBuffer), udp.SetWriteBuffer(socketBuffer)
+	setBuffer(udp.SetReadBuffer)
+	setBuffer(udp.SetWriteBuffer)
 	sendToOne(udp)
 	s := &Socket{udp: udp}
 	s.life, s.end = context.WithCancel(context.Background())
 	at = netip.AddrPortFrom(at.Addr(), s.LocalAddr().Port())
 	s.tcp = KeepListening(tcp, func() (net.Listener, error) { return listenTCP(s.life, streamListener(), at) })
 	return s, nil
+}
+
+// setBuffer requests socketBuffer, and half as much after each refusal. Linux grants less instead of refusing, but FreeBSD does not.
+func setBuffer(set func(bytes int) error) {
+	const smallest = 64 << 10 // below that, the default stays
+	for size := socketBuffer; size >= smallest; size /= 2 {
+		if err := set(size); err == nil {
+			return
+		}
+	}
 }
 
 // listenBoth binds TCP and UDP to the port of at, or to a free port if that is 0.
