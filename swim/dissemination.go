@@ -43,7 +43,7 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 // send sends a message, or none if it is zero, with piggybacked updates.
 func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p, peer := c.newPacket(to, msg), c.view.Get(to.Name)
-	c.addLeaves(p, &peer) // leave.go: a leaving node says so in every probe message
+	c.addLeaves(p, &peer)               // leave.go: a leaving node says so in every probe message
 	listed := c.addressPacket(p, &peer) // admission.go: an unlisted peer gets no updates, so this node amplifies no forged packets
 	if !listed {
 		return
