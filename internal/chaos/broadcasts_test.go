@@ -199,7 +199,8 @@ func (w *world) checkLossCount(p *process) {
 }
 
 // countGaps returns how many broadcasts of one sender p must count, and how many it has missed during its life. A gap at the end shows
-// only while the sender runs, and one at the beginning counts as one message if the sender is the older process.
+// only while the sender runs, and one at the beginning counts as one message if the sender is the older process. If no member has
+// answered for the retention time, p cannot tell that all of that gap predates it.
 func (w *world) countGaps(p, from *process) (visible, missed int) {
 	gap, isFirst := 0, true
 	closeGap := func() {
@@ -211,6 +212,9 @@ func (w *world) countGaps(p, from *process) (visible, missed int) {
 	for _, b := range from.sent {
 		switch {
 		case p.hasHandled(b):
+			if isFirst && missed == 0 && from.sent[0].at < p.began && p.handled[b]-p.began >= retention && p.handled[b]-b.at > catchUp {
+				missed = 1
+			}
 			closeGap()
 		case isOwed(b, p) && !from.isOld():
 			gap++
