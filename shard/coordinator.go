@@ -47,19 +47,22 @@ func (g *Group) serveAsVoter() {
 
 // coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try.
 func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict]) {
-	stall := &stall{log: g.log, message: "nekton: cannot issue a shard roster, so no key can start or move"}
-	for isFirst := true; ; { // the first publishes a roster under this voter's name, since the other copies may be those of former voters
+	isFirst := true // a new coordinator publishes a roster under its own name, since the other copies may be those of former voters
+	for worked := time.Now(); pause(ctx, tick); {
+		var err error
 		if v, verdict := g.view.Load(), latest.Load(); verdict != nil && verdict.basis == v.Number {
-			isOutdated, err := g.isOutdated(ctx, v, verdict)
-			if err == nil && (isOutdated || isFirst) {
+			var isOutdated bool
+			if isOutdated, err = g.isOutdated(ctx, v, verdict); err == nil && (isOutdated || isFirst) {
 				err = g.issue(ctx, v, verdict)
 				isFirst = isFirst && err != nil
 			}
-			if ctx.Err() == nil && stall.note(err) {
-				return
-			}
 		}
-		if !pause(ctx, tick) {
+		if err == nil {
+			worked = time.Now()
+		} else if ctx.Err() == nil && time.Since(worked) > stallAfter {
+			if g.pace.Due("roster") {
+				g.log.Warn("nekton: cannot issue a shard roster, so no key can start or move", "error", err)
+			}
 			return
 		}
 	}
@@ -125,10 +128,10 @@ func (g *Group) issue(ctx context.Context, v *view, verdict *verdict) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range slices.Sorted(maps.Keys(live)) {
+	for id, name := range live {
 		t := term{id, tenures[id]}
 		old, _ := v.admission(t)
-		r.Sessions = append(r.Sessions, listing{live[id], t, cmp.Or(old.From, r.Number)})
+		r.Sessions = append(r.Sessions, listing{name, t, cmp.Or(old.From, r.Number)})
 	}
 	if g.view.Load().Number != v.Number {
 		return errors.New("another voter has issued a roster meanwhile")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/lease"
 )
 
@@ -23,6 +24,7 @@ var ErrConfig = errors.New("invalid configuration")
 const (
 	ttl          = 5 * time.Second        // of check-ins and of the group's leases
 	tick         = 250 * time.Millisecond // how often a voter judges the members
+	stallAfter   = 3 * ttl                // how long an operation fails before that is logged; longer than the voters' quiet period
 	defaultGrace = 30 * time.Second
 	maxGroupName = 200 // bytes, so that it fits a topic, a metadata key and a lease's name
 )
@@ -55,6 +57,7 @@ type Group struct {
 	leases   *lease.Leases
 	config   Config
 	log      *slog.Logger
+	pace     logs.Pace
 	ctx      context.Context // ends when the group or the node is closed
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -43,7 +44,7 @@ func (g *Group) Run(ctx context.Context, keys []string, f func(ctx context.Conte
 	keeping, stopKeeping := context.WithCancel(context.Background())
 	var keeper sync.WaitGroup
 	spawn(&keeper, func() { s.keep(keeping, running) })
-	r := &runner{session: s, f: f, fail: stop, calls: map[string]*call{}, returned: make(chan *call)}
+	r := &runner{session: s, f: f, fail: stop, calls: map[string]*call{}}
 	r.keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	r.loop(running)
 	stopKeeping()
@@ -77,10 +78,9 @@ func (g *Group) begin(id uint64, keys int, hasFunc bool, end func()) error {
 // A runner starts and stops the calls of a session. docs/shard-safety.md rests on its rules M1 and M2.
 type runner struct {
 	*session
-	keys     []string
-	f        func(context.Context, string, int64) error
-	fail     func(error)
-	returned chan *call
+	keys []string
+	f    func(context.Context, string, int64) error
+	fail func(error)
 
 	calls  map[string]*call // by key, until a call is both canceled and has returned
 	roster roster           // the latest that it has applied
@@ -94,14 +94,14 @@ type call struct {
 	tenure      uint64
 	cancel      context.CancelFunc
 	isCanceled  bool
-	hasReturned bool
+	hasReturned atomic.Bool
 }
 
 // loop runs until ctx has ended and all calls have returned.
 func (r *runner) loop(ctx context.Context) {
 	var gathered <-chan time.Time
-	done, isGathered := ctx.Done(), false
-	for {
+	defer context.AfterFunc(ctx, r.wake)()
+	for isGathered := false; ; {
 		v, t := r.view.Load(), r.tenure.Load()
 		busy := r.stopLost(v, t)
 		if ctx.Err() != nil && len(r.calls) == 0 {
@@ -118,26 +118,10 @@ func (r *runner) loop(ctx context.Context) {
 			gathered = time.After(gatherTime)
 		}
 		select {
-		case c := <-r.returned:
-			r.collect(c)
 		case <-gathered:
 			isGathered = true
-		case <-done:
-			done = nil
 		case <-v.replaced:
 		case <-r.changed:
-		}
-	}
-}
-
-// collect notes that a call has returned, and all others that are waiting to say so.
-func (r *runner) collect(c *call) {
-	for {
-		c.hasReturned = true
-		select {
-		case c = <-r.returned:
-		default:
-			return
 		}
 	}
 }
@@ -161,7 +145,7 @@ func (r *runner) stopLost(v *view, t *tenure) (busy []uint32) {
 			c.cancel()
 			c.isCanceled = true
 		}
-		if c.isCanceled && c.hasReturned {
+		if c.isCanceled && c.hasReturned.Load() {
 			delete(r.calls, key)
 		} else if c.isCanceled {
 			busy = append(busy, uint32(member.Hash(key)))
@@ -219,7 +203,8 @@ func (r *runner) start(key string, token int64, t *tenure) {
 	c := &call{key: key, token: token, tenure: t.number, cancel: cancel}
 	r.calls[key] = c
 	go func() {
-		defer func() { r.returned <- c }()
+		defer r.wake()
+		defer c.hasReturned.Store(true)
 		if err := r.f(ctx, key, token); err != nil && ctx.Err() == nil {
 			r.fail(fmt.Errorf("key %q: %w", key, err))
 		}

@@ -40,13 +40,13 @@ type session struct {
 	*Group
 	id      uint64
 	tenure  atomic.Pointer[tenure] // the latest; nil before the first
-	changed chan struct{}          // signaled when a tenure begins or ends; capacity 1
+	changed chan struct{}          // see wake; capacity 1
 }
 
 // keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
 func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
-	accepted, stall := make(chan time.Time), &stall{log: s.log, message: "nekton: shard member cannot check in, and runs no keys"}
+	accepted, began := make(chan time.Time), time.Now()
 	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
 	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
 		spawn(&tasks, func() {
@@ -54,11 +54,13 @@ func (s *session) keep(ctx, parent context.Context) {
 			if s.node.InMajority() {
 				_, err = s.askVoters(ctx, &tasks, request{Kind: checkIn, Session: s.id})
 			}
-			if stall.note(err); err == nil {
+			if err == nil {
 				select {
 				case accepted <- sent:
 				case <-ctx.Done():
 				}
+			} else if ctx.Err() == nil && time.Since(began) > stallAfter && !s.tenure.Load().check() && s.pace.Due("check-in") {
+				s.log.Warn("nekton: shard member cannot check in, and runs no keys", "error", err)
 			}
 		})
 		isLossy := s.node.Stats().HealthScore >= lossyScore
@@ -74,7 +76,7 @@ func (s *session) keep(ctx, parent context.Context) {
 // watch begins, extends and ends tenures. It calls nothing that could wait for the node, so that it cancels calls in time.
 func (s *session) watch(ctx, parent context.Context, accepted <-chan time.Time) {
 	var t *tenure
-	for count := uint64(1); ctx.Err() == nil; {
+	for number := uint64(0); ctx.Err() == nil; {
 		var sent time.Time
 		var due <-chan time.Time
 		if t != nil {
@@ -88,23 +90,24 @@ func (s *session) watch(ctx, parent context.Context, accepted <-chan time.Time) 
 		switch {
 		case t != nil && !t.check(): // even if a check-in has just been accepted: a census may have missed the session in between
 			t = nil
-			signal(s.changed)
 		case t != nil && sent.After(*t.since.Load()):
 			t.since.Store(&sent)
 		case t == nil && !sent.IsZero():
-			t = &tenure{number: count}
+			number++
+			t = &tenure{number: number}
 			t.ctx, t.cancel = context.WithCancel(parent)
 			t.since.Store(&sent)
-			count++
 			s.tenure.Store(t)
-			signal(s.changed)
+			context.AfterFunc(t.ctx, s.wake)
+			s.wake()
 		}
 	}
 }
 
-func signal(c chan<- struct{}) {
+// wake makes the runner look at its calls, the tenure and the view again.
+func (s *session) wake() {
 	select {
-	case c <- struct{}{}:
+	case s.changed <- struct{}{}:
 	default:
 	}
 }

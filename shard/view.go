@@ -1,15 +1,16 @@
 package shard
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/logs"
 )
 
 // A view is what a node knows about its group at one moment. It is immutable.
@@ -145,27 +146,20 @@ func (g *Group) replaceLocked(r roster, p *Placement, peers map[string]peer) {
 	close(old.replaced)
 }
 
-// describeChange says how the members of two rosters differ, as in "a excluded, d added".
-func describeChange(old, next roster) (text string) {
-	const mostNamed = 5
-	changes := map[string]string{}
-	for _, m := range old.Members {
-		if changes[m.Name] = "drained"; next.Excluded[m.Name] != "" {
-			changes[m.Name] = "excluded"
-		}
-	}
+// describeChange says how the members of two rosters differ, as in "d added, a excluded".
+func describeChange(old, next roster) string {
+	var changes []string
 	for _, m := range next.Members {
-		if changes[m.Name] == "" {
-			changes[m.Name] = "added"
-		} else if changes[m.Name] = "reconfigured"; slices.Contains(old.Members, m) {
-			delete(changes, m.Name)
+		if !slices.Contains(old.Members, m) {
+			changes = append(changes, m.Name+" added") // or given another zone or weight
 		}
 	}
-	for i, name := range slices.Sorted(maps.Keys(changes)) {
-		if i == mostNamed {
-			return text[2:] + " and others"
+	for _, m := range old.Members {
+		if next.Excluded[m.Name] != "" {
+			changes = append(changes, m.Name+" excluded")
+		} else if _, stays := slices.BinarySearchFunc(next.Members, m, byName); !stays {
+			changes = append(changes, m.Name+" drained")
 		}
-		text += ", " + name + " " + changes[name]
 	}
-	return cmp.Or(text, ", none")[2:]
+	return logs.Cut(strings.Join(changes, ", "), 200)
 }

@@ -67,7 +67,7 @@ var below = map[string][]string{
 	"internal/lab/wasm": {"internal/lab"},
 	"nektontest":        {"", "transport/network", "transport"},
 	"lease":             {""}, // so it shows what a program can do with the public API
-	"shard":             {"", "lease", "swim/member", "internal/rendezvous"},
+	"shard":             {"", "lease", "swim/member", "internal/logs", "internal/rendezvous"},
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/rendezvous",
