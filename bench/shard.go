@@ -203,11 +203,6 @@ func (r shardRun) cutZone() {
 	time.Sleep(20 * time.Second)
 }
 
-func (r shardRun) crash() {
-	r.Crash(r.last())
-	time.Sleep(50 * time.Second)
-}
-
 // shardRows prints the table of docs/sharding.md. Each cell is one run.
 func (b *bench) shardRows() {
 	sizes := []int{10, 50}
@@ -219,8 +214,12 @@ func (b *bench) shardRows() {
 		what := func(text string) string { return fmt.Sprintf("%d members: %s", n, text) }
 		t := b.playShards(n, 0, shardRun.flap)
 		b.figure(what("a member flaps ten times: key moves"), whole, func(i int) float64 { return t[i].moves })
-		t = b.playShards(n, 0, rollingRestart(15*time.Second, 5*time.Second))
-		b.figure(what("rolling restart, 15 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
+		graces := []time.Duration{time.Nanosecond}
+		if n == 10 { // these rows take long, and do not depend on the size
+			graces = append(graces, 10*time.Second, 30*time.Second)
+			t = b.playShards(n, 0, rollingRestart(15*time.Second, 5*time.Second))
+			b.figure(what("rolling restart, 15 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
+		}
 		t = b.playShards(n, 0, rollingRestart(2*time.Second, time.Second))
 		b.figure(what("rolling restart, 2 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
 		b.figure(what("the same: keys of running members that stop"), whole, func(i int) float64 { return t[i].stops })
@@ -228,8 +227,8 @@ func (b *bench) shardRows() {
 		t = b.playShards(n, 0, shardRun.cutZone)
 		b.figure(what("a zone is cut off for 120 s: key-seconds with two owners"), whole, func(i int) float64 { return t[i].overlap })
 		b.shardTrafficAndHandoff(n, what)
-		for _, grace := range []time.Duration{time.Nanosecond, 10 * time.Second, 30 * time.Second} {
-			t = b.playShards(n, grace, shardRun.crash)
+		for _, grace := range graces {
+			t = b.playShards(n, grace, func(r shardRun) { r.Crash(r.last()); time.Sleep(grace + 10*time.Second) })
 			b.figure(what(fmt.Sprint("failover after a process crash, `Grace` ", grace)), duration, func(i int) float64 { return t[i].gap })
 		}
 	}
