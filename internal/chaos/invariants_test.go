@@ -79,6 +79,7 @@ func invariants() []invariant {
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
 		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
+		oneOwner, keyTokensGrow, everyKeyIsOwned,
 	}
 }
 
@@ -101,6 +102,7 @@ func (w *world) sample() {
 	w.checkHolders()
 	w.checkTakeover()
 	w.checkHints()
+	w.checkKeyOwners()
 }
 
 // checkJoin: WaitJoined returns only after the node has met another member, unless it has no seed.
@@ -247,6 +249,7 @@ func (w *world) checkRecovery() {
 	for _, p := range w.running() {
 		p.locked(func() { w.checkConverged(p) })
 	}
+	w.checkKeysRecover()
 	running := w.current()
 	for _, p := range running {
 		w.verify(joins, p.isReady(), "%s is not ready, and lists %v", p, names(p.Members()))

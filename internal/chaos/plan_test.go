@@ -48,6 +48,7 @@ func plan(w *world) []step {
 	p.drawFor("shares")
 	workShare, hostShare, networkShare := pick(p, 0.4, 0.6, 0.8), pick(p, 0.1, 0.3, 0.5), pick(p, 0.03, 0.1, 0.2, 0.5)
 	p.enable(workloads(), workShare)
+	p.enable(featureList{sharding}, 0.2) // it doubles the cost of a seed
 	p.enable(featureList{latency}, 0.85)
 	p.enable(hostFaults(), hostShare)
 	p.enable(networkFaults(), networkShare)

@@ -15,6 +15,7 @@ func (p *planner) workActivities() []activity {
 		{polling, time.Minute, p.poll},
 		{holds, 30 * time.Second, p.hold},
 		{campaigns, time.Minute, p.campaign},
+		{sharding, time.Minute, p.reshard},
 		{voterChanges, time.Minute, p.changeVoters},
 		{keyRotation, time.Minute, p.rotateKey},
 		{doctor, time.Minute, p.doctor},

@@ -37,6 +37,7 @@ type process struct {
 	how      startup
 	leases   leases
 	status   http.Handler
+	reshards chan struct{}
 	handling atomic.Int32 // calls of the slow handler
 	muted    atomic.Bool  // it was killed, so its log means nothing
 	passed   atomic.Bool  // its health check has passed once
@@ -159,6 +160,7 @@ func (p *process) start(c nekton.Config) (err error) {
 	}
 	p.current.Handle(wideTopic, handleWide)
 	p.spawn(p.waitJoined)
+	p.startSharding(p.leases.(*lease.Leases))
 	p.observe(&p.observers[0], func() {})
 	p.observe(&p.observers[1], func() { p.work(p.how.perEvent) })
 	return nil

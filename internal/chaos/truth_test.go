@@ -44,6 +44,7 @@ type truth struct {
 	requests   []*request
 	holders    []*holder
 	lastHolder map[string]*holder // by lease
+	shardTruth
 }
 
 func newTruth() truth {

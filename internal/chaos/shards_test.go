@@ -1,0 +1,153 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/shard"
+)
+
+// The workload and the invariants of package shard. The methods of the world need its lock, unless they say otherwise.
+
+const (
+	sharding feature = "shards"
+
+	oneOwner        invariant = "one-owner"
+	keyTokensGrow   invariant = "key-tokens-grow"
+	everyKeyIsOwned invariant = "every-key-owned"
+
+	shardKeys = 12
+)
+
+// shardTruth is what has happened to the keys.
+type shardTruth struct {
+	keyCalls []*keyCall
+	lastCall [shardKeys]*keyCall
+}
+
+// A keyCall is one call of the function that was passed to Run.
+type keyCall struct {
+	process *process
+	key     int
+	token   int64
+	wasSafe bool // the assumptions held when it began
+}
+
+func (c *keyCall) String() string { return fmt.Sprintf("%s with token %d", c.process, c.token) }
+
+// A few seeds have both the workload and the faults that move keys, whatever the others draw.
+func TestShardGuarantees(t *testing.T) {
+	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
+	with, without := featureList{sharding, latency, partitions, crashes}, append(workloads(), staleConfigs)
+	for seed := range uint64(3) {
+		total.add(t, simulate(t, selection{seed: seed + 1, with: with, without: without}))
+	}
+	for _, name := range []invariant{oneOwner, keyTokensGrow, everyKeyIsOwned} {
+		if total.checked[name] == 0 {
+			t.Errorf("the case of %q never occurred", name)
+		}
+	}
+}
+
+// reshard makes a member drain, and join again with another weight.
+func (p *planner) reshard(at time.Duration) time.Duration {
+	p.on(at, p.machine(), func(app *process) {
+		select {
+		case app.reshards <- struct{}{}:
+		default:
+		}
+	})
+	return 0
+}
+
+// startSharding runs the keys until the process ends. The voters get different values of Grace, which must not matter for safety.
+func (p *process) startSharding(leases *lease.Leases) {
+	if !p.w.has(sharding) {
+		return
+	}
+	p.reshards = make(chan struct{})
+	grace := []time.Duration{1, 2 * time.Second, 0}[(p.w.seed+uint64(p.id/4))%3]
+	p.spawn(func() {
+		for weight := 1; p.ctx.Err() == nil; weight = weight%3 + 1 {
+			group, err := shard.Join(p.current, leases, shard.Config{Zone: fmt.Sprint(p.machine.index % 3), Weight: weight, Grace: grace})
+			if err != nil {
+				return // a newer process has taken its name
+			}
+			p.runKeys(group)
+		}
+	})
+}
+
+func (p *process) runKeys(group *shard.Group) {
+	defer group.Close()
+	keys := make([]string, shardKeys)
+	for i := range keys {
+		keys[i] = fmt.Sprint(i)
+	}
+	p.spawn(func() {
+		_ = group.Run(p.ctx, keys, func(ctx context.Context, key string, token int64) error {
+			c := &keyCall{process: p, key: slices.Index(keys, key), token: token}
+			p.locked(func() { p.w.checkKeyStart(c) })
+			<-ctx.Done()
+			time.Sleep(time.Duration(c.key) * 40 * time.Millisecond) // a member that is cut off has 500 ms to stop
+			p.locked(func() {
+				p.w.keyCalls = slices.DeleteFunc(p.w.keyCalls, func(other *keyCall) bool { return other == c })
+			})
+			return nil
+		})
+	})
+	select {
+	case <-p.reshards:
+		p.note("drains, and joins the group again")
+		p.callWithin(10*time.Second, "Drain", func(ctx context.Context) { _ = group.Drain(ctx) })
+	case <-p.ctx.Done():
+	}
+}
+
+// checkKeyStart: the tokens of a key grow. One owner counts as checked when a key has moved.
+func (w *world) checkKeyStart(c *keyCall) {
+	c.wasSafe = w.leasesAreSafe()
+	if last := w.lastCall[c.key]; last != nil && last.wasSafe && c.wasSafe {
+		w.check(keyTokensGrow, c.token > last.token, "key %d starts on %s after %s", c.key, c, last)
+		if last.process != c.process {
+			w.count(oneOwner)
+		}
+	}
+	w.keyCalls, w.lastCall[c.key] = append(w.keyCalls, c), c
+	w.checkKeyOwners()
+}
+
+// checkKeyOwners: no key runs twice. It returns the calls by key.
+func (w *world) checkKeyOwners() (running [shardKeys]*keyCall) {
+	w.keyCalls = slices.DeleteFunc(w.keyCalls, func(c *keyCall) bool { return c.process.killed })
+	for _, c := range w.keyCalls {
+		if other := running[c.key]; other != nil && w.leasesAreSafe() {
+			w.verify(oneOwner, false, "key %d runs on %s and on %s", c.key, other, c)
+		}
+		running[c.key] = c
+	}
+	return running
+}
+
+// checkKeysRecover: after the faults, all keys run. A member whose probation ends moves some, so that is tried a few times. It takes the
+// lock itself.
+func (w *world) checkKeysRecover() {
+	if !w.has(sharding) || w.old != nil { // voters of an old release do not count for the group
+		return
+	}
+	idle := 0
+	for try := 0; try < 4 && idle >= 0; try++ {
+		time.Sleep(time.Second / 2)
+		w.mu.Lock()
+		running := w.checkKeyOwners()
+		w.mu.Unlock()
+		idle = slices.Index(running[:], nil)
+	}
+	w.check(everyKeyIsOwned, idle < 0, "key %d does not run", idle)
+}
