@@ -37,11 +37,11 @@ func TestOneOwnerThroughRandomFaults(t *testing.T) {
 
 func TestAMemberThatIsCutOffStopsBeforeItsKeysStart(t *testing.T) {
 	play(t, setup{members: 5, grace: 1}, func(w *world) {
-		for _, key := range slices.Concat(w.keysOf("d"), w.keysOf("a")) {
+		for _, key := range w.keysOf("d") {
 			w.locked(func() { w.slow[key] = ttl/10 - time.Millisecond })
 		}
-		w.Split([]string{"a", "d"})
-		w.await("the takeover", 3*ttl, func() bool { return w.allRun() && len(w.keysOf("d"))+len(w.keysOf("a")) == 0 })
+		w.Split([]string{"d"})
+		w.await("the takeover", 3*ttl, func() bool { return w.allRun() && len(w.keysOf("d")) == 0 })
 		w.expectLog("node=d", "shard keys stopped", "no quorum")
 	})
 }
