@@ -95,7 +95,10 @@ func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool
 	}
 	listed, wanted := map[uint64]uint64{}, v.admissible()
 	for _, l := range v.Sessions {
-		listed[l.Term.Session], wanted[l.Term.Session] = l.Term.Tenure, wanted[l.Term.Session]
+		id := l.Term.Session
+		if listed[id] = l.Term.Tenure; wanted[id] == 0 {
+			wanted[id] = 0 // it stays listed, without admission
+		}
 	}
 	live := g.registry.live(time.Now())
 	if slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), func(id uint64) bool { return live[id] == "" }) {
