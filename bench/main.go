@@ -74,7 +74,7 @@ func main() {
 		}
 		return
 	}
-	growth := flag.String("sizes", "", "the `members` in the table of growth, separated by commas (default 100,300)")
+	growth := flag.String("sizes", "", "the `members` in the table of growth, separated by commas (default 100)")
 	quick := flag.Bool("quick", false, "use the smallest sizes, as a smoke test")
 	picture := flag.String("chart", "", "write a chart of convergence times to this `file`")
 	var names []string
@@ -110,7 +110,7 @@ type bench struct {
 func (b *bench) run(quick bool, growth string, selected []string) {
 	benchtime := "1s"
 	b.size = sizes{members: 64, runs: 5, rounds: 2, window: 15 * time.Second, table: 10000, busy: 10, crowds: 5, pauses: 20,
-		large: 300, load: 30 * time.Second, calls: 20000, askRuns: 5, growth: "100,300", packed: 200, packedRuns: 3}
+		large: 300, load: 30 * time.Second, calls: 20000, askRuns: 5, growth: "100", packed: 200, packedRuns: 3}
 	if quick {
 		benchtime = "1x"
 		b.size = sizes{members: 8, runs: 1, rounds: 1, window: time.Second, table: 100, busy: 1, crowds: 1, pauses: 1,
