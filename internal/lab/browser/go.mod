@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/chromedp/cdproto v0.161.4
 	github.com/chromedp/chromedp v0.24.8
-	github.com/nekton-go/nekton v0.0.0-20261226125728-3a49300213e1
+	github.com/nekton-go/nekton v0.0.0-20261226190919-53e08578adcb
 )
 
 require (
