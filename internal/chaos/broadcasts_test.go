@@ -147,12 +147,24 @@ func (w *world) supplier(b *broadcast, p *process) (*process, span) {
 			since, has = b.at, true
 		}
 		for _, c := range peer.contacts {
-			if c = (span{max(c.from, since), min(c.to, b.at+retention)}); has && c.to-c.from >= catchUp {
+			c = span{max(c.from, since), min(c.to, b.at+retention)}
+			if has && c.to-c.from >= catchUp && (p.hasHandled(b) || givesUpAt(b, p, other)-c.from >= catchUp) {
 				return other, c
 			}
 		}
 	}
 	return nil, span{}
+}
+
+// givesUpAt returns when p may give up on a recent predecessor of b that the other process lacks too. It then skips all that it lacks.
+func givesUpAt(b *broadcast, p, other *process) time.Duration {
+	for _, earlier := range b.from.sent {
+		isRecent := b.at-retention-catchUp < earlier.at && earlier.index < b.index
+		if isRecent && other != b.from && isOwed(earlier, p) && !p.hasHandled(earlier) && !other.hasHandled(earlier) {
+			return earlier.at + retention
+		}
+	}
+	return never
 }
 
 // checkRepair: a process has handled every broadcast from before the given time that another could supply.
