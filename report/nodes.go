@@ -175,7 +175,8 @@ func (s *survey) checkViews(note noter) {
 		var slow time.Duration
 		by, elsewhere, at := 0, 0, new(Member)
 		for _, v := range s.witnesses(r.Name) {
-			if v.by.Summary && v.State == Alive && v.RoundTrip > 20*time.Millisecond {
+			isOutlier := v.by.Summary && v.State == Alive && !v.Path.Bad() && !v.Names.IsValid() // a summary has no other reason to list it
+			if isOutlier && v.RoundTrip > 20*time.Millisecond {
 				slow, by = max(slow, v.RoundTrip), by+1
 			}
 			if v.Names.IsValid() {

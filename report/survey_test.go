@@ -2,7 +2,10 @@ package report
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 	"testing"
+	"time"
 )
 
 // The first node has not heard of a newcomer that joined through another member. That is no partition.
@@ -19,6 +22,21 @@ func TestAJoinIsNoPartition(t *testing.T) {
 	}}
 	if found := c.Findings(nil); len(found) > 0 {
 		t.Errorf("got %v", found)
+	}
+}
+
+// A summary lists a member that is slow, but also one that is reached at its second address.
+func TestOnlyAnOutlierHasHighLatency(t *testing.T) {
+	for names, want := range map[netip.AddrPort]bool{{}: true, netip.MustParseAddrPort("10.0.0.4:7946"): false} {
+		c := &Cluster{Nodes: []Reply{{Answer: Answer{Name: "d", Joined: true, Summary: true}}}}
+		for _, name := range []string{"a", "b", "c"} {
+			d := Member{Name: "d", State: Alive, RoundTrip: 45 * time.Millisecond, Names: names}
+			c.Nodes = append(c.Nodes, Reply{Answer: Answer{Name: name, Joined: true, Summary: true, Members: []Member{d}}})
+		}
+		found := c.Findings(nil)
+		if slices.ContainsFunc(found, func(f Finding) bool { return f.Kind == "high latency" }) != want {
+			t.Errorf("with the advertised address %v, got %v", names, found)
+		}
 	}
 }
 
