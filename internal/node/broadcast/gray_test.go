@@ -187,6 +187,25 @@ func TestMessagesThatNoMemberHasCostNoOthers(t *testing.T) {
 	}
 }
 
+// A member waits in vain for one message. Just before it gives up, it misses another, which it can fetch a moment later.
+func TestGivingUpSkipsNoRecentMessage(t *testing.T) {
+	c := newCluster(t, 2)
+	sender, n := c.nodes[0], c.nodes[1]
+	c.stream(sender, 1, time.Second)
+	c.loss = 1
+	for _, wait := range []time.Duration{retentionTime - time.Second, 3 * time.Second} {
+		c.send(sender, 10)
+		n.Receive(c.now, n.view, "n0", sender.sender.stream.headPiece(kindHead))
+		c.ready(n)
+		c.run(wait)
+	}
+	c.loss = 0
+	c.run(3 * time.Second)
+	if got := fmt.Sprint(n.got["n0"]); got != "[0 2]" || n.skipped != 1 {
+		t.Errorf("it has delivered %s, and counted %d as skipped", got, n.skipped)
+	}
+}
+
 func TestAHeadAloneIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
 	sender := c.nodes[0]

@@ -21,6 +21,7 @@ type gap struct {
 	since     time.Duration
 	source    string // the member that has last shown a message that this node lacks
 	overdue   uint64 // messages up to this one have had their time to arrive by the tree
+	searched  uint64 // messages up to this one will have been requested for minSearch when the node gives up
 	requestAt time.Duration
 
 	peer     string // the member that is asked
@@ -34,6 +35,8 @@ type gap struct {
 const (
 	maxRequested   = 64 // messages at a time over UDP, so that the responses fit the default buffer of a socket
 	maxUDPFailures = 2  // after so many, requests also go over TCP
+
+	minSearch = retentionTime / 3 // for which a message is requested at least, before it is skipped with an earlier one
 )
 
 // repairDelay is how long a missing message may still arrive by the tree, and how much longer than a round trip a response may take.
@@ -60,7 +63,10 @@ func (b *Broadcaster) requestMissing(now time.Duration, view member.View) (next 
 	r := &b.repair
 	batch := max(2, maxRequested/max(1, len(r.lacking)))
 	r.lacking = slices.DeleteFunc(r.lacking, func(s *stream) bool {
-		if now >= s.gap.requestAt && now-max(s.gap.since, s.changedAt) >= retentionTime {
+		switch waited := now - max(s.gap.since, s.changedAt); {
+		case waited < retentionTime-minSearch:
+			s.gap.searched = s.gap.overdue
+		case waited >= retentionTime && now >= s.gap.requestAt:
 			b.giveUp(now, view, s)
 		}
 		if s.done >= s.head {
@@ -181,7 +187,7 @@ func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
 		s.head = s.done
 		return
 	}
-	b.skip(now, view, s, s.gap.overdue)
+	b.skip(now, view, s, max(s.gap.searched, s.done+1))
 }
 
 // skip gives up on the missing messages up to seq, and reports them. If this node cannot tell from which message on it was a member,
