@@ -206,6 +206,23 @@ func TestGivingUpSkipsNoRecentMessage(t *testing.T) {
 	}
 }
 
+// A process starts while the sender is cut off, and finds a place in its stream that is out of date.
+func TestWhatASenderHasSentInAPartitionBeforeTheStartIsNoLoss(t *testing.T) {
+	c := newCluster(t, 2)
+	sender := c.nodes[0]
+	c.stream(sender, 10, time.Second)
+	c.blocked = func(from, to *testNode) bool { return from == sender || to == sender }
+	c.stream(sender, 10, 5*time.Second)
+	n := c.start("new")
+	c.stream(sender, 10, time.Second)
+	c.run(2 * retentionTime)
+	c.blocked = func(_, _ *testNode) bool { return false }
+	c.run(retentionTime)
+	if n.skipped == 0 || n.skipped > 10 {
+		t.Errorf("it has counted %d messages, and 10 were sent since its start", n.skipped)
+	}
+}
+
 func TestAHeadAloneIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
 	sender := c.nodes[0]

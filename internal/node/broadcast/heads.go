@@ -106,6 +106,9 @@ func (b *Broadcaster) receiveHead(now time.Duration, view member.View, s *stream
 	if p.kind == kindPoll && view.Self().State != member.Left {
 		r.pieces = append(r.pieces, s.headPiece(kindHead))
 	}
+	if p.seq <= s.done && s.id == streamID(&r.to) { // another member's head may be out of date
+		s.isAnchored = true
+	}
 	if !s.isOwn && p.seq > s.done {
 		b.noteHead(now, s, r.to.Name, p.seq)
 		s.gap.lacksUDP = r.overTCP

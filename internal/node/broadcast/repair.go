@@ -36,7 +36,8 @@ const (
 	maxRequested   = 64 // messages at a time over UDP, so that the responses fit the default buffer of a socket
 	maxUDPFailures = 2  // after so many, requests also go over TCP
 
-	minSearch = retentionTime / 3 // for which a message is requested at least, before it is skipped with an earlier one
+	// minSearch is how long a message is requested at least, before it is skipped with an earlier one. It is about to expire then.
+	minSearch = retentionTime - 5*time.Second
 )
 
 // repairDelay is how long a missing message may still arrive by the tree, and how much longer than a round trip a response may take.
@@ -191,14 +192,16 @@ func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
 }
 
 // skip gives up on the missing messages up to seq, and reports them. If this node cannot tell from which message on it was a member,
-// it reports only the last.
+// it reports only the last before the first that it holds.
 func (b *Broadcaster) skip(now time.Duration, view member.View, s *stream, seq uint64) {
-	if seq > 0 && s.done == 0 && b.mayPredate(view, s) {
-		for s.has(seq) && seq > 1 {
-			seq--
+	if !s.isAnchored && s.delivered == 0 && b.mayPredate(view, s) {
+		first := seq
+		if held := s.heldUpTo(seq); len(held) > 0 {
+			first = held[0] - 1
 		}
-		b.advance(now, s, seq-1, false)
+		b.advance(now, s, max(first, 1)-1, false)
 	}
+	s.isAnchored = true
 	b.advance(now, s, seq, !s.isBackfill())
 	b.announce(now, s) // other members may have missed them, too
 }

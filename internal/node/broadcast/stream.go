@@ -25,13 +25,14 @@ type stream struct {
 	held   map[uint64]*entry // wait for their predecessors
 	head   uint64            // the highest number that is known to exist
 
-	delivered uint64        // the latest message that was delivered
-	asRumors  *sequence     // if not nil, what was delivered before the sender was known to have streams
-	changedAt time.Duration // when done last increased
-	heardAt   time.Duration
-	isActive  bool   // it is in heads.active
-	acked     uint64 // a live member has reported this head
-	gap       gap
+	delivered  uint64        // the latest message that was delivered
+	isAnchored bool          // all messages after done were sent since this process was listed, even if it has delivered none
+	asRumors   *sequence     // if not nil, what was delivered before the sender was known to have streams
+	changedAt  time.Duration // when done last increased
+	heardAt    time.Duration
+	isActive   bool   // it is in heads.active
+	acked      uint64 // a live member has reported this head
+	gap        gap
 
 	backfill *stream       // if not nil, messages up to floor that this node has fetched for others
 	depth    int           // 0, or for a backfill one more than that of its stream
