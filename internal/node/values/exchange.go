@@ -143,7 +143,7 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 	if !slices.ContainsFunc(rows, func(row repair.Row) bool { return row.Name == f.From.Name }) {
 		rows = append(slices.Clip(rows), f.From)
 	}
-	sizes, large, mayPull := parseSizes(f.State), 0, !r.pull.isBusy(now) && !r.pull.isBackingOff(now, dial.To)
+	sizes, large, mayPull := parseSizes(f.State), 0, r.pull.mayBegin(now, dial.To)
 	for i := range rows {
 		row := &rows[i]
 		if !row.State.Live() {

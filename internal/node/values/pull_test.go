@@ -1,6 +1,7 @@
 package values
 
 import (
+	"math"
 	"math/rand/v2"
 	"net/netip"
 	"testing"
@@ -22,6 +23,19 @@ func TestAFailedPullEndsNoBackoffFromAnotherPeer(t *testing.T) {
 	for _, peer := range peers {
 		if !p.isBackingOff(pullTimeout, peer) || p.isBackingOff(time.Minute, peer) {
 			t.Errorf("the backoff from %v does not begin at once, or does not end: %+v", peer, p.backoffs)
+		}
+	}
+}
+
+// Otherwise two members that back off from each other would open push-pulls by turns, without any pause.
+func TestANoticeStartsNoPushPullDuringABackoff(t *testing.T) {
+	for now, want := range map[time.Duration]bool{0: false, time.Second: true} {
+		a, b := newPeer(t, "a", 1), newPeer(t, "b", 2*largeValue)
+		a.list(0, "b")
+		a.pull.backoffs = []backoff{{claimOf("b").Addr, time.Second}}
+		notice := b.store.AppendNotice(nil, "b", math.MaxInt)
+		if got := a.Receive(now, a.view, "b", notice).Missing.IsValid(); got != want {
+			t.Errorf("after %v, a push-pull is wanted: %v", now, got)
 		}
 	}
 }
