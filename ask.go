@@ -123,6 +123,8 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 		case <-time.After(askAgain):
 		case <-ctx.Done():
 			return reply{}, whyUnsent(ctx, err)
+		case <-n.ctx.Done():
+			return reply{}, n.closed()
 		}
 	}
 }

@@ -4,7 +4,9 @@ package nekton_test
 
 import (
 	"encoding/binary"
+	"errors"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -150,4 +152,19 @@ func TestOneBrokenLinkCostsNoFeature(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.Running()["d"].expect(t, 5000)
 	}, "a", "b", "c", "d")
+}
+
+func TestARequestThatWaitsForARestartEndsWithItsOwnNode(t *testing.T) {
+	gray(t, func(*nektontest.Network) {}, func(t *testing.T, c *nektontest.Cluster[*listener]) {
+		a, result := c.Running()["a"], make(chan error, 1)
+		c.Crash("b")
+		time.Sleep(time.Second)
+		go func() { _, err := a.Ask(t.Context(), "b", "news", nil); result <- err }()
+		synctest.Wait()
+		killed := time.Now()
+		a.Kill()
+		if err := <-result; !errors.Is(err, net.ErrClosed) || time.Since(killed) > 0 {
+			t.Errorf("after %v, the error is %v", time.Since(killed), err)
+		}
+	}, "a", "b", "c")
 }
