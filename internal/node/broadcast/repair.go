@@ -107,7 +107,9 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 	p.age = max(now-b.owedSince(s), 0) + (rtt+2*b.repairDelay())*time.Duration(1+g.failures)
 	b.post(to, p.encode())
 	if (g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)) && b.mayCall(now, to) {
-		p.more = s.missing(s.done, maxRequestedTCP)[1:]
+		if g.failures <= 2*maxUDPFailures { // later, it is likely that no member has them
+			p.more = s.missing(s.done, maxRequestedTCP)[1:]
+		}
 		b.postTCP(now, to, p.encode())
 		wait += 2 * rtt
 	}
