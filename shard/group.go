@@ -118,14 +118,14 @@ func (c Config) key(kind string) string { return "nekton/shard/" + kind + "/" + 
 // Close ends [Group.Run] and waits for it, so a running call must not call Close. The node keeps its keys for [Config.Grace]; see
 // [Group.Drain]. Closing the node also ends the group, but then the others have to wait for about 5 s, as after a crash.
 func (g *Group) Close() {
-	g.closing.Do(func() {
-		g.mu.Lock()
-		g.isEnded = true
-		endRun := g.endRun
-		g.mu.Unlock()
-		endRun() // first, because a session has to follow the rosters until its calls have returned
-		g.cancel()
-		g.tasks.Wait()
+	g.mu.Lock()
+	g.isEnded = true
+	endRun := g.endRun
+	g.mu.Unlock()
+	endRun() // first, because a session has to follow the rosters until its calls have returned
+	g.cancel()
+	g.tasks.Wait()
+	g.closing.Do(func() { // the node may have joined the group again since an earlier call
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		_ = g.node.Delete(g.config.key("status")) // fails only if the node is closed
