@@ -38,6 +38,6 @@ var shardMutants = []mutant{
 		"usable - elapsed(*t.since.Load())", "usable"},
 	{"all calls get the same token, in the simulation", "internal/chaos.TestShardGuarantees", "shard/run.go",
 		"r.f(ctx, key, token)", "r.f(ctx, key, 1)"},
-	{"a coordinator issues one roster, in the simulation", "internal/chaos.TestShardGuarantees", "shard/coordinator.go",
-		"(isOutdated || isFirst)", "(isOutdated && false || isFirst)"},
+	{"no second roster is issued, in the simulation", "internal/chaos.TestShardGuarantees", "shard/coordinator.go",
+		"(isOutdated || isFirst)", "(isOutdated || isFirst) && v.Number == 0"},
 }
