@@ -269,7 +269,8 @@ func (w *world) checkRecovery() {
 		findings, err := p.findings()
 		mayHaveMoved := w.has(secondAddress) && w.lastFault != longAgo // peers stay at the address that they have found during a fault
 		faults := slices.DeleteFunc(findings, func(f report.Finding) bool {
-			return f.Note || mayHaveMoved && strings.HasPrefix(f.What, "Wrong advertise address")
+			return f.Note || mayHaveMoved && strings.HasPrefix(f.What, "Wrong advertise address") ||
+				w.has(secondAddress) && f.Kind == "duplicate name" // restarts may be listed at the two addresses by turns
 		})
 		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}
