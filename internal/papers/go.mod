@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261226194020-ffcb9c66a573
+	github.com/nekton-go/nekton v0.0.0-20261226195917-9d3ab673f473
 	gonum.org/v1/plot v0.17.0
 )
 
