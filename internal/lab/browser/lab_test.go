@@ -159,7 +159,7 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "kill d")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
-	r.sees("#card h2", "suspects d")        // the first to see its idle connection close
+	r.sees("#card h2", "a and c suspect d") // the first to see their idle connections close
 	r.sees("#card", "has probably crashed") // its host refuses a connection
 	r.do(click("#actions button"))
 	r.sees("#card h2", "kill a")
