@@ -3,6 +3,7 @@ package values
 import (
 	"encoding/binary"
 	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -50,6 +51,9 @@ func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial,
 	case swim.FrameOpen:
 		r.Introduce(answer)
 		r.mergeState(now, view, f, answer, true)
+		if r.pull.isBackingOff(now, r.out.Missing) { // or two members that may pull nothing would open push-pulls by turns
+			r.out.Missing = netip.AddrPort{}
+		}
 	case swim.FrameAnswer:
 		r.mergeState(now, view, f, answer, !f.Join) // all other members know what a joining node learns
 		requested = r.reconcile(now, dial, f, answer)
@@ -143,7 +147,7 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 	if !slices.ContainsFunc(rows, func(row repair.Row) bool { return row.Name == f.From.Name }) {
 		rows = append(slices.Clip(rows), f.From)
 	}
-	sizes, large, mayPull := parseSizes(f.State), 0, r.pull.mayBegin(now, dial.To)
+	sizes, large, mayPull := parseSizes(f.State), 0, !r.pull.isBusy(now) && !r.pull.isBackingOff(now, dial.To)
 	for i := range rows {
 		row := &rows[i]
 		if !row.State.Live() {

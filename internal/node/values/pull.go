@@ -54,10 +54,6 @@ func (p *pull) isBackingOff(now time.Duration, peer netip.AddrPort) bool {
 	return slices.ContainsFunc(p.backoffs, func(b backoff) bool { return b.peer == peer && now < b.ends })
 }
 
-func (p *pull) mayBegin(now time.Duration, peer netip.AddrPort) bool {
-	return !p.isBusy(now) && !p.isBackingOff(now, peer)
-}
-
 func (p *pull) begin(now time.Duration, dial *swim.Dial) {
 	p.dial, p.began, p.next = dial, now, now+pullTimeout
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 )
 
@@ -28,14 +29,16 @@ func TestAFailedPullEndsNoBackoffFromAnotherPeer(t *testing.T) {
 }
 
 // Otherwise two members that back off from each other would open push-pulls by turns, without any pause.
-func TestANoticeStartsNoPushPullDuringABackoff(t *testing.T) {
+func TestAPushPullStartsNoOtherDuringABackoff(t *testing.T) {
 	for now, want := range map[time.Duration]bool{0: false, time.Second: true} {
 		a, b := newPeer(t, "a", 1), newPeer(t, "b", 2*largeValue)
 		a.list(0, "b")
 		a.pull.backoffs = []backoff{{claimOf("b").Addr, time.Second}}
-		notice := b.store.AppendNotice(nil, "b", math.MaxInt)
-		if got := a.Receive(now, a.view, "b", notice).Missing.IsValid(); got != want {
-			t.Errorf("after %v, a push-pull is wanted: %v", now, got)
+		open := &swim.Frame{Kind: swim.FrameOpen}
+		open.From.Claim = claimOf("b")
+		open.State = entries.Append(nil, entries.Delta, b.store.AppendNotice(nil, "b", math.MaxInt))
+		if _, out := a.Frame(now, a.view, nil, open, &swim.Frame{Kind: swim.FrameAnswer}); out.Missing.IsValid() != want {
+			t.Errorf("after %v, the next push-pull goes to %v", now, out.Missing)
 		}
 	}
 }

@@ -122,8 +122,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 		r.out.Updates = append(r.out.Updates, Update{Name: string(merged.ID), Err: err})
 	}
 	r.out.Renew = r.out.Renew || merged.Invented
-	// A push-pull that may pull nothing would only show the sender this node's own large value, and the two could go on by turns.
-	if sender := view.Get(from); merged.More && r.pull.mayBegin(now, sender.Addr) && sender.State.Live() && from != r.self {
+	if sender := view.Get(from); merged.More && !r.pull.isBusy(now) && sender.State.Live() && from != r.self {
 		r.out.Missing = sender.Addr
 	}
 	if merged.News {
