@@ -51,9 +51,6 @@ func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial,
 	case swim.FrameOpen:
 		r.Introduce(answer)
 		r.mergeState(now, view, f, answer, true)
-		if r.pull.isBackingOff(now, r.out.Missing) { // or two members that may pull nothing would open push-pulls by turns
-			r.out.Missing = netip.AddrPort{}
-		}
 	case swim.FrameAnswer:
 		r.mergeState(now, view, f, answer, !f.Join) // all other members know what a joining node learns
 		requested = r.reconcile(now, dial, f, answer)
@@ -69,6 +66,12 @@ func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial,
 		}
 	case swim.FrameAck:
 		r.mergeState(now, view, f, answer, true)
+	}
+	if dial == nil && r.pull.isBackingOff(now, r.out.Missing) {
+		if now < r.pull.echoAt {
+			r.out.Missing = netip.AddrPort{}
+		}
+		r.pull.echoAt = now + echoPause
 	}
 	return requested, r.flush()
 }

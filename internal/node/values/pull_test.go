@@ -29,15 +29,14 @@ func TestAFailedPullEndsNoBackoffFromAnotherPeer(t *testing.T) {
 }
 
 // Otherwise two members that back off from each other would open push-pulls by turns, without any pause.
-func TestAPushPullStartsNoOtherDuringABackoff(t *testing.T) {
-	for now, want := range map[time.Duration]bool{0: false, time.Second: true} {
-		a, b := newPeer(t, "a", 1), newPeer(t, "b", 2*largeValue)
-		a.list(0, "b")
-		a.pull.backoffs = []backoff{{claimOf("b").Addr, time.Second}}
-		open := &swim.Frame{Kind: swim.FrameOpen}
-		open.From.Claim = claimOf("b")
-		open.State = entries.Append(nil, entries.Delta, b.store.AppendNotice(nil, "b", math.MaxInt))
-		if _, out := a.Frame(now, a.view, nil, open, &swim.Frame{Kind: swim.FrameAnswer}); out.Missing.IsValid() != want {
+func TestPushPullsDuringABackoffDoNotEcho(t *testing.T) {
+	a, b := newPeer(t, "a", 1), newPeer(t, "b", 2*largeValue)
+	a.list(0, "b")
+	a.pull.backoffs = []backoff{{claimOf("b").Addr, time.Minute}}
+	open := &swim.Frame{Kind: swim.FrameOpen, State: entries.Append(nil, entries.Delta, b.store.AppendNotice(nil, "b", math.MaxInt))}
+	open.From.Claim = claimOf("b")
+	for _, now := range []time.Duration{0, time.Millisecond, time.Second} {
+		if _, out := a.Frame(now, a.view, nil, open, &swim.Frame{Kind: swim.FrameAnswer}); out.Missing.IsValid() != (now != time.Millisecond) {
 			t.Errorf("after %v, the next push-pull goes to %v", now, out.Missing)
 		}
 	}
