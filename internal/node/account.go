@@ -120,7 +120,7 @@ func parseAccount(b []byte, zone string) (a account) {
 		case targetField:
 			r := fields.Reader{B: []byte(field)}
 			t := target{parts: Part(r.Number()), life: member.Life{Generation: r.Number(), Boot: r.Number()}, name: r.Text()}
-			if !r.Bad {
+			if !r.Bad && t.name != "" {
 				a.target = t
 			}
 		}

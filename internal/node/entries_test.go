@@ -27,6 +27,8 @@ func accountOfB(list ...string) []byte {
 func FuzzAccount(f *testing.F) {
 	f.Add(accountOfB("a", "b"))
 	f.Add([]byte{byte(ours)})
+	f.Add([]byte{0, 0, targetField, 4, 1, 0, 0, 0}) // a target without a name
+	f.Add([]byte{0, 0, targetField, 5, 1, 2, 3, 1, 'c'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		a := parseAccount(b, "")
 		if len(a.release) >= maxField || !member.Printable(a.release) || len(a.addrs) > len(b) {
