@@ -15,13 +15,13 @@ demo: ## run the demo: a real cluster on loopback, with injected faults
 
 lab: ## build the lab as a static site in the directory LAB
 	mkdir -p $(LAB)/drawing
-	cp internal/lab/page/* $(LAB)
+	cp internal/tools/lab/page/* $(LAB)
 	cp internal/drawing/*.js internal/drawing/*.css $(LAB)/drawing
-	cp internal/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
-	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/lab/wasm
+	cp internal/tools/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
+	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/tools/lab/wasm
 
 picture: ## update the screenshot docs/lab.png, with Chromium
-	go -C internal/lab/browser run . -out ../../../docs/lab.png
+	go -C internal/tools/lab/browser run . -out ../../../../docs/lab.png
 
 test: ## run all tests
 	go test ./cmd/... ./... ./memberlist/... ./metrics/...
@@ -33,10 +33,10 @@ random: ## check the protocol invariants in SEEDS random simulations, starting a
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
 chaos: ## run the whole-library simulation for DURATION, starting at seed FROM
-	go test ./internal/chaos -timeout 0 -for $(DURATION) -from $(FROM)
+	go test ./internal/tools/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
 mutants: ## run the mutation tests: each injected bug must fail the test named with it
-	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/mutants
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/tools/mutants
 
 fuzz: ## run every fuzz target for FUZZTIME
 	@git grep --untracked -o '^func Fuzz\w*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \
@@ -57,10 +57,10 @@ bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 	@cd bench && go run . -quick
 
 papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/papers.md; about 5 minutes of CPU
-	@go -C internal/papers run . -docs ../../docs
+	@go -C internal/tools/papers run . -docs ../../../docs
 
 papers-quick: ## run those experiments in tiny clusters, as a smoke test
-	@go -C internal/papers run . -quick
+	@go -C internal/tools/papers run . -quick
 
 lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"

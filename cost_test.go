@@ -3,9 +3,12 @@
 package nekton_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,21 +20,39 @@ import (
 // many is how many members there are, and how many values one of them publishes, in tests of what a change costs.
 const many = 10_000
 
+// startOn starts a node in virtual time that joins "a", and kills it when the test ends.
+func startOn(t *testing.T, network *nektontest.Network, name string, values map[string]any) *nekton.Node {
+	n, err := nekton.Start(nekton.Config{Name: name, Join: []string{"a"}, Network: network.Host(name), Values: values,
+		Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(n.Kill)
+	return n
+}
+
+// counterOf returns the value of node "a" that the tests change, as node at knows it.
+func counterOf(at *nekton.Node) int {
+	m, _ := at.Member("a")
+	value, _ := nekton.Get[int](m, "key-77")
+	return value
+}
+
 // setting runs f with two nodes, of which the first publishes many values, and a function that changes one of these.
-func setting(t *testing.T, f func(set func(), writer, reader *nekton.Node)) {
-	virtual(t, 2, func(c *nekton.Config) {
-		if c.Name == "n0" {
-			c.Values = map[string]any{}
-			for i := range many {
-				c.Values[fmt.Sprint("key-", i)] = i
-			}
+func setting(t *testing.T, f func(t *testing.T, set func(), writer, reader *nekton.Node)) {
+	synctest.Test(t, func(t *testing.T) {
+		var network nektontest.Network
+		values, next := map[string]any{}, many
+		for i := range many {
+			values[fmt.Sprint("key-", i)] = i
 		}
-	}, func(c *cluster) {
-		writer, reader, next := c.nodes[0], c.nodes[1], many
-		c.until(time.Minute, "all values are there", func() bool { return read[int](reader, writer, "key-77") == 77 })
+		writer, reader := startOn(t, &network, "a", values), startOn(t, &network, "b", nil)
+		if time.Sleep(10 * time.Second); counterOf(reader) != 77 {
+			t.Fatal("the values have not arrived")
+		}
 		set := func() {
 			next++
-			if err := writer.Set("key-77", next); err != nil || read[int](writer, writer, "key-77") != next {
+			if err := writer.Set("key-77", next); err != nil || counterOf(writer) != next {
 				t.Fatal("the value is not set", err)
 			}
 		}
@@ -39,7 +60,7 @@ func setting(t *testing.T, f func(set func(), writer, reader *nekton.Node)) {
 			set()
 			time.Sleep(time.Second)
 		}
-		f(set, writer, reader)
+		f(t, set, writer, reader)
 	})
 }
 
@@ -65,10 +86,10 @@ func bytesPerCall(f func()) uint64 {
 
 // A change of one of many values costs the work of one, at the node that makes it and at those that read it.
 func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
-	setting(t, func(set func(), writer, reader *nekton.Node) {
+	setting(t, func(t *testing.T, set func(), writer, reader *nekton.Node) {
 		costs(t, "a change that another node has read", 60_000, func() {
 			set()
-			if time.Sleep(time.Second); read[int](reader, writer, "key-77") != read[int](writer, writer, "key-77") {
+			if time.Sleep(time.Second); counterOf(reader) != counterOf(writer) {
 				t.Fatal("a second later, the other node has an old value")
 			}
 		})
@@ -87,11 +108,11 @@ func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
 // cluster has the last word: what EachMember allocates shows in both.
 func TestEachMemberAllocatesNothing(t *testing.T) {
 	measure := func() (each uint64) {
-		virtual(t, 2, nil, func(c *cluster) {
-			n := c.nodes[0]
+		synctest.Test(t, func(t *testing.T) {
+			n := startOn(t, new(nektontest.Network), "a", nil)
 			n.Meet(many)
 			if err := n.Set("key", 1); err != nil {
-				c.Fatal(err)
+				t.Fatal(err)
 			}
 			synctest.Wait()
 			each = bytesPerCall(func() { visitMembers(t, n) })
@@ -137,5 +158,104 @@ func BenchmarkSet(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// Members come and go under new names and addresses, as the pods of a Deployment do. Once the bound on remembered members is
+// reached, no collection in any layer of a node grows, and a name costs no more work. The test calls neither Gone nor Stats.
+func TestEverNewNamesLevelOff(t *testing.T) {
+	const bound, names = 8, 48
+	synctest.Test(t, func(t *testing.T) {
+		var network nektontest.Network
+		start := func(name string) *nekton.Node {
+			n, err := nekton.StartWithMaxMembers(nekton.Config{Name: name, Join: []string{"a"}, Network: network.Host(name),
+				Values: map[string]any{"key": name}, Logger: slog.New(slog.DiscardHandler)}, bound)
+			if err != nil {
+				t.Fatal(err)
+			}
+			n.Handle("topic", func(nekton.Message) ([]byte, error) { return nil, nil })
+			return n
+		}
+		a, b := start("a"), start("b")
+		defer a.Kill()
+		defer b.Kill()
+		go func() {
+			for range a.Events(t.Context()) {
+				<-t.Context().Done() // a stalled loop
+			}
+		}()
+		churn := func(first int) (elements map[string]int, allocations uint64) {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for i := first; i < first+names; i++ {
+				n := start(fmt.Sprint("pod-", i))
+				time.Sleep(1500 * time.Millisecond)
+				_, asked := a.Ask(t.Context(), n.Name(), "topic", nil)
+				_, answered := n.Ask(t.Context(), "a", "topic", nil)
+				if err := errors.Join(asked, answered, n.Broadcast("topic", nil)); err != nil {
+					t.Error(err)
+				}
+				if time.Sleep(time.Second / 2); i%2 == 0 {
+					_ = n.Close()
+				}
+				n.Kill()
+				time.Sleep(1500 * time.Millisecond)
+			}
+			synctest.Wait()
+			runtime.ReadMemStats(&after)
+			c := inventory{map[string]int{}, map[uintptr]bool{}}
+			c.count("Node", reflect.ValueOf(a))
+			return c.elements, after.Mallocs - before.Mallocs
+		}
+		churn(100) // with the next call, it fills the bound and the caches that expire within five minutes
+		elements, allocations := churn(200)
+		laterElements, laterAllocations := churn(300)
+		for field, later := range laterElements {
+			if later > elements[field]+names/2 {
+				t.Errorf("%s grows from %d to %d elements within %d names", field, elements[field], later, names)
+			}
+		}
+		if laterAllocations > allocations*11/10 {
+			t.Errorf("%d names take %d allocations, and the next take %d", names, allocations, laterAllocations)
+		}
+		for _, field := range []string{"nekton.cluster.members", "member.Table.members"} {
+			if got := laterElements[field]; got < bound || got > bound+3 {
+				t.Errorf("%s has %d elements, want the %d remembered members and the live ones", field, got, bound)
+			}
+		}
+	})
+}
+
+// An inventory counts the elements of all maps and slices that a value refers to, by struct field. It skips bytes, and the test network.
+type inventory struct {
+	elements map[string]int
+	seen     map[uintptr]bool
+}
+
+func (c inventory) count(field string, v reflect.Value) {
+	if !v.IsValid() || strings.Contains(v.Type().PkgPath(), "nektontest") || strings.HasSuffix(v.Type().PkgPath(), "transport/network") {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		if !c.seen[v.Pointer()] {
+			c.seen[v.Pointer()] = true
+			c.count(field, v.Elem())
+		}
+	case reflect.Interface:
+		c.count(field, v.Elem())
+	case reflect.Struct:
+		for i := range v.NumField() {
+			c.count(v.Type().String()+"."+v.Type().Field(i).Name, v.Field(i))
+		}
+	case reflect.Map, reflect.Slice, reflect.Array:
+		if v.Kind() != reflect.Map && v.Type().Elem().Kind() == reflect.Uint8 {
+			return
+		}
+		c.elements[field] += v.Len()
+		for key, element := range v.Seq2() {
+			c.count(field, key)
+			c.count(field, element)
+		}
 	}
 }

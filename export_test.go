@@ -3,12 +3,16 @@ package nekton
 import (
 	"fmt"
 	"net/netip"
+	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/leak"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
+
+func TestMain(m *testing.M) { leak.Main(m) }
 
 // Meet makes members of processes that do not exist, as if each had just answered.
 func (n *Node) Meet(count int) {

@@ -34,7 +34,7 @@
 //	language.go, action.go    commands and their parser
 //	cluster.go, process.go    nodes, processes, TCP connections
 //	pause.go                  paused and stalled processes
-//	expect.go, laws.go        expectations and invariants
+//	expect.go, invariants.go  expectations and invariants
 //	random.go, shrink.go      random scenarios and their minimization
 //	story.go, report.go       scenario files, traces and statistics
 //	look.go                   traffic and node state, for visualizations

@@ -1,0 +1,213 @@
+//go:build go1.25
+
+package apitest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+func named(names ...string) (members []nekton.Member) {
+	for _, name := range names {
+		members = append(members, nekton.Member{Name: name})
+	}
+	return members
+}
+
+func numbered(n int) []nekton.Member {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = fmt.Sprint("web-", i)
+	}
+	return named(names...)
+}
+
+const manyKeys = 20_000
+
+// Shares are even, and a newcomer takes only its own. docs/sharding.md shows the figures.
+func TestOwnersHaveEvenShares(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/sharding.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range []int{3, 10, 100} {
+		members, shares, moved := numbered(n+1), map[string]int{}, 0
+		for key := range manyKeys {
+			key := fmt.Sprint("user/", key)
+			owner := nekton.Owners(key, members[:n], 1)[0].Name
+			shares[owner]++
+			if after := nekton.Owners(key, members, 1)[0].Name; after != owner {
+				moved++
+				if after != members[n].Name {
+					t.Errorf("%s moves from %s to %s, when %s joins", key, owner, after, members[n].Name)
+				}
+			}
+		}
+		for name, share := range shares {
+			// A share has a standard deviation of √(manyKeys / n).
+			if even := manyKeys / n; len(shares) != n || (share-even)*(share-even) > 4*4*even {
+				t.Errorf("%s of %d members has %d keys, and %d would be even", name, n, share, even)
+			}
+		}
+		all := slices.Sorted(maps.Values(shares))
+		row := fmt.Sprintf("| %d | %d | %d to %d | %d |", n, manyKeys/n, all[0], all[n-1], moved)
+		if !strings.Contains(string(page), row) {
+			t.Errorf("docs/sharding.md has to say: %s", row)
+		}
+	}
+}
+
+// When the first owner goes, the second one has the key. All others stay where they are.
+func TestOnlyTheKeysOfWhoGoesMove(t *testing.T) {
+	members := numbered(10)
+	for key := range manyKeys {
+		key := fmt.Sprint(key)
+		before := nekton.Owners(key, members, 3)
+		gone := members[3].Name
+		after := nekton.Owners(key, slices.Delete(slices.Clone(members), 3, 4), 3)
+		want := slices.DeleteFunc(slices.Clone(before), func(m nekton.Member) bool { return m.Name == gone })
+		if len(after) != 3 || !slices.EqualFunc(after[:len(want)], want, func(a, b nekton.Member) bool { return a.Name == b.Name }) {
+			t.Fatalf("key %s moves from %v to %v when %s goes", key, before, after, gone)
+		}
+	}
+}
+
+// All releases choose alike, and the order of the list does not count.
+func TestOwnersAreFrozen(t *testing.T) {
+	for key, want := range map[string]string{"": "[d c b a]", "user/1": "[c b d a]", "user/2": "[b c d a]", "été": "[d b c a]"} {
+		for _, list := range [][]nekton.Member{named("a", "b", "c", "d"), named("d", "b", "c", "a")} {
+			var got []string
+			for _, m := range nekton.Owners(key, list, 9) {
+				got = append(got, m.Name)
+			}
+			if fmt.Sprint(got) != want {
+				t.Errorf("%q belongs to %v, want %s", key, got, want)
+			}
+		}
+	}
+	if got := nekton.Owners("key", nil, 1); len(got) != 0 {
+		t.Errorf("nobody is there, and %v own a key", got)
+	}
+	if got := nekton.Owners("key", named("a", "b", "a", "b"), 3); len(got) != 2 {
+		t.Errorf("the owners among a and b are %v", got)
+	}
+	if got := nekton.Owners("key", named("a"), -1); len(got) != 0 {
+		t.Errorf("%v are -1 members", got)
+	}
+}
+
+// Node.Owners follows joins, metadata changes, failures and Close, and allocates only its result.
+func TestANodeChoosesTheSameOwnersAsTheFunction(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		n := c.nodes[0]
+		compare := func(when string) {
+			for i := range 100 {
+				key, count := fmt.Sprint("user/", i), i%13-1
+				if got, want := n.Owners(key, count), nekton.Owners(key, n.Members(), count); !reflect.DeepEqual(got, want) {
+					t.Fatalf("%s: %d owners of %s are %v, want %v", when, count, key, got, want)
+				}
+			}
+		}
+		compare("at the start")
+		if err := n.Set("load", 1); err != nil {
+			t.Fatal(err)
+		}
+		compare("after a metadata change")
+		c.nodes[1].Kill()
+		c.until(time.Minute, "n1 has failed", func() bool { return len(n.Members()) == 2 })
+		compare("after a failure")
+		for range 10 {
+			c.start(nil)
+		}
+		c.until(time.Minute, "all have joined", func() bool { return len(n.Members()) == 12 })
+		compare("after joins")
+		if allocations := testing.AllocsPerRun(100, func() { n.Owners("key", 3) }); allocations > 1 {
+			t.Errorf("%v allocations, want 1", allocations)
+		}
+		_ = n.Close()
+		compare("after Close")
+	})
+}
+
+// While their lists differ, members may choose other owners. docs/sharding.md has the figures, which -v prints.
+func TestOwnersDifferForSeconds(t *testing.T) {
+	type cluster = *nektontest.Cluster[*nekton.Node]
+	for _, change := range []struct {
+		what    string
+		make    func(cluster)
+		members int // afterwards
+		most    time.Duration
+	}{
+		{"a member joins", func(c cluster) { c.Start("m10") }, 11, 100 * time.Millisecond},
+		{"a member leaves", func(c cluster) { c.Running()["m9"].Close() }, 9, 100 * time.Millisecond},
+		{"a process crashes", func(c cluster) { c.Running()["m9"].Kill() }, 9, time.Second},
+		{"a host loses power", func(c cluster) { c.Split([]string{"m9"}) }, 9, 8 * time.Second},
+		{"a cut ends", func(c cluster) {
+			c.Split([]string{"m7", "m8", "m9"})
+			time.Sleep(time.Minute)
+			c.Split()
+		}, 10, 7 * time.Second},
+		{"a host that stood still goes on", func(c cluster) {
+			c.Pause("m9")
+			time.Sleep(time.Minute)
+			c.Pause()
+		}, 10, 10 * time.Second},
+	} {
+		shortest, longest := time.Hour, time.Duration(0)
+		for range 10 {
+			synctest.Test(t, func(t *testing.T) {
+				var names []string
+				for i := range 10 {
+					names = append(names, fmt.Sprint("m", i))
+				}
+				c := nektontest.NewCluster(t, nekton.Start, names...)
+				c.WaitAgreed()
+				time.Sleep(10*time.Second + rand.N(time.Second))
+				began := time.Now()
+				if change.make(c); change.members == 10 {
+					began = time.Now()
+				}
+				agreed := func() bool {
+					for name, n := range c.Running() {
+						if len(n.Members()) != change.members && (name != "m9" || change.members > 9) {
+							return false
+						}
+					}
+					return true
+				}
+				for !agreed() {
+					time.Sleep(time.Millisecond)
+				}
+				took := time.Since(began)
+				shortest, longest = min(shortest, took), max(longest, took)
+			})
+		}
+		t.Logf("%s: %v to %v", change.what, shortest, longest)
+		if longest > change.most {
+			t.Errorf("%s: it took %v until all members agreed, and %v is the most", change.what, longest, change.most)
+		}
+	}
+}
+
+func BenchmarkOwners(b *testing.B) {
+	for _, n := range []int{10, 1000} {
+		members := numbered(n)
+		b.Run(fmt.Sprint("members=", n), func(b *testing.B) {
+			b.ReportAllocs()
+			for range b.N {
+				nekton.Owners("user/4711", members, 2)
+			}
+		})
+	}
+}

@@ -1,0 +1,23 @@
+// Package chaos tests the whole library in the manner of Jepsen: real nodes, driven through the public API on the network of package
+// nektontest, in virtual time. It has only tests.
+//
+// A seed draws a cluster, a workload and faults, and switches a random subset of both off, so that idle nodes and rare orders occur.
+// Each invariant is checked while the assumptions that docs/guarantees.md states for it hold, for each pair of members and for UDP and
+// TCP apart. It counts as checked only if its case has occurred.
+//
+//	go test ./internal/tools/chaos                      a few seeds
+//	go test ./internal/tools/chaos -for 3m -from 5000   as many as fit into three minutes
+//	go test ./internal/tools/chaos -seed 17 -count 50   one seed, many times; with -v, its history
+//	go test ./internal/tools/chaos -seed 17 -shrink 5   the features that its violation needs
+//
+// A seed fixes the workload and the faults, but not the order of goroutines or the random choices of the nodes. A violation may
+// therefore need several runs of its seed to recur, so each one prints its history.
+//
+//	features_test.go, plan*_test.go      what can happen
+//	world_test.go, network_test.go       the operator and the network, which carry it out
+//	process_test.go                      the application
+//	truth_test.go                        what has really happened, from which the assumptions follow
+//	invariants_test.go                   what must hold, with the checks of membership and metadata
+//	broadcasts_test.go, requests_test.go, quorum_test.go, leases_test.go
+//	                                     the workload and the checks of each part
+package chaos

@@ -1,0 +1,18 @@
+module github.com/nekton-go/nekton/internal/tools/lab/browser
+
+go 1.25.0
+
+require (
+	github.com/chromedp/cdproto v0.161.4
+	github.com/chromedp/chromedp v0.24.8
+	github.com/nekton-go/nekton v0.0.0-20261226200646-fd5d439a3ddb
+)
+
+require (
+	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
+	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
+	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	golang.org/x/sync v0.10.0 // indirect
+)
+
+replace github.com/nekton-go/nekton => ../../../../

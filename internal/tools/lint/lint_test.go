@@ -1,0 +1,315 @@
+package lint
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	root   = "../../.."
+	module = "github.com/nekton-go/nekton"
+)
+
+// below says which packages of this module each package may import. Tests may import more.
+var below = map[string][]string{
+	"types":            {},
+	"swim/member":      {},
+	"swim/probe":       {"swim/member"},
+	"swim/gossip":      {"swim/member"},
+	"swim/repair":      {"swim/member"},
+	"internal/dialect": {"swim/member", "swim/repair"},
+	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
+	"internal/codec":   {},
+	"internal/fields":  {},
+	"internal/inbox":   {},
+	"internal/logs":    {},
+	"internal/tree":    {},
+	"store":            {"types", "internal/fields", "internal/tree", "swim/member"},
+	"quorum":           {"types"},
+	"internal/wirev1":  {"swim", "swim/member", "swim/probe", "swim/repair"},
+	"internal/wirev2":  {"internal/fields", "swim", "swim/member", "swim/probe", "swim/repair"},
+	"internal/node": {"types", "internal/fields", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "store", "quorum",
+		"internal/node/entries", "internal/node/values", "internal/node/broadcast", "internal/node/voters"},
+	"internal/node/entries": {"internal/fields", "swim", "swim/member"},
+	"internal/node/values": {"types", "internal/fields", "internal/node/entries", "swim", "swim/member", "swim/gossip", "swim/repair",
+		"store"},
+	"internal/node/broadcast": {"internal/fields", "internal/node/entries", "swim", "swim/member", "swim/probe", "swim/gossip"},
+	"internal/node/voters":    {"internal/fields", "internal/node/entries", "swim", "swim/member"},
+	"transport":               {"types", "transport/network"},
+	"internal/seal":           {"types", "transport", "internal/wirev1"},
+	"internal/engine": {"types", "swim", "swim/member", "swim/probe", "swim/repair", "internal/node", "transport", "internal/seal",
+		"internal/logs", "internal/fields", "internal/seeds", "internal/node/entries", "report"},
+	"internal/inspect": {"swim", "swim/member", "swim/probe", "internal/node", "internal/engine", "transport", "internal/seal",
+		"internal/wirev2", "internal/logs", "internal/fields", "internal/node/entries", "report"},
+	"internal/seeds":    {"internal/logs"},
+	"report":            {"internal/logs"},
+	"internal/gobwire":  {"types"},
+	"internal/carrier":  {"transport"},
+	"transport/network": {},
+	"sim": {"types", "quorum", "store", "swim", "swim/member", "swim/probe", "internal/node", "internal/wirev1",
+		"internal/wirev2", "transport/network"},
+	"internal/drawing":        {},
+	"status":                  {"report", "internal/drawing", "internal/logs"},
+	"internal/tools/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
+	"internal/tools/lab/wasm": {"internal/tools/lab"},
+	"nektontest":              {"", "transport/network", "transport"},
+	"lease":                   {""}, // so it shows what a program can do with the public API
+	"shard":                   {"", "lease", "swim/member", "internal/logs", "internal/rendezvous"},
+	"": {
+		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/rendezvous",
+		"internal/carrier", "internal/inbox", "internal/inspect", "internal/seeds", "report",
+	},
+	"gossip": {
+		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
+		"internal/wirev2", "internal/gobwire", "internal/logs", "internal/inspect", "internal/seeds", "report",
+	},
+	"internal/leak": {}, "internal/rendezvous": {},
+	"internal/tools/apitest": {}, "internal/tools/chaos": {}, "internal/tools/lint": {}, "internal/tools/mutants": {},
+	"internal/tools/perftest": {},
+}
+
+// pure packages do no I/O, read no clock, start no goroutine, and are given their random source.
+var pure = []string{"swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "quorum", "store", "internal/dialect",
+	"internal/fields", "internal/tree", "internal/node", "internal/node/entries", "internal/node/values", "internal/node/broadcast",
+	"internal/node/voters", "internal/wirev1", "internal/wirev2"}
+
+var impure = regexp.MustCompile(`\btime\.(Now|Sleep|After|AfterFunc|Since|NewTimer|NewTicker)\(|\bgo func\b`)
+
+// packages are the Go files of the main module without tests, by folder.
+func packages(t *testing.T) map[string][]string {
+	t.Helper()
+	all := map[string][]string{}
+	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		rel, _ := filepath.Rel(root, name)
+		rel = filepath.ToSlash(rel)
+		if d.IsDir() {
+			_, nested := os.Stat(filepath.Join(name, "go.mod"))
+			if rel != "." && nested == nil || strings.HasPrefix(d.Name(), ".") && rel != "." || d.Name() == "testdata" ||
+				rel == "examples" || rel == "cmd" {
+				return fs.SkipDir
+			}
+			return nil
+		}
+		if strings.HasSuffix(rel, ".go") && !strings.HasSuffix(rel, "_test.go") {
+			dir := strings.TrimPrefix(path.Dir(rel), ".")
+			all[dir] = append(all[dir], name)
+		}
+		return nil
+	})
+	if err != nil || len(all) < 10 {
+		t.Fatal("the module was not found: ", err)
+	}
+	return all
+}
+
+func parse(t *testing.T, name string) *ast.File {
+	t.Helper()
+	f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func TestImportsPointDown(t *testing.T) {
+	for dir, files := range packages(t) {
+		may, known := below[dir]
+		if !known {
+			t.Errorf("%s has no place: say in below what it may import", dir)
+		}
+		for _, name := range files {
+			for _, i := range parse(t, name).Imports {
+				imported, _ := strconv.Unquote(i.Path.Value)
+				own, ok := strings.CutPrefix(imported, module)
+				if own = strings.TrimPrefix(own, "/"); ok && !slices.Contains(may, own) {
+					t.Errorf("%s imports %s, which is not below it", name, imported)
+				}
+				if slices.Contains(pure, dir) && slices.Contains([]string{"net", "os", "log", "log/slog", "math/rand"}, imported) {
+					t.Errorf("%s is pure, and imports %s", name, imported)
+				}
+			}
+		}
+	}
+}
+
+func TestPurePackagesReadNoClockAndStartNothing(t *testing.T) {
+	all := packages(t)
+	for _, dir := range pure {
+		for _, name := range all[dir] {
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, found := range impure.FindAll(b, -1) {
+				t.Errorf("%s: %s", name, found)
+			}
+		}
+	}
+}
+
+// What differs on memberlist's wire is a setting with a name, or the business of the dialect.
+func TestTheProtocolDoesNotAskWhichWireIsSpoken(t *testing.T) {
+	for dir, files := range packages(t) {
+		for _, name := range files {
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if dir != "swim" && !strings.HasPrefix(dir, "swim/") || filepath.Base(name) == "memberlist.go" {
+				continue
+			}
+			if bytes.Contains(b, []byte(".Memberlist()")) {
+				t.Errorf("%s asks for the wire", name)
+			}
+		}
+	}
+}
+
+// Package-level variables are errors and tables. No code writes to them, and no code runs when a
+// package is imported.
+func TestNothingIsGlobal(t *testing.T) {
+	for _, files := range packages(t) {
+		for _, name := range files {
+			for _, d := range parse(t, name).Decls {
+				if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" {
+					t.Errorf("%s has an init", name)
+				}
+				g, ok := d.(*ast.GenDecl)
+				if !ok || g.Tok != token.VAR || g.Doc != nil && strings.Contains(g.Doc.List[len(g.Doc.List)-1].Text, "go:embed") {
+					continue
+				}
+				for _, spec := range g.Specs {
+					v := spec.(*ast.ValueSpec)
+					if len(v.Values) == 0 && v.Names[0].Name != "_" {
+						t.Errorf("%s: variable %s is written to by somebody", name, v.Names[0])
+					}
+					if s, ok := v.Type.(*ast.SelectorExpr); ok && s.Sel.Name == "Pool" || hasPool(v) {
+						t.Errorf("%s: %s is state that all share", name, v.Names[0])
+					}
+				}
+			}
+		}
+	}
+}
+
+func hasPool(v *ast.ValueSpec) bool {
+	for _, value := range v.Values {
+		if c, ok := value.(*ast.CompositeLit); ok {
+			if s, ok := c.Type.(*ast.SelectorExpr); ok && (s.Sel.Name == "Pool" || s.Sel.Name == "Mutex") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func TestEveryPackageIsDocumented(t *testing.T) {
+	for dir, files := range packages(t) {
+		if !slices.ContainsFunc(files, func(name string) bool { return parse(t, name).Doc != nil }) {
+			t.Errorf("package %s has no documentation", dir)
+		}
+	}
+}
+
+// Whoever reads code beside the paper need not scroll.
+func TestLinesAreShort(t *testing.T) {
+	const most = 140 // characters; a tab is one
+	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+		page := strings.HasSuffix(name, ".md")
+		if err != nil || !page && !strings.HasSuffix(name, ".go") {
+			return err
+		}
+		b, err := os.ReadFile(name)
+		for i, line := range strings.Split(string(b), "\n") {
+			if n := utf8.RuneCountInString(line); n > most && !(page && strings.HasPrefix(line, "|")) { // rows of tables cannot be broken
+				t.Errorf("%s:%d has %d characters", name, i+1, n)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A program that requires nekton gets msgpack and x/sync, and what our tests need.
+func TestTheMainModuleRequiresLittle(t *testing.T) {
+	b, err := os.ReadFile(filepath.Join(root, "go.mod"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	may := []string{"github.com/vmihailenco/msgpack/v5", "github.com/vmihailenco/tagparser/v2", "golang.org/x/sync", "pgregory.net/rapid"}
+	for _, line := range strings.Split(string(b), "\n") {
+		fields := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "require "))
+		if len(fields) >= 2 && strings.HasPrefix(fields[1], "v") && !slices.Contains(may, fields[0]) {
+			t.Errorf("go.mod requires %s", fields[0])
+		}
+	}
+}
+
+var (
+	fence   = regexp.MustCompile("(?ms)^```.*?^```")
+	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
+)
+
+func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
+	names, _ := filepath.Glob(filepath.Join(root, "*.md"))
+	more, _ := filepath.Glob(filepath.Join(root, "docs", "*.md"))
+	for _, name := range slices.Concat(names, more) {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range link.FindAllSubmatch(fence.ReplaceAll(b, nil), -1) {
+			target, anchor, _ := strings.Cut(string(match[1]), "#")
+			if strings.Contains(target, ":") {
+				continue
+			}
+			file := name
+			if target != "" {
+				file = filepath.Join(filepath.Dir(name), target)
+			}
+			page, err := os.ReadFile(file)
+			if info, problem := os.Stat(file); problem != nil || err != nil && !info.IsDir() {
+				t.Errorf("%s links to %s, which is not there", name, match[1])
+			} else if anchor != "" && !anchors(page)[anchor] {
+				t.Errorf("%s links to %s, and there is no such heading", name, match[1])
+			}
+		}
+	}
+}
+
+// anchors are those of the headings of a page, as GitHub forms them.
+func anchors(page []byte) map[string]bool {
+	all := map[string]bool{}
+	for _, match := range heading.FindAllSubmatch(fence.ReplaceAll(page, nil), -1) {
+		all[string(bytes.Map(func(r rune) rune {
+			if r == ' ' {
+				return '-'
+			}
+			if r == '-' || r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) {
+				return unicode.ToLower(r)
+			}
+			return -1
+		}, match[1]))] = true
+	}
+	return all
+}

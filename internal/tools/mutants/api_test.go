@@ -1,0 +1,19 @@
+package mutants
+
+// Bugs in the public API, the transport, the wire formats and encryption.
+var apiMutants = []mutant{
+	{"a table may have any number of rows", "sim.TestALargeFrameLocksNobodyOut", "internal/wirev2/wire.go",
+		"r.Bad || rows > swim.MaxRowsRead", "r.Bad"},
+	{"a node is ready before its first Check", "apitest.TestANodeIsNotReadyBeforeItsFirstCheckHasPassed", "check.go",
+		"if c.Check != nil {", "if false {"},
+	{"stalled members take all slots", "apitest.TestStalledMembersDoNotDelayRequestsToOthers", "inflight.go",
+		"return 2*f.held[l] < f.shared-f.total", "return f.total < f.limit"},
+	{"leases share the application's capacity", "apitest.TestApplicationTrafficLeavesInternalTopicsAlone", "inflight.go",
+		"if strings.HasPrefix(topic, internalPrefix) {", "if strings.HasPrefix(topic, internalPrefix) && false {"},
+	{"requests that wait keep their places", "apitest.TestAnOverloadedMemberAnswersErrBusy", "transport/streams.go",
+		"	s.exempt.Store(true)\n", ""},
+	{"a question in clear gets its answer in clear", "apitest.TestClearQuestionsGetEncryptedAnswers", "internal/seal/v2_stream.go",
+		" = true, sealed || s.ring.encrypts()", " = true, sealed"},
+	{"snappy may announce any length", "internal/wirev1.TestSnappyCannotAnnounceMoreThanItHolds", "internal/wirev1/compress.go",
+		" || size > maxSnappy*len(packed)", ""},
+}

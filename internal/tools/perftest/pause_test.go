@@ -1,0 +1,84 @@
+package perftest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// Whoever says which pause is forgiven knows of a dead host soon after that, at any size of the cluster. Nobody who pauses for no longer
+// is called dead.
+func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
+	t.Parallel()
+	sizes := []int{8, 64}
+	if long() {
+		sizes = append(sizes, 300)
+	}
+	for _, size := range sizes {
+		var took []time.Duration
+		c := prepare(t, size, setting{})
+		c.do("set ForgivenPause 3s")
+		c.join()
+		c.run(10 * time.Second)
+		for i := range seeds(15, 60) {
+			c.run(5*time.Second + time.Duration(i*137)*time.Millisecond)
+			victim := 1 + i%(size-1)
+			c.pause(3*time.Second, victim)
+			c.run(10 * time.Second)
+			c.powerOff(victim)
+			took = append(took, c.until(20*time.Second, "all know of the death", c.agreed))
+			c.boot(victim)
+			c.until(20*time.Second, "all have it back", c.agreed)
+		}
+		t.Logf("%d members: median %v, slowest %v", size, median(took), slowest(took))
+		if n := c.falseDeaths(); n > 0 || slowest(took) > 5*time.Second {
+			t.Errorf("%d members: all know after %v, and there are %d false deaths", size, slowest(took), n)
+		}
+	}
+}
+
+// A longer pause that is forgiven means that a dead host is known later, and that fewer live members are called dead. This measures
+// both, for docs/benchmarks.md, with the pauses of real machines and 1 % of all packets lost.
+func TestWhatAForgivenPauseCosts(t *testing.T) {
+	t.Parallel()
+	sizes, pauses, hosts := []int{10}, 4, 2
+	if long() {
+		sizes, pauses, hosts = []int{10, 100, 1000}, 15, 8
+	}
+	for _, size := range sizes {
+		for _, forgiven := range []time.Duration{0, 3 * time.Second, 6 * time.Second} {
+			t.Run(fmt.Sprintf("%d members, %v", size, forgiven), func(t *testing.T) {
+				c := prepare(t, size, setting{loss: .01})
+				c.do("set ForgivenPause %v", forgiven)
+				c.join()
+				c.run(15 * time.Second)
+				dead := 0.
+				for _, p := range []struct {
+					lasts  time.Duration
+					perDay float64 // among 1,000 members
+				}{{6 * time.Second, 1000 * 12 / 365.}, {30 * time.Second, 1000 / 365.}} {
+					before := c.calledDead()
+					for i := range pauses {
+						c.pause(p.lasts, 1+i%(size-1))
+						c.run(p.lasts + 25*time.Second + time.Duration(i*137)*time.Millisecond)
+					}
+					dead += p.perDay * float64(c.calledDead()-before) / float64(pauses)
+				}
+				var took []time.Duration
+				for i := range hosts {
+					c.run(5*time.Second + time.Duration(i*137)*time.Millisecond)
+					c.powerOff(1 + i)
+					took = append(took, c.until(time.Minute, "all know of the death", c.agreed))
+				}
+				t.Logf("%.1f false positives per 1,000 members per day; host failure detected after %v, at most %v", dead, median(took),
+					slowest(took))
+				if forgiven > 0 && slowest(took) > forgiven+2*time.Second {
+					t.Error("that is more than two periods after the pause")
+				}
+				if forgiven == 6*time.Second && dead > 3 {
+					t.Error("a pause of 6 s was not forgiven")
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package perftest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/types"
+)
+
+// Three of five processes end at the same moment, with the defaults of package types. The
+// others hold 2 of 5 votes, and have to notice as soon as a suspicion may end. One
+// QuorumTimeout later they are sure.
+func TestSurvivorsOfAMajorityLeaveQuorum(t *testing.T) {
+	t.Parallel()
+	var suspect []time.Duration
+	for seed := range seeds(10, 60) {
+		c := start(t, 5, setting{seed: seed, pace: original, voters: true})
+		c.run(time.Minute + time.Duration(seed*617)*time.Millisecond)
+		c.mustAllBeInQuorum()
+		c.kill(1, 2, 3)
+		took := map[int]time.Duration{}
+		from := c.now()
+		c.until(3*time.Minute, "both survivors have left quorum", func() bool {
+			for _, i := range []int{0, 4} {
+				if _, known := took[i]; !known && !c.inQuorum(i) {
+					took[i] = c.now() - from
+				}
+			}
+			return len(took) == 2
+		})
+		suspect = append(suspect, took[0], took[4])
+		c.run(original.QuorumTimeout - 2*time.Second - (c.now() - from - min(took[0], took[4])))
+		for _, i := range []int{0, 4} {
+			if s := c.status(i); s != types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM {
+				t.Errorf("before QuorumTimeout is over, node %d is %v", i, s)
+			}
+		}
+		c.until(5*time.Second, "both are sure", func() bool {
+			return c.status(0) == types.NODE_STATUS_NOT_IN_QUORUM && c.status(4) == types.NODE_STATUS_NOT_IN_QUORUM
+		})
+	}
+	t.Logf("median %v, slowest %v of %d", median(suspect), slowest(suspect), len(suspect))
+	if median(suspect) > 36*time.Second || slowest(suspect) > 41*time.Second {
+		t.Errorf("out of quorum after %v in the median, %v at the latest; the bounds are 36 and 41 s", median(suspect), slowest(suspect))
+	}
+}
+
+// The link of one node fails in one direction, or in both. The node leaves quorum soon after the
+// others have declared it dead, and lists nobody a second later. The others stay in quorum.
+func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
+	t.Parallel()
+	for _, size := range []struct {
+		nodes int
+		bound time.Duration
+	}{{8, 7 * time.Second}, {64, 9 * time.Second}} {
+		for _, link := range []struct {
+			fault         string
+			speaks, hears bool
+		}{{"nobody hears it", false, true}, {"it hears nobody", true, false}, {"neither", false, false}} {
+			t.Run(fmt.Sprint(size.nodes, " nodes, ", link.fault), func(t *testing.T) {
+				var left []time.Duration
+				for seed := range seeds(5, 60) {
+					c := start(t, size.nodes, setting{seed: seed, voters: true})
+					c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)
+					c.mustAllBeInQuorum()
+					one, rest := []int{1}, append(numbers(0, 1), numbers(2, size.nodes)...)
+					if !link.speaks {
+						c.cut(one, rest)
+					}
+					if !link.hears {
+						c.cut(rest, one)
+					}
+					left = append(left, c.until(time.Minute, "it has left quorum", func() bool { return !c.inQuorum(1) }))
+					c.run(time.Second)
+					if slices.ContainsFunc(rest, func(i int) bool { return c.alive(1, i) }) {
+						t.Errorf("seed %d: it still lists others", seed)
+					}
+					c.run(9 * time.Second)
+					for _, i := range rest {
+						if !c.inQuorum(i) || c.alive(i, 1) {
+							t.Fatalf("node %d: in quorum %v, lists it %v", i, c.inQuorum(i), c.alive(i, 1))
+						}
+					}
+					if c.inQuorum(1) {
+						t.Error("it is in quorum again")
+					}
+				}
+				within(t, "out of quorum", left, size.bound)
+			})
+		}
+	}
+}
+
+// After a cut through the middle, all nodes of the smaller side leave quorum.
+func TestTheSmallerSideOfACutLeavesQuorum(t *testing.T) {
+	t.Parallel()
+	for _, wire := range wires {
+		for _, size := range []struct {
+			nodes, seeds int
+			bound        time.Duration
+		}{{5, seeds(3, 100), 6 * time.Second}, {11, seeds(3, 60), 7500 * time.Millisecond}, {63, seeds(0, 10), 13 * time.Second}} {
+			var left []time.Duration
+			for seed := range size.seeds {
+				c, smaller := on(t, wire, size.nodes, seed), numbers(0, size.nodes/2)
+				c.split(smaller, numbers(size.nodes/2, size.nodes))
+				left = append(left, c.until(time.Minute, "they have left quorum", func() bool { return !slices.ContainsFunc(smaller, c.inQuorum) }))
+			}
+			if len(left) > 0 {
+				within(t, fmt.Sprintf("%d nodes, Memberlist %s", size.nodes, wire), left, size.bound)
+			}
+		}
+	}
+}
