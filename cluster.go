@@ -1,9 +1,8 @@
 package nekton
 
 import (
-	"context"
-	"iter"
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -175,168 +174,63 @@ func (c *cluster) snapshot() *snapshot {
 	return &snapshot{hashed: new(hashedNames)}
 }
 
-// A loop is one iteration over Node.Events. It keeps the state that it has delivered, and the names of the members that have
-// changed since. So at most two events are pending per member: Gone, and then Joined.
-type loop struct {
-	waiting []string // "" stands for a change of quorum
-	waits   map[string]bool
-	told    map[string]delivered
-	inMajor bool
-	wake    chan struct{} // capacity 1
-}
-
-// delivered is the state of a live member that a loop has last reported.
-type delivered struct {
-	row
-	current *row // outlives the row's entry in cluster.members, so that the loop can still report Gone
-}
-
-// tell marks a member as changed in all loops, and wakes them. It is called with the lock held.
-func (c *cluster) tell(name string) {
-	for l := range c.loops {
-		l.add(name)
-		c.prune(l)
-		select {
-		case l.wake <- struct{}{}:
-		default:
-		}
-	}
-}
-
-// prune bounds the backlog of a stalled loop. It drops the members that joined, went and were forgotten without an event.
-func (c *cluster) prune(l *loop) {
-	if len(l.waiting) <= 2*(len(c.members)+len(l.told)) {
-		return
-	}
-	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
-		if _, known := l.told[name]; known || name == "" || c.members[name] != nil {
-			return false
-		}
-		delete(l.waits, name)
-		return true
-	})
-}
-
-func (l *loop) add(name string) {
-	if !l.waits[name] {
-		l.waits[name] = true
-		l.waiting = append(l.waiting, name)
-	}
-}
-
-// done takes the first name off the list.
-func (l *loop) done() {
-	delete(l.waits, l.waiting[0])
-	l.waiting = l.waiting[1:]
-}
-
-// events implements Node.Events.
-func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
-	return func(yield func(Event) bool) {
-		l := c.enter()
-		defer c.exit(l)
-		for {
-			for e, ok := c.next(l, self); ok; e, ok = c.next(l, self) {
-				if ctx.Err() != nil || !yield(e) {
-					return
-				}
-			}
-			select {
-			case _, open := <-l.wake:
-				if !open {
-					return
-				}
-			case <-ctx.Done():
-				return
-			}
-		}
-	}
-}
-
-// enter registers a loop. Its first events are Joined for the current members.
-func (c *cluster) enter() *loop {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	l := &loop{waits: map[string]bool{}, told: map[string]delivered{}, wake: make(chan struct{}, 1)}
-	if c.ended {
-		close(l.wake)
-		return l
-	}
-	for m := range c.list().All() {
-		l.add(m.Name)
-	}
-	l.add("")
-	c.loops[l] = struct{}{}
-	return l
-}
-
-func (c *cluster) exit(l *loop) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.loops, l)
-}
-
-// end ends all loops.
-func (c *cluster) end() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.ended = true
-	c.majority.Store(false) // a closed node has no quorum
-	for l := range c.loops {
-		close(l.wake)
-		delete(c.loops, l)
-	}
-}
-
-// next returns a loop's next event: the difference between the state that it has delivered and the current one.
-func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
-	c.applying.Lock()
-	defer c.applying.Unlock()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for len(l.waiting) > 0 {
-		name := l.waiting[0]
-		if name == "" {
-			l.done()
-			if now := c.majority.Load(); now != l.inMajor {
-				l.inMajor = now
-				kind := MajorityLost
-				if now {
-					kind = MajorityGained
-				}
-				e = Event{Kind: kind, Member: Member{Name: self, State: Left}, Time: time.Now()}
-				if r := c.members[self]; r != nil { // a closed node is forgotten like any other
-					e.Member = *r.Member
-				}
-				return e, true
-			}
-			continue
-		}
-		told, known := l.told[name] // has only live members
-		r := c.members[name]
-		switch {
-		case known && (told.joined != told.current.joined || !living(*told.current.Member)): // it failed or left, and may have rejoined
-			delete(l.told, name)
-			return Event{Kind: Gone, Member: *told.current.last, Time: told.current.last.Since}, true
-		case r == nil || told.updated == r.updated:
-			l.done()
-		case living(*r.Member):
-			l.told[name] = delivered{*r, r}
-			if !known {
-				return Event{Kind: Joined, Member: *r.Member, Time: time.Now()}, true
-			}
-			if isSame(told.Member, r.Member) { // for example, it was Suspect in between
-				continue
-			}
-			return Event{Kind: Updated, Member: *r.Member, Time: time.Now(), Was: *told.Member}, true
-		default:
-			l.done() // it joined and went between two events, or Gone was delivered already
-		}
-	}
-	return Event{}, false
-}
-
 // stateOf converts a state of the protocol core.
 func stateOf(s member.State) State {
 	return map[member.State]State{member.Alive: Alive, member.Suspect: Suspect, member.Dead: Failed, member.Left: Left}[s]
+}
+
+// rememberGone is how long members that failed or left are listed.
+const rememberGone = 24 * time.Hour
+
+// gone returns the members that failed or left, most recent first.
+func (c *cluster) gone() []Member {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forgetLocked()
+	gone := make([]Member, 0, len(c.departed)) // in JSON, nil would be null
+	for _, r := range slices.Backward(c.departed) {
+		gone = append(gone, *r.Member)
+	}
+	return gone
+}
+
+// forget applies the limits on members that failed or left, and returns how many remain. Each departure applies them too, so a
+// periodic call is needed only to free memory in a quiet cluster.
+func (c *cluster) forget() (remaining int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forgetLocked()
+	return len(c.departed)
+}
+
+// forgetLocked drops the oldest departures beyond maxGone and rememberGone.
+func (c *cluster) forgetLocked() {
+	for len(c.departed) > c.maxGone || len(c.departed) > 0 && time.Since(c.departed[0].Since) > rememberGone {
+		delete(c.members, c.departed[0].Name)
+		c.departed[0], c.departed = nil, c.departed[1:]
+	}
+}
+
+// addDeparted lists the row of a member that has failed or left. It is called with the lock held.
+func (c *cluster) addDeparted(r *row) {
+	c.departed = slices.Insert(c.departed, c.departedBy(r.Since), r)
+	c.forgetLocked()
+}
+
+// removeDeparted takes a row off that list, if it is on it. It is called with the lock held.
+func (c *cluster) removeDeparted(r *row) {
+	if r.State != Failed && r.State != Left {
+		return
+	}
+	for i := c.departedBy(r.Since) - 1; i >= 0; i-- {
+		if c.departed[i] == r {
+			c.departed = slices.Delete(c.departed, i, i+1)
+			return
+		}
+	}
+}
+
+// departedBy returns the number of listed departures up to and including time t.
+func (c *cluster) departedBy(t time.Time) int {
+	return sort.Search(len(c.departed), func(i int) bool { return c.departed[i].Since.After(t) })
 }

@@ -1,12 +1,16 @@
 package nekton
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/types"
 )
 
 // An Event is a change of membership, metadata or quorum.
@@ -91,4 +95,210 @@ func describeCheck(was, is Member) string {
 		return "first check passed"
 	}
 	return "well again"
+}
+
+// A Value is one member's metadata value for the key passed to [Watch].
+type Value[T any] struct {
+	Member Member
+	Value  T
+	Err    error // as returned by [Get]; [ErrNoValue] if the member deleted the key or is gone
+}
+
+// Watch follows one metadata key across all members. It yields the current values, and then each change. If a value changes several
+// times while the loop body is running, only the latest is delivered. The loop ends when ctx ends or the node is closed.
+//
+//	backends := map[string]string{}
+//	for v := range nekton.Watch[string](ctx, node, "http") {
+//		if backends[v.Member.Name] = v.Value; v.Err != nil {
+//			delete(backends, v.Member.Name)
+//		}
+//	}
+func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]] {
+	return func(yield func(Value[T]) bool) {
+		told := map[string][]byte{} // encoded, by member
+		for e := range node.Events(ctx) {
+			name := e.Member.Name
+			value, there := e.Member.values.Get(types.StoreKey(key))
+			switch e.Kind {
+			case Joined, Updated:
+			case Gone:
+				there = false
+			default:
+				continue
+			}
+			before, known := told[name]
+			if there == known && bytes.Equal(value, before) {
+				continue
+			}
+			v := Value[T]{Member: e.Member, Err: ErrNoValue}
+			if delete(told, name); there {
+				told[name] = value
+				v.Value, v.Err = Get[T](e.Member, key)
+			}
+			if !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// A loop is one iteration over Node.Events. It keeps the state that it has delivered, and the names of the members that have
+// changed since. So at most two events are pending per member: Gone, and then Joined.
+type loop struct {
+	waiting []string // "" stands for a change of quorum
+	waits   map[string]bool
+	told    map[string]delivered
+	inMajor bool
+	wake    chan struct{} // capacity 1
+}
+
+// delivered is the state of a live member that a loop has last reported.
+type delivered struct {
+	row
+	current *row // outlives the row's entry in cluster.members, so that the loop can still report Gone
+}
+
+// tell marks a member as changed in all loops, and wakes them. It is called with the lock held.
+func (c *cluster) tell(name string) {
+	for l := range c.loops {
+		l.add(name)
+		c.prune(l)
+		select {
+		case l.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// prune bounds the backlog of a stalled loop. It drops the members that joined, went and were forgotten without an event.
+func (c *cluster) prune(l *loop) {
+	if len(l.waiting) <= 2*(len(c.members)+len(l.told)) {
+		return
+	}
+	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
+		if _, known := l.told[name]; known || name == "" || c.members[name] != nil {
+			return false
+		}
+		delete(l.waits, name)
+		return true
+	})
+}
+
+func (l *loop) add(name string) {
+	if !l.waits[name] {
+		l.waits[name] = true
+		l.waiting = append(l.waiting, name)
+	}
+}
+
+// done takes the first name off the list.
+func (l *loop) done() {
+	delete(l.waits, l.waiting[0])
+	l.waiting = l.waiting[1:]
+}
+
+// events implements Node.Events.
+func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
+	return func(yield func(Event) bool) {
+		l := c.enter()
+		defer c.exit(l)
+		for {
+			for e, ok := c.next(l, self); ok; e, ok = c.next(l, self) {
+				if ctx.Err() != nil || !yield(e) {
+					return
+				}
+			}
+			select {
+			case _, open := <-l.wake:
+				if !open {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// enter registers a loop. Its first events are Joined for the current members.
+func (c *cluster) enter() *loop {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := &loop{waits: map[string]bool{}, told: map[string]delivered{}, wake: make(chan struct{}, 1)}
+	if c.ended {
+		close(l.wake)
+		return l
+	}
+	for m := range c.list().All() {
+		l.add(m.Name)
+	}
+	l.add("")
+	c.loops[l] = struct{}{}
+	return l
+}
+
+func (c *cluster) exit(l *loop) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.loops, l)
+}
+
+// end ends all loops.
+func (c *cluster) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+	c.majority.Store(false) // a closed node has no quorum
+	for l := range c.loops {
+		close(l.wake)
+		delete(c.loops, l)
+	}
+}
+
+// next returns a loop's next event: the difference between the state that it has delivered and the current one.
+func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
+	c.applying.Lock()
+	defer c.applying.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(l.waiting) > 0 {
+		name := l.waiting[0]
+		if name == "" {
+			l.done()
+			if now := c.majority.Load(); now != l.inMajor {
+				l.inMajor = now
+				kind := MajorityLost
+				if now {
+					kind = MajorityGained
+				}
+				e = Event{Kind: kind, Member: Member{Name: self, State: Left}, Time: time.Now()}
+				if r := c.members[self]; r != nil { // a closed node is forgotten like any other
+					e.Member = *r.Member
+				}
+				return e, true
+			}
+			continue
+		}
+		told, known := l.told[name] // has only live members
+		r := c.members[name]
+		switch {
+		case known && (told.joined != told.current.joined || !living(*told.current.Member)): // it failed or left, and may have rejoined
+			delete(l.told, name)
+			return Event{Kind: Gone, Member: *told.current.last, Time: told.current.last.Since}, true
+		case r == nil || told.updated == r.updated:
+			l.done()
+		case living(*r.Member):
+			l.told[name] = delivered{*r, r}
+			if !known {
+				return Event{Kind: Joined, Member: *r.Member, Time: time.Now()}, true
+			}
+			if isSame(told.Member, r.Member) { // for example, it was Suspect in between
+				continue
+			}
+			return Event{Kind: Updated, Member: *r.Member, Time: time.Now(), Was: *told.Member}, true
+		default:
+			l.done() // it joined and went between two events, or Gone was delivered already
+		}
+	}
+	return Event{}, false
 }

@@ -23,7 +23,7 @@ var valuesMutants = []mutant{
 		"s.value(t); s.left < 0", "s.value(t); false"},
 	{"dropped members stay in the set of incomplete replicas", ".TestEverNewNamesLevelOff", "store/store.go",
 		"		delete(s.records, id)\n		delete(s.lacking, id)\n", "		delete(s.records, id)\n"},
-	{"departed members are not bounded", ".TestEverNewNamesLevelOff", "gone.go",
+	{"departed members are not bounded", ".TestEverNewNamesLevelOff", "cluster.go",
 		"(r.Since), r)\n	c.forgetLocked()", "(r.Since), r)\n	c.maxGone++"},
-	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "cluster.go", "		c.prune(l)\n", ""},
+	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "event.go", "		c.prune(l)\n", ""},
 }

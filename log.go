@@ -1,12 +1,24 @@
 package nekton
 
 import (
+	"context"
 	"log/slog"
 
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"
 )
+
+// log writes a log record. It does not block, and may be called with locks held.
+func (n *Node) log(level slog.Level, message string, facts ...any) {
+	n.config.Logger.Log(context.Background(), level, "nekton: "+message, facts...)
+}
+
+// Logger returns the node's logger, for packages that build on the node. It writes to [Config.Logger] through the node's queue, so it
+// never blocks. The handler gets the values of the caller's context, and the attributes as they were at the call: maps and slices are
+// copied, and a value that contains a pointer is formatted at once.
+func (n *Node) Logger() *slog.Logger { return logs.Snapshots(n.config.Logger) }
 
 // The functions of this file run under the engine's lock. They only count a change or queue its record: the goroutine of the log queue
 // formats and writes it.
