@@ -137,7 +137,7 @@ func TestWhoIsNoMemberCanAskANode(t *testing.T) {
 }
 
 // A key for readers can only ask.
-func TestAKeyForReadersCannotJoin(t *testing.T) {
+func TestAReadOnlyKeyCannotJoin(t *testing.T) {
 	keys := [][]byte{[]byte("0123456789abcdef")}
 	a, at := startAt(t, Config{Name: "a", Keys: keys})
 	b, _ := startAt(t, Config{Name: "b", Keys: ReaderKeys(keys...), Join: []string{at}})

@@ -223,7 +223,7 @@ func TestAQuietPeriodFollowsAConflict(t *testing.T) {
 	})
 }
 
-func TestAHolderThatNobodyCanReachStepsDown(t *testing.T) {
+func TestAnUnreachableHolderStepsDown(t *testing.T) {
 	const ttl = 3 * time.Second
 	elect(t, "a b c", "a b c", func(e *election) {
 		e.stand(ttl, "a")

@@ -109,7 +109,7 @@ func TestTheDoctorNamesTheCause(t *testing.T) {
 }
 
 // A newcomer has never met a member that died before, and somebody has asked once without a key. Both is no trouble.
-func TestTheDoctorNamesNothingElse(t *testing.T) {
+func TestTheDoctorNamesNoOtherCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, nodes: map[string]*nekton.Node{}}
 		withKey := func(c *nekton.Config) { c.Keys = [][]byte{[]byte("0123456789abcdef")} }

@@ -117,7 +117,7 @@ func TestAProbationEndsOnAllVoters(t *testing.T) {
 	}
 }
 
-func TestAFaultThatMostMembersShareExcludesNobody(t *testing.T) {
+func TestAFaultThatMostMembersShareExcludesNone(t *testing.T) {
 	for name, fault := range map[string]func(w *world){
 		"failing Checks": func(w *world) {
 			for _, name := range []string{"a", "b", "d", "e"} {

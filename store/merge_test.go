@@ -84,7 +84,7 @@ func TestNewsGoesLeastToldFirstAndALargeValueHoldsUpNone(t *testing.T) {
 	}
 }
 
-func TestADeletedKeyStaysDeletedWhenThatIsForgotten(t *testing.T) {
+func TestADeletedKeyStaysDeletedAfterItsTombstoneExpires(t *testing.T) {
 	a, away, b := newStore(t, "a"), newStore(t, "away"), newStore(t, "b")
 	set(t, a, "k", "1")
 	set(t, a, "kept", "1")

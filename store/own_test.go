@@ -102,7 +102,7 @@ func TestAnUpdateIsTimedByTheOwnersClock(t *testing.T) {
 	}
 }
 
-func TestWhatIsOverALimitIsRefusedAndChangesNothing(t *testing.T) {
+func TestInputOverALimitIsRejectedAndChangesNothing(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		key   string

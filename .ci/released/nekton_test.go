@@ -13,7 +13,7 @@ import (
 )
 
 // Copy this for a case of your own.
-func TestReleasedNodesReadWhatTodaysPublish(t *testing.T) {
+func TestReleasedNodesReadMetadataOfCurrentNodes(t *testing.T) {
 	play(t, func(c *cluster) { // c takes the place of t
 		c.released(released.Config{Name: "old"})
 		n := c.today(today.Config{Name: "new", Values: map[string]any{"colour": "red"}})

@@ -272,7 +272,7 @@ func TestAReturnedMemberCountsTheGapWithoutALinkToTheSender(t *testing.T) {
 }
 
 // Only one member has the sender's message when the sender exits, and that member leaves next.
-func TestALeaverHandsOverWhatItHasConfirmed(t *testing.T) {
+func TestALeavingMemberHandsOverItsConfirmedBroadcasts(t *testing.T) {
 	c := newCluster(t, 3)
 	sender, relay, stays := c.nodes[0], c.nodes[1], c.nodes[2]
 	c.cut("n0", "n2")

@@ -20,7 +20,7 @@ func subsets(names int) (all [][]string) {
 }
 
 // Each voter counts for one list at most. So two lists that differ by one name never both have a majority, whoever has which.
-func TestTwoListsThatDifferByOneNameNeverBothHaveAMajority(t *testing.T) {
+func TestVoterListsThatDifferByOneNameNeverBothHaveQuorum(t *testing.T) {
 	other := []string{"z"}
 	for names := range 7 {
 		list := subsets(names)[1<<names-1]

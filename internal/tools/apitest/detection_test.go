@@ -16,7 +16,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-func TestACrashIsKnownAtOnce(t *testing.T) {
+func TestACrashIsDetectedAtOnce(t *testing.T) {
 	for _, off := range []bool{false, true} {
 		virtual(t, 8, func(c *nekton.Config) { c.Timing.NoIdleStreams = off }, func(c *cluster) {
 			time.Sleep(5 * time.Second)

@@ -17,7 +17,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-func TestEventsTellWhatHappens(t *testing.T) {
+func TestEventsReportEachChange(t *testing.T) {
 	voters := func(c *nekton.Config) { c.Voters = strings.Split("n0,n1,n2,", ",") }
 	virtual(t, 3, voters, func(c *cluster) {
 		ctx, cancel := context.WithCancel(c.Context())
@@ -55,7 +55,7 @@ func TestEventsTellWhatHappens(t *testing.T) {
 }
 
 // A loop that is busy for long skips events, but never the last.
-func TestASlowLoopHoldsUpNobody(t *testing.T) {
+func TestASlowEventLoopBlocksNothing(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		var last string
 		for e := range c.nodes[0].Events(c.Context()) {
@@ -178,7 +178,7 @@ func startQuietly(c nekton.Config) (*nekton.Node, error) {
 
 // Each case leaves e failed or left, and returns a node that has not seen it go. That node must list in Gone what a lists, with the
 // same time, or the sharding recipe of docs/sharding.md gives the two different owners.
-func TestANodeThatHasJustStartedKnowsWhoIsGone(t *testing.T) {
+func TestANewNodeLearnsEarlierDepartures(t *testing.T) {
 	type cluster = nektontest.Cluster[*nekton.Node]
 	var seeds map[string][]string
 	for name, story := range map[string]func(*cluster) *nekton.Node{

@@ -126,7 +126,7 @@ func TestStartWaitsForNobody(t *testing.T) {
 }
 
 // A node that has joined knows all members, and what they publish, whichever side found the other.
-func TestWaitJoinedWaitsForAllThatOthersKnow(t *testing.T) {
+func TestWaitJoinedWaitsForThePeersFullState(t *testing.T) {
 	with := func(c *nekton.Config) { c.Values = map[string]any{"name": c.Name} }
 	virtual(t, 5, with, func(c *cluster) {
 		for range 20 {

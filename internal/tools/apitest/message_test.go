@@ -443,7 +443,7 @@ func TestEveryBroadcastThatIsTakenArrives(t *testing.T) {
 	})
 }
 
-func TestTooManyBroadcastsAreRefused(t *testing.T) {
+func TestTooManyBroadcastsGetErrBusy(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
 		var err error
 		for i := 0; i < 100000 && err == nil; i++ {

@@ -16,7 +16,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-func TestValuesReachAll(t *testing.T) {
+func TestMetadataReachesAllMembers(t *testing.T) {
 	type load struct{ CPU, Memory float64 }
 	with := func(c *nekton.Config) { c.Values = map[string]any{"name": c.Name} }
 	virtual(t, 5, with, func(c *cluster) {

@@ -108,7 +108,7 @@ func TestAllCloseAtOnce(t *testing.T) {
 	})
 }
 
-func TestACloseThatNobodyHearsSaysSo(t *testing.T) {
+func TestAnUnacknowledgedLeaveIsAnError(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		c.Split([]string{"n0"})
 		began := time.Now()
@@ -119,7 +119,7 @@ func TestACloseThatNobodyHearsSaysSo(t *testing.T) {
 }
 
 // Of two processes with one name, the later one keeps it. Both logs say so, and where the other one is.
-func TestALaterProcessTakesTheName(t *testing.T) {
+func TestANewerProcessTakesOverADuplicateName(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		host := c.Host("elsewhere")
 		c.start(func(config *nekton.Config) { config.Name, config.Network = "n1", host })

@@ -69,7 +69,7 @@ func TestOwnersHaveEvenShares(t *testing.T) {
 }
 
 // When the first owner goes, the second one has the key. All others stay where they are.
-func TestOnlyTheKeysOfWhoGoesMove(t *testing.T) {
+func TestOnlyTheKeysOfADepartedMemberMove(t *testing.T) {
 	members := numbered(10)
 	for key := range manyKeys {
 		key := fmt.Sprint(key)

@@ -31,7 +31,7 @@ func (c *cluster) have(names ...string) bool {
 }
 
 // One call changes the voters of all, and nobody loses the majority meanwhile.
-func TestAChangeOfVotersReachesAllAndNobodyLosesTheMajority(t *testing.T) {
+func TestAVoterChangeReachesAllMembersAndKeepsQuorum(t *testing.T) {
 	with := func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2"} }
 	virtual(t, 16, with, func(c *cluster) {
 		c.until(time.Second, "all are in the majority", func() bool {

@@ -36,7 +36,7 @@ var leaseMutants = []mutant{
 		"return max(m.steady-began.steady, m.wall-began.wall)", "return m.steady - began.steady"},
 	{"a voter grants to a candidate with another voter list", "lease.TestLender", "lease/lender.go",
 		"	case !slices.Equal(r.Voters, voters.Names):", "	case len(r.Voters) > len(voters.Names)+1:"},
-	{"a holder without quorum renews", "lease.TestAHolderThatNobodyCanReachStepsDown", "lease/holder.go",
+	{"a holder without quorum renews", "lease.TestAnUnreachableHolderStepsDown", "lease/holder.go",
 		"	case c.node.InMajority():", "	default:"},
 	{"a frozen holder ignores that another holds its lease", "lease.TestAHolderWhoseClocksStoodStill", "lease/freeze.go",
 		"{ return o.isHeld }", "{ return false }"},

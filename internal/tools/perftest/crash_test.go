@@ -9,7 +9,7 @@ import (
 )
 
 // A process that ends closes its streams, and refuses new ones. So all know it in a moment, in clear and with keys.
-func TestADeadProcessIsFound(t *testing.T) {
+func TestAProcessCrashIsDetected(t *testing.T) {
 	t.Parallel()
 	sizes := []int{8, 64}
 	if long() {

@@ -7,7 +7,7 @@ import (
 
 // When a host loses power, the first member notices in 8.4 s, and the last a moment
 // later.
-func TestADeadHostIsFound(t *testing.T) {
+func TestAHostFailureIsDetected(t *testing.T) {
 	t.Parallel()
 	var first, last []time.Duration
 	c := start(t, 64, setting{})

@@ -20,7 +20,7 @@ func settled(t *testing.T, nodes, seed int) *cluster {
 }
 
 // A process that runs and can send is not declared failed by a disturbance of 3 s. When it crashes later, that is detected at once.
-func TestABriefDisturbanceFailsNobody(t *testing.T) {
+func TestABriefOutageCausesNoFalsePositive(t *testing.T) {
 	t.Parallel()
 	for _, lines := range []string{
 		"reject n1 for 3s",
@@ -52,7 +52,7 @@ func TestABriefDisturbanceFailsNobody(t *testing.T) {
 }
 
 // A proxy that also carries the outgoing packets cannot be told from a crash. Without idle connections its restart is tolerated too.
-func TestWithoutIdleStreamsAnyProxyMayRestart(t *testing.T) {
+func TestWithoutIdleConnectionsAnyProxyMayRestart(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds(4, 200) {
 		c := prepare(t, []int{2, 3, 5, 10}[seed%4], setting{seed: seed})
@@ -136,7 +136,7 @@ func TestTheSurvivorsOfAMassCrashKeepEachOther(t *testing.T) {
 	}
 }
 
-func TestAGracefulRestartGetsNobodySuspected(t *testing.T) {
+func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{2, 5, 16} {
 		c := settled(t, nodes, nodes)

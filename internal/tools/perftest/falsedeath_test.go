@@ -6,7 +6,7 @@ import (
 )
 
 // A node that runs and can be reached now and then is not declared dead.
-func TestNobodyIsDeclaredDeadWhoRuns(t *testing.T) {
+func TestNoLiveMemberIsDeclaredFailed(t *testing.T) {
 	t.Parallel()
 	const nodes = 64
 	hung := numbers(8, 16)
@@ -59,7 +59,7 @@ func TestNobodyIsDeclaredDeadWhoRuns(t *testing.T) {
 
 // Halves of a cluster reach each other only through one node, or through two. Refutations take that way, too, and nobody is
 // declared dead. Of many nodes, a few may be, until all know the way.
-func TestWhoIsReachedOnlyThroughOthersLives(t *testing.T) {
+func TestAMemberReachableOnlyIndirectlyStaysAlive(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ nodes, seeds, most int }{{8, seeds(8, 200), 0}, {32, seeds(1, 20), seeds(4, 40)}} {
 		for _, wire := range []string{"off", "on"} {

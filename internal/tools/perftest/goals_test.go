@@ -6,7 +6,7 @@ import (
 )
 
 // Where only streams get through there is no gossip, so that most find out by themselves.
-func TestADeadProcessIsFoundWithoutPackets(t *testing.T) {
+func TestAProcessCrashIsDetectedWithoutPackets(t *testing.T) {
 	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(30, 200) {
@@ -31,7 +31,7 @@ func TestAllKnowEachOtherSoon(t *testing.T) {
 }
 
 // Halves that were apart for a minute find each other by themselves.
-func TestHalvesHeal(t *testing.T) {
+func TestAPartitionInHalvesHeals(t *testing.T) {
 	t.Parallel()
 	var took []time.Duration
 	for seed := range seeds(3, 60) {

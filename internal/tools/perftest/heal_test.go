@@ -9,7 +9,7 @@ import (
 // Many processes have crashed since the cluster began, each at an address of its own, and its seed is gone as well.
 // Then the network is cut, and some more crash. The sides have to find each other among all the dead, although a cluster
 // at rest hardly asks there.
-func TestACutHealsAmongManyDead(t *testing.T) {
+func TestAPartitionHealsAmongManyFailedMembers(t *testing.T) {
 	t.Parallel()
 	const wave = 50
 	for _, wire := range wires {

@@ -94,7 +94,7 @@ func TestANodeThatIsAloneLeavesQuorum(t *testing.T) {
 }
 
 // After a cut through the middle, all nodes of the smaller side leave quorum.
-func TestTheSmallerSideOfACutLeavesQuorum(t *testing.T) {
+func TestTheMinorityOfAPartitionLosesQuorum(t *testing.T) {
 	t.Parallel()
 	for _, wire := range wires {
 		for _, size := range []struct {

@@ -26,7 +26,7 @@ func on(t *testing.T, wire string, n, seed int) *cluster {
 
 // A firewall lets nobody in, so that nobody can reach what is behind it. Who is there can open streams, on which all
 // others answer. Still it has to leave quorum, and the others stay there if they are a majority.
-func TestWhomNobodyReachesLeavesQuorum(t *testing.T) {
+func TestAnUnreachableNodeLosesQuorum(t *testing.T) {
 	t.Parallel()
 	for _, wire := range wires {
 		for _, size := range []struct {

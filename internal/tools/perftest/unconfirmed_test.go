@@ -10,7 +10,7 @@ import (
 
 // A node loses most voters. Those that it still reaches have just restarted, and do not know the lost ones. So nobody confirms its
 // suspicions, and they last six times as long. It leaves quorum as soon as if they were confirmed, and stays out.
-func TestUnconfirmedSuspectsKeepNobodyInQuorum(t *testing.T) {
+func TestUnconfirmedSuspectsDoNotSustainQuorum(t *testing.T) {
 	t.Parallel()
 	for _, wire := range wires {
 		for _, nodes := range []int{5, 6, 7} {
