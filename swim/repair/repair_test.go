@@ -112,7 +112,10 @@ func TestMembersTakeTurnsToReconnect(t *testing.T) {
 
 // The other side of a partition is found soon, whether or not other members have failed since. Every address is tried eventually.
 func TestTheOtherSideOfAPartitionIsTriedFirst(t *testing.T) {
-	const dead = 300
+	dead := 300
+	if testing.Short() {
+		dead = 60
+	}
 	for name, otherSide := range map[string]int{"it died last": dead - 4, "others have died since": dead / 2} {
 		tab := table("a", "live")
 		for i := range dead {

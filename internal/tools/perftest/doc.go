@@ -7,5 +7,5 @@
 // them. A bound is never loosened to let a change pass.
 //
 // By default the tests play few seeds. NEKTON_LONG=1 plays as many as the bounds were set
-// with.
+// with. With -short, only the few tests that harness_test.go lists are run.
 package perftest

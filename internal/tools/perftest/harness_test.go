@@ -1,6 +1,7 @@
 package perftest
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -13,10 +14,16 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Small clusters make much garbage and keep little, so the collector would run all the time.
+// shortTests are the tests that run with -short, unless -run selects others.
+const shortTests = "^Test(AHostFailureIsDetected|AllKnowEachOtherSoon|AValueIsSoonEverywhere|WhoWasCutOffAccusesNobody)$"
+
 func TestMain(m *testing.M) {
+	flag.Parse()
+	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
+		_ = run.Set(shortTests) // it accepts any string
+	}
 	if !long() {
-		debug.SetGCPercent(400)
+		debug.SetGCPercent(400) // small clusters make much garbage and keep little, so the collector would run all the time
 	}
 	m.Run()
 }
