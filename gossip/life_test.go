@@ -285,6 +285,9 @@ type step struct {
 
 // Nodes form a cluster in the end, in whatever order they were started and stopped.
 func TestAnySequenceOfStartAndStopIsFine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	steps := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		return step{
 			rapid.IntRange(1, 3).Draw(t, "node"),
@@ -358,6 +361,9 @@ func live(story []step) (problem string) {
 }
 
 func TestAllMethodsMayBeCalledAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	play(t, func(w *world) {
 		w.original("9")
 		w.start("1", "2", "3")

@@ -46,6 +46,9 @@ func published(id string) types.StoreMap {
 }
 
 func TestOthersReadWhatAProgramPublishes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	play(t, func(w *world) {
 		old := w.original("9")
 		w.start("1", "2")
@@ -106,6 +109,9 @@ func TestAnEqualValueIsNotPublishedAgain(t *testing.T) {
 }
 
 func TestAValueThatNobodyCanReadHarmsNoOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	play(t, func(w *world) {
 		w.start("1", "2")
 		g := w.nodes["1"]

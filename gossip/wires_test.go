@@ -115,6 +115,9 @@ func TestACrashIsSeenOnBothWires(t *testing.T) {
 
 // docs/migrating.md says how soon a crash is noticed among five nodes.
 func TestACrashIsSeenInTime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for most, others := range map[time.Duration][]string{
 		time.Second:      {"1", "2", "3", "4", "5"},
 		30 * time.Second: {"1", "2", "3", "4"}, // and one of the original

@@ -256,6 +256,9 @@ func TestNothingIsSentAfterClose(t *testing.T) {
 }
 
 func TestAMessageThatIsTooLargeIsNotSentAndTheChannelGoesOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	addr, _ := serve(t, 0, answer)
 	c := dial(t, addr)
 	if err := c.SendData(string(make([]byte, maxText))); !errors.Is(err, ErrMessageTooLarge) {

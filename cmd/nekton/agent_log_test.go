@@ -29,7 +29,10 @@ func eventually(t *testing.T, what string, holds func() bool) {
 
 // Both outputs block from the first byte. The agent still follows its files, answers probes, and exits when it is replaced.
 func TestBlockedOutputsCostOnlyLines(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
+	t.Parallel()
 	start := func(name string, keys [][]byte, join ...string) *nekton.Node {
 		config := nekton.Config{Name: name, Listen: "127.0.0.1:0", Join: join, Keys: keys, Voters: []string{"a"}, Logger: quiet()}
 		node, err := nekton.Start(config)
@@ -82,6 +85,9 @@ func TestBlockedOutputsCostOnlyLines(t *testing.T) {
 }
 
 func TestSuccessesShowByDefaultAndAreNoWarnings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	t.Parallel()
 	name := keyFileWith(t, oldKey)
 	a, silent := launch(t, "-name", "a", "-keys", name), launch(t, "-name", "b", "-keys", name, "-log", "error")

@@ -46,7 +46,7 @@ func launch(t *testing.T, args ...string) *process {
 // line waits for a line that the process prints, and returns what is in parentheses.
 func (p *process) line(pattern string) string {
 	p.t.Helper()
-	for range 1000 {
+	for range 3000 {
 		if found := regexp.MustCompile(`(?m)` + pattern + `$`).FindStringSubmatch(p.out.String() + p.errs.String()); found != nil {
 			return found[len(found)-1]
 		}
@@ -114,6 +114,9 @@ func TestNobodyImitatesLines(t *testing.T) {
 
 // A full pipe keeps no agent from leaving.
 func TestAnAgentLeavesThoughNobodyReadsItsLines(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	a := launch(t, "-name", "a")
 	read, write := io.Pipe()
 	ctx, stop := context.WithCancel(t.Context())
@@ -174,6 +177,9 @@ func TestAnAgentLeavesWhenItsPipeIsClosed(t *testing.T) {
 }
 
 func TestAnAgentWhoseDepartureNobodyConfirms(t *testing.T) {
+	if testing.Short() {
+		t.Skip("depends on the real clock")
+	}
 	other, err := nekton.Start(nekton.Config{Name: "other", Listen: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
@@ -242,7 +248,10 @@ func TestMountsThatAreReadOnlyAreKnown(t *testing.T) {
 
 // A running cluster switches encryption on step by step, each step at all nodes.
 func TestKeysFollowTheirFile(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
+	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("files have no modes there")
 	}

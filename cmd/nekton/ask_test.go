@@ -90,7 +90,10 @@ func TestKeysForReadersAreThereOrMissed(t *testing.T) {
 
 // A node that joins nobody is one cluster, and its program wanted another one.
 func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
+	t.Parallel()
 	for _, test := range []struct {
 		join []string
 		code int
@@ -112,7 +115,10 @@ func TestTheDoctorFindsANodeThatHasFoundNobody(t *testing.T) {
 
 // An operator has mistaken the port. Some programs hang up when a node speaks to them, and web servers wait for more.
 func TestOtherProgramsAreNoNodes(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("depends on the real clock")
+	}
+	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	other, err := net.Listen("tcp", "127.0.0.1:0")
@@ -173,7 +179,10 @@ func TestAskingEndsWhenItIsToldTo(t *testing.T) {
 }
 
 func TestTheDoctorFailsOnlyWhenQuorumIsLost(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
+	t.Parallel()
 	for _, test := range []struct {
 		voters       []string
 		code         int

@@ -110,7 +110,10 @@ func TestTheManifestAgreesWithKubernetes(t *testing.T) {
 
 // The pods of the manifest run here with its flags, pass its probes, and grow to five voters as its comment says.
 func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
-	t.Parallel() // it waits for seconds
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
+	t.Parallel()
 	objects, container := manifest(t)
 	set, dir := objects["StatefulSet"], t.TempDir()
 	keys, voters := filepath.Join(dir, "keys"), filepath.Join(dir, "voters.json")

@@ -59,6 +59,9 @@ func TestTheLabIsForItsOwnPageAlone(t *testing.T) {
 
 // The address leads to what the command line says, and the command ends when it is told to.
 func TestTheLabBeginsWithAStory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("depends on the real clock")
+	}
 	for story, args := range map[string][]string{
 		"/ until":                      nil,
 		"/#crash until":                {"crash"},

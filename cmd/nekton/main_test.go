@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -119,6 +120,9 @@ func TestNoCommandWaitsForInputAfterItIsToldToEnd(t *testing.T) {
 }
 
 func TestTheDemoIsSeen(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	code, out, errs := runs(t, "demo", "-interval", "200ms")
 	if code != exitOK || !strings.Contains(out, "All 10 steps passed") || strings.Contains(out, "\x1b") {
 		t.Errorf("exits with %d: %s\n%s", code, errs, out)
@@ -136,11 +140,13 @@ func TestAnInterruptedDemoFails(t *testing.T) {
 
 // The error names the step that has failed, and what was missing.
 func TestADemoThatFailsSaysWhy(t *testing.T) {
-	s := newStory(t.Context(), &board{out: &text{}, suspects: map[[2]string]bool{}}, 100*time.Millisecond)
-	s.board.steps = []step{{"form", "", false, func(s *story) (string, error) {
-		return "", s.until("pigs fly", span{high: -3 * time.Second}, func() string { return "pigs walk" })
-	}}}
-	if err := s.tell(); err == nil || err.Error() != "step 1 (form) failed: timed out after 1s waiting until pigs fly: pigs walk" {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newStory(t.Context(), &board{out: &text{}, suspects: map[[2]string]bool{}}, 100*time.Millisecond)
+		s.board.steps = []step{{"form", "", false, func(s *story) (string, error) {
+			return "", s.until("pigs fly", span{high: -3 * time.Second}, func() string { return "pigs walk" })
+		}}}
+		if err := s.tell(); err == nil || err.Error() != "step 1 (form) failed: timed out after 1s waiting until pigs fly: pigs walk" {
+			t.Error(err)
+		}
+	})
 }

@@ -75,6 +75,9 @@ func TestKeyErrorsNameTheFileOnce(t *testing.T) {
 }
 
 func TestDoctorPrintsJSON(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	t.Parallel() // it waits for the second round of queries
 	for _, test := range []struct {
 		voters []string

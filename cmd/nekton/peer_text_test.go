@@ -53,6 +53,9 @@ func TestAPeersTextCannotControlTheTerminal(t *testing.T) {
 
 // The port of a stopped process accepts connections and sends nothing.
 func TestPageGivesUpOnASilentPort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	t.Parallel() // it waits for queryTimeout
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -113,6 +113,9 @@ func TestSimWarnsOfAnEmptyScenario(t *testing.T) {
 
 // What was shown until then is summed up.
 func TestSimEndsWhenItIsToldTo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("depends on the real clock")
+	}
 	for _, test := range []struct {
 		args []string
 		want string
