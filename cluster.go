@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -63,8 +64,8 @@ func (c *cluster) set(m Member) {
 		}
 	}
 	if same {
-		if hintsDiffer(m.values, r.values) {
-			c.replace(r, m) // so that the next comparison does not visit these changes again
+		if m.Instance != r.Instance || m.failures != r.failures || hintsDiffer(m.values, r.values) {
+			c.replace(r, m) // these changes cause no event
 		}
 		return
 	}
@@ -125,12 +126,12 @@ func (c *cluster) replace(r *row, m Member) {
 }
 
 // restarted records that a new process has replaced a live member. The old process counts as left or failed.
-func (c *cluster) restarted(name string, left bool) {
+func (c *cluster) restarted(name string, left bool, failures *inspect.Failures) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r := c.members[name]; r != nil && living(*r.Member) {
 		last, now := *r.Member, *r.Member
-		r.last, now.Since = &last, time.Now()
+		r.last, last.failures, now.Since = &last, failures, time.Now()
 		if last.State, last.Since = Failed, now.Since; left {
 			last.State = Left
 			c.stats.Left++

@@ -25,7 +25,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
 			}
 			if e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
-				n.cluster.restarted(m.Name, e.Left)
+				n.cluster.restarted(m.Name, e.Left, n.inspector.Failures(m.Name))
 				n.logRestart(e)
 			}
 			n.show(us, m.Name)
@@ -72,9 +72,8 @@ func (n *Node) show(us *node.Node, name string) {
 		m.Addr = n.likely
 	}
 	shown := Member{
-		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Release: us.Release(name),
-		Why:    inspect.Why(us, &m),
-		values: us.Values.Map(types.NodeId(name)),
+		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Instance: m.Stamp.Boot, Release: us.Release(name),
+		Why: inspect.Why(us, &m), values: us.Values.Map(types.NodeId(name)), failures: n.inspector.Failures(name),
 	}
 	n.hints.update(shown, us.IsOutranked(name))
 	n.cluster.set(shown)
@@ -83,7 +82,7 @@ func (n *Node) show(us *node.Node, name string) {
 
 // missedMember describes a member whose departure this node has learned from a peer.
 func missedMember(now time.Duration, d node.Departure) Member {
-	m := Member{Name: d.Name, Addr: d.Addr, State: stateOf(d.State), Since: time.Now().Add(d.Since - now)}
+	m := Member{Name: d.Name, Addr: d.Addr, State: stateOf(d.State), Since: time.Now().Add(d.Since - now), Instance: d.Life.Boot}
 	if m.State == Failed {
 		m.Why = &report.Why{Told: true}
 	}

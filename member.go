@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/store"
@@ -23,16 +24,28 @@ type Member struct {
 	State State
 	Since time.Time // when this node learned of the state; for a departure that it missed, when a peer saw it
 
+	// Instance identifies the member's process. It differs after every restart, and stays the same when the process rejoins after a
+	// pause or a network partition. Compare it only for equality.
+	Instance uint64
+
 	// Release is the version of nekton that the member runs, such as "v0.2.0", or "(devel)" for a build from a local directory.
-	// It is empty if the member's version is too old to report it.
+	// It is empty for a member that runs 0.1.
 	Release string
 
 	// Why is the reason why the member is Suspect or Failed, and nil in other states. Its String method gives a summary.
 	// Do not modify it: copies of this Member share it.
 	Why *report.Why
 
-	values store.Map // encoded
+	values   store.Map // encoded
+	failures *inspect.Failures
 }
+
+// Failures returns how often this node has seen the member fail in the last 30 minutes, up to 100. From three on, the diagnostics call
+// the member flapping. A failure after the snapshot was taken is not included.
+//
+// A restart without [Node.Close] counts, even if it was too fast for the member to be declared [Failed]. A graceful restart does not,
+// nor does the loss of all peers while this node is isolated. A node knows of no failures from before its start, and none of its own.
+func (m Member) Failures() int { return m.failures.Count() }
 
 // Get decodes the member's metadata value for a key: see [Node.Set]. Numeric types need not match as long as the integer fits, so
 // reading 300 as a uint8 is an error.
@@ -95,15 +108,17 @@ func (m Member) shown() map[string]any {
 // MarshalJSON encodes the member with its metadata. A value that JSON cannot represent, such as NaN, becomes a string.
 func (m Member) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
-		Name    string         `json:"name"`
-		Addr    netip.AddrPort `json:"addr"`
-		State   string         `json:"state"`
-		Since   time.Time      `json:"since"`
-		Release string         `json:"release,omitempty"`
-		Why     *report.Why    `json:"why,omitempty"`
-		Problem string         `json:"problem,omitempty"`
-		Values  map[string]any `json:"values"`
-	}{m.Name, m.Addr, m.State.String(), m.Since, m.Release, m.Why, m.Problem(), m.shown()})
+		Name     string         `json:"name"`
+		Addr     netip.AddrPort `json:"addr"`
+		State    string         `json:"state"`
+		Since    time.Time      `json:"since"`
+		Instance uint64         `json:"instance,omitempty"`
+		Failures int            `json:"failures,omitempty"`
+		Release  string         `json:"release,omitempty"`
+		Why      *report.Why    `json:"why,omitempty"`
+		Problem  string         `json:"problem,omitempty"`
+		Values   map[string]any `json:"values"`
+	}{m.Name, m.Addr, m.State.String(), m.Since, m.Instance, m.Failures(), m.Release, m.Why, m.Problem(), m.shown()})
 }
 
 // String returns a text such as "web-2 at 10.0.0.7:7946, alive". A name with spaces is quoted.

@@ -17,6 +17,8 @@ type Stats struct {
 	Alive, Suspect, Gone int
 	// Down counts those of the Gone members that are [Failed].
 	Down int
+	// Flapping counts the members with three or more [Member.Failures], whether they are up or down, unless they have left.
+	Flapping int
 	// InMajority reports whether this node has quorum.
 	InMajority bool
 	// Voters is the length of this node's voter list, and VotersAlive the number that count toward its quorum: see [Node.Voters].
@@ -71,6 +73,7 @@ func (n *Node) Stats() Stats {
 		s.RoundTrips = Histogram{c.AnswerTimes, c.AnswerTime}
 		alive, missing := votersOf(node)
 		s.Voters, s.VotersAlive = len(alive)+len(missing), len(alive)
+		s.Flapping = n.inspector.CountFlapping(node)
 	})
 	s.Gone, s.Down, s.InMajority = n.cluster.forget(), n.cluster.down(), n.InMajority()
 	t := n.engine.Traffic()

@@ -89,6 +89,13 @@ type Member struct {
 	Check   string         `json:"check,omitempty"`   // the error from its nekton.Config.Check, if any
 	Names   netip.AddrPort `json:"names,omitzero"`    // its advertised address, if that differs from Addr
 
+	// Instance identifies its process: see nekton.Member.Instance. It is 0 on memberlist's wire protocol. Older nodes omit it, and the
+	// three fields that follow.
+	Instance    uint64    `json:"instance,omitempty"`
+	Failures    int       `json:"failures,omitempty"`   // within FailureWindow: see nekton.Member.Failures
+	Restarts    int       `json:"restarts,omitempty"`   // how many of those failures were followed by a new process
+	LastFailure time.Time `json:"lastFailure,omitzero"` // the latest of them
+
 	Heard     time.Time     `json:"heard"`               // when this node last received traffic from it
 	RoundTrip time.Duration `json:"roundTrip,omitempty"` // the round-trip time, or 0 if not measured yet
 	Path      Path          `json:"path,omitempty"`      // the result of the last path test; see Question.Try

@@ -25,11 +25,14 @@ func (in *Inspector) NoteEvent(n *node.Node, event *node.Event) {
 		c.Time = time.Now()
 		h.changes = append(h.changes[max(0, len(h.changes)+1-maxChanges):], c)
 	}
-	self := n.Core().View().Self().Name
+	self := n.Core().View().Self()
 	switch event.Kind {
 	case node.Changed:
 		c := event.Change
-		if what := changeName(&c, self); what != "" {
+		if c.Member.Name != self.Name {
+			in.failures.note(n, event)
+		}
+		if what := changeName(&c, &self); what != "" {
 			add(report.Change{Member: c.Member.Name, What: what, Addr: c.Member.Addr, Why: Why(n, &c.Member)})
 		}
 	case node.Conflict:
@@ -37,20 +40,22 @@ func (in *Inspector) NoteEvent(n *node.Node, event *node.Event) {
 	}
 	if is := n.Quorum.InQuorum(); is != h.inQuorum {
 		h.inQuorum = is
-		add(report.Change{Member: self, What: map[bool]string{true: report.Gained, false: report.Lost}[is]})
+		add(report.Change{Member: self.Name, What: map[bool]string{true: report.Gained, false: report.Lost}[is]})
 	}
 }
 
 // changeName returns the name of a change in reports, or "" if it is not reported.
-func changeName(c *member.Change, self string) string {
+func changeName(c *member.Change, self *member.Member) string {
 	m, was := &c.Member, c.Was
 	switch {
-	case m.Name == self && was == member.Unknown:
+	case m.Name == self.Name && was == member.Unknown:
 		return report.Started
-	case m.Name == self && m.State == member.Alive:
+	case m.Name == self.Name && m.State == member.Alive:
 		return "" // a refutation, which peers report
 	case c.Restarted && was.Live():
 		return report.Restarted
+	case m.State.Live() && was == member.Unknown && m.Stamp.Boot < self.Stamp.Boot:
+		return "" // it was there first, so it is this node that has joined
 	case m.State.Live() && was == member.Unknown:
 		return report.Joined
 	case m.State.Live() && !was.Live():

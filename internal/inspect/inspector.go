@@ -24,8 +24,9 @@ type Inspector struct {
 	layer  seal.Layer // for queries that this node sends
 	slots  [classes]chan struct{}
 
-	history history
-	paths   paths
+	history  history
+	failures failureLog
+	paths    paths
 
 	mu    sync.Mutex // guards the map, but not its entries
 	cache map[answerKind]*cachedAnswer
@@ -35,6 +36,7 @@ type Inspector struct {
 // adds what only its API package knows.
 func New(build func(report.Question) report.Answer) *Inspector {
 	in := &Inspector{report: build, cache: map[answerKind]*cachedAnswer{}}
+	in.failures.byName = map[string]*Failures{}
 	in.paths.testing, in.paths.acks = make(chan struct{}, 1), map[uint32]chan struct{}{}
 	for class := range in.slots {
 		in.slots[class] = make(chan struct{}, maxQueries)

@@ -25,13 +25,7 @@ func (in *Inspector) Report(q report.Question) report.Answer {
 	foreign := in.foreignMembers(a.Members)
 	a.Summary, a.Stranger = q.Summary, q.Stranger
 	if q.Summary {
-		slow := slowRoundTrip(a.Members)
-		a.Members = slices.DeleteFunc(a.Members, func(m report.Member) bool {
-			healthy := m.State == report.Alive && !m.Path.Bad() && m.RoundTrip < slow && !m.Names.IsValid()
-			longGone := (m.State == report.Failed || m.State == report.Left) && a.Time.Sub(m.Since) > recentFailure
-			return (healthy || longGone) && m.Name != a.Name
-		})
-		a.Changes = a.Changes[max(0, len(a.Changes)-maxSummary):]
+		summarize(&a)
 	}
 	a.Members, a.Refused = append(a.Members, foreign...), in.engine.Refusals()
 	for i := range a.Refused {
@@ -42,6 +36,23 @@ func (in *Inspector) Report(q report.Question) report.Answer {
 	slices.SortFunc(a.Refused, func(a, b report.Refusal) int { return cmp.Compare(a.Reason, b.Reason) })
 	slices.SortFunc(a.Members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return a
+}
+
+// summarize drops the older changes from an answer, and the peers that need no attention.
+func summarize(a *report.Answer) {
+	slow, kept := slowRoundTrip(a.Members), a.Members[:0]
+	for _, m := range a.Members {
+		healthy := m.State == report.Alive && !m.Path.Bad() && m.RoundTrip < slow && !m.Names.IsValid()
+		longGone := (m.State == report.Failed || m.State == report.Left) && a.Time.Sub(m.Since) > recentFailure
+		switch {
+		case m.Name == a.Name || !healthy && !longGone:
+			kept = append(kept, m)
+		case m.IsFlapping():
+			m.RoundTrip = 0 // clients take a round-trip time in a summary for an outlier
+			kept = append(kept, m)
+		}
+	}
+	a.Members, a.Changes = kept, a.Changes[max(0, len(a.Changes)-maxSummary):]
 }
 
 // snapshot copies the node's state under the engine's lock. Filtering, decoding and encoding are left to the caller.
@@ -72,7 +83,9 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 		if m.State == member.Alive {
 			a.Alive++
 		}
-		a.Members = append(a.Members, in.describeMember(now, n, &m))
+		r := in.describeMember(now, n, &m)
+		in.Failures(m.Name).describe(&r, m.Stamp.Life)
+		a.Members = append(a.Members, r)
 	}
 	for _, u := range core.Unmet() {
 		held := view.Get(u.Claim.Name)
@@ -126,7 +139,7 @@ func (in *Inspector) describeMember(now time.Duration, n *node.Node, m *member.M
 	core, began := n.Core(), in.engine.Began()
 	r := report.Member{
 		Name: m.Name, Addr: m.Addr, State: stateOf(m.State), Since: began.Add(m.Since), Why: Why(n, m),
-		Release: n.Release(m.Name), RoundTrip: core.RoundTrip(m.Name), Heard: began.Add(m.Heard),
+		Instance: m.Stamp.Boot, Release: n.Release(m.Name), RoundTrip: core.RoundTrip(m.Name), Heard: began.Add(m.Heard),
 	}
 	if m.Named != nil {
 		r.Names = *m.Named
