@@ -13,7 +13,7 @@ func (n *Node) MaxText() int { return n.broadcasts.MaxText() }
 // Broadcast sends text to all other members, unless too many messages are queued. It keeps text. It is not for memberlist's wire
 // protocol, where the owner sends messages itself.
 func (n *Node) Broadcast(now time.Duration, text []byte) (ok bool) {
-	return n.open && n.broadcasts.Send(now, n.core.View(), text, !n.AllKnow(broadcastStreams))
+	return n.open && n.broadcasts.Send(now, n.core.View(), text, !n.AllKnow(broadcastSequences))
 }
 
 // Unsent returns how many of this node's messages are still queued.
@@ -42,7 +42,7 @@ func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 	}
 }
 
-// addHeads adds the heads of broadcast streams to a ping or an ack over TCP, where a member without UDP sees them.
+// addHeads adds the heads of broadcast sequences to a ping or an ack over TCP, where a member without UDP sees them.
 func (n *Node) addHeads(now time.Duration, to string, f *swim.Frame) {
 	if !n.memberlist && (f.Kind == swim.FramePing || f.Kind == swim.FrameAck) {
 		f.State = n.broadcasts.AppendHeads(now, n.core.View(), to, f.State)

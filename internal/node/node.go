@@ -152,8 +152,8 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	n.run = run{
 		open: true, core: core, values: values.New(cfg, n.Values),
 		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
-			HasStreams: func(name string) bool { return n.Knows(name, broadcastStreams) },
-			TakesCalls: func(name string) bool { return n.Knows(name, repairsOverTCP) }, RoundTrip: core.RoundTrip}),
+			HasSequences: func(name string) bool { return n.Knows(name, broadcastSequences) },
+			TakesCalls:   func(name string) bool { return n.Knows(name, repairsOverTCP) }, RoundTrip: core.RoundTrip}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
 			horizon: life.Boot, supports: func(name string) bool { return n.Knows(name, tellsDepartures) }},
 		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata

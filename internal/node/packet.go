@@ -43,10 +43,10 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.learn(now, p.From, &told)
 	}
 	for _, piece := range slices.Backward(p.Pieces) { // the newest is first
-		switch isRumor, isStream := broadcast.IsRumor(piece), broadcast.IsStream(piece); {
-		case !isRumor && !isStream:
+		switch isRumor, isSequence := broadcast.IsRumor(piece), broadcast.IsSequence(piece); {
+		case !isRumor && !isSequence:
 			n.applyValues(now, n.values.Receive(now, n.core.View(), p.From, piece))
-		case isRumor && !n.isStale(now), isStream && !n.hasJustResumed(now): // a stream repairs what is dropped
+		case isRumor && !n.isStale(now), isSequence && !n.hasJustResumed(now): // a sequence repairs what is dropped
 			n.broadcasts.Receive(now, n.core.View(), p.From, piece)
 		}
 	}

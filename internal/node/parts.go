@@ -14,21 +14,21 @@ type Part uint64
 
 // Each feature is a bit, which is never reused.
 const (
-	idleStreams      Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
-	repairsOverTCP   Part = 1 << 1 // it serves requests for broadcasts over TCP, and answers polls about the streams of others
-	tellsVoters      Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
-	KeptRequests     Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
-	broadcastStreams Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
-	farStreams       Part = 1 << 5 // it accepts idle connections from more than the two preceding members
-	HidesLeaseHints  Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
+	idleStreams        Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
+	repairsOverTCP     Part = 1 << 1 // it serves requests for broadcasts over TCP, and answers polls about the sequences of others
+	tellsVoters        Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
+	KeptRequests       Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
+	broadcastSequences Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
+	farStreams         Part = 1 << 5 // it accepts idle connections from more than the two preceding members
+	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 )
 
 // tellsDepartures means that a member answers requests for departures: see departures.go. It came with the same version as
-// broadcastStreams, and shares that bit.
-const tellsDepartures = broadcastStreams
+// broadcastSequences, and shares that bit.
+const tellsDepartures = broadcastSequences
 
 // ours has the features of this version.
-const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastStreams | farStreams
+const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastSequences | farStreams
 
 // parts returns the features that this node announces.
 func (n *Node) parts() Part {

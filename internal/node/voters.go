@@ -127,7 +127,7 @@ func (n *Node) updateQuorum(now time.Duration) (pinged bool) {
 
 // detectsConflicts means that a member gives up its quorum for a rival voter list. Commit 702c98e7 is the first release that does, and the
 // first that announces this bit.
-const detectsConflicts = broadcastStreams
+const detectsConflicts = broadcastSequences
 
 // countVotes tells the quorum machine which live voters do not count for this node, and whether another list has a quorum.
 func (n *Node) countVotes(now time.Duration) {

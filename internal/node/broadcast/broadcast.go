@@ -19,8 +19,8 @@ type Broadcaster struct {
 	rng        *rand.Rand
 	contacted  time.Duration // see Contacted; member.Never until then
 	clock      hybridClock
-	streams    map[uint64]*stream
-	replaced   map[uint64]time.Duration // when processes that started with or after this one were replaced, by streamID
+	sequences  map[uint64]*sequence
+	replaced   map[uint64]time.Duration // when processes that started with or after this one were replaced, by sequenceID
 	serial     uint64                   // of the latest entry
 	sender     sender
 	retention  retention
@@ -36,11 +36,11 @@ type Broadcaster struct {
 
 // Config has the settings of a Broadcaster.
 type Config struct {
-	Protocol   swim.Config                     // of the node, with Self and Rand
-	MaxPiece   int                             // bytes of the largest piece that fits into a packet of the core
-	HasStreams func(name string) bool          // reports whether a member has announced that it supports streams
-	TakesCalls func(name string) bool          // the same for repair over TCP, and for polls about the streams of others
-	RoundTrip  func(name string) time.Duration // 0 if it is not known
+	Protocol     swim.Config                     // of the node, with Self and Rand
+	MaxPiece     int                             // bytes of the largest piece that fits into a packet of the core
+	HasSequences func(name string) bool          // reports whether a member has announced that it supports sequences
+	TakesCalls   func(name string) bool          // the same for repair over TCP, and for polls about the sequences of others
+	RoundTrip    func(name string) time.Duration // 0 if it is not known
 }
 
 // A Message is a broadcast to deliver, or the report of some that are not delivered.
@@ -68,18 +68,18 @@ const MaxSilence = seenTTL / 2
 // New returns a Broadcaster without messages.
 func New(now time.Duration, cfg Config) *Broadcaster {
 	return &Broadcaster{
-		cfg: cfg, self: cfg.Protocol.Self.Name, rng: cfg.Protocol.Rand, contacted: member.Never, streams: map[uint64]*stream{},
+		cfg: cfg, self: cfg.Protocol.Self.Name, rng: cfg.Protocol.Rand, contacted: member.Never, sequences: map[uint64]*sequence{},
 		clock: hybridClock{start: startMillis(cfg.Protocol.Self.Stamp.Life), startedAt: now},
 		heads: heads{recent: map[string]recentMember{}}, replaced: map[uint64]time.Duration{},
-		rumors: newRumors(cfg.Protocol), order: order{sequences: map[uint64]*sequence{}, joined: member.Never},
+		rumors: newRumors(cfg.Protocol), order: order{senders: map[uint64]*progress{}, joined: member.Never},
 	}
 }
 
 // IsRumor reports whether a piece of a packet is a rumor.
 func IsRumor(piece []byte) bool { return len(piece) > 0 && piece[0] == rumorKind }
 
-// IsStream reports whether a piece of a packet is about a stream.
-func IsStream(piece []byte) bool { return len(piece) > 0 && piece[0] == streamKind }
+// IsSequence reports whether a piece of a packet is about a sequence.
+func IsSequence(piece []byte) bool { return len(piece) > 0 && piece[0] == sequenceKind }
 
 // MaxText returns the size of the largest text: a message has to fit into a packet.
 func (b *Broadcaster) MaxText() int { return b.cfg.MaxPiece - rumorHead - len(b.self) }
@@ -99,7 +99,7 @@ func (b *Broadcaster) Send(now time.Duration, view member.View, text []byte, mix
 	return true
 }
 
-// Receive handles a rumor, or a piece about a stream, in a packet of the member from.
+// Receive handles a rumor, or a piece about a sequence, in a packet of the member from.
 func (b *Broadcaster) Receive(now time.Duration, view member.View, from string, raw []byte) {
 	if IsRumor(raw) {
 		b.receiveRumor(now, view, raw)
@@ -112,7 +112,7 @@ func (b *Broadcaster) Receive(now time.Duration, view member.View, from string, 
 	}
 }
 
-// receivePiece handles a piece about a stream, and adds to r what answers it.
+// receivePiece handles a piece about a sequence, and adds to r what answers it.
 func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from string, raw []byte, r *response) {
 	p, ok := parsePiece(raw)
 	if !ok || len(p.sender)+len(p.text) > b.cfg.MaxPiece+len(b.self)-rumorHead { // no member can send more
@@ -122,7 +122,7 @@ func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from str
 		if !r.overTCP {
 			p.more = p.more[:min(len(p.more), maxRequested-1)]
 		}
-		if s := b.streams[p.stream]; s != nil && r.to.State.Live() && r.room > 0 {
+		if s := b.sequences[p.sequence]; s != nil && r.to.State.Live() && r.room > 0 {
 			b.serve(now, s, &p, r)
 		}
 		return
@@ -130,10 +130,10 @@ func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from str
 	if p.kind != kindData && r.to.State == member.Unknown {
 		return
 	}
-	if p.kind == kindPoll && p.stream == streamID(&r.to) {
+	if p.kind == kindPoll && p.sequence == sequenceID(&r.to) {
 		p.sender = from
 	}
-	s := b.stream(now, p.stream, p.sender)
+	s := b.sequence(now, p.sequence, p.sender)
 	switch {
 	case s == nil:
 	case p.kind == kindHead || p.kind == kindPoll:
@@ -209,7 +209,7 @@ func (b *Broadcaster) Joined(now time.Duration, view member.View, c member.Chang
 	b.noteListed(now, view, c.Member.Name, c.Was == member.Unknown || c.Restarted)
 	if c.Restarted && !StartedBefore(c.Predecessor.Boot, view.Self().Stamp.Boot) {
 		c.Member.Stamp.Life = c.Predecessor
-		b.replaced[streamID(&c.Member)] = now
+		b.replaced[sequenceID(&c.Member)] = now
 	}
 }
 
@@ -220,7 +220,7 @@ func (b *Broadcaster) Unsent() int { return max(len(b.sender.queue), b.rumors.un
 func (b *Broadcaster) Forget(now time.Duration, view member.View) {
 	b.rumors.expire(now)
 	b.order.expire(now, view)
-	b.forgetStreams(now, view)
+	b.forgetSequences(now, view)
 	b.heads.expire(now)
-	maps.DeleteFunc(b.replaced, func(_ uint64, at time.Duration) bool { return now-at >= streamTTL })
+	maps.DeleteFunc(b.replaced, func(_ uint64, at time.Duration) bool { return now-at >= sequenceTTL })
 }

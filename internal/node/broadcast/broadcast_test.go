@@ -40,9 +40,9 @@ func TestEveryMemberGetsEveryMessageInOrderAndCheaply(t *testing.T) {
 			t.Run(fmt.Sprint(size, " members, ", f.name), func(t *testing.T) {
 				c := newCluster(t, size)
 				sender := c.nodes[0]
-				c.stream(sender, f.perSecond, 20*time.Millisecond)
+				c.sendAtRate(sender, f.perSecond, 20*time.Millisecond)
 				f.begin(c, sender)
-				c.stream(sender, f.perSecond, span*time.Duration(1000/f.perSecond))
+				c.sendAtRate(sender, f.perSecond, span*time.Duration(1000/f.perSecond))
 				end := c.now
 				for c.now < end+10*time.Second && slices.ContainsFunc(c.nodes[1:], func(n *testNode) bool {
 					return !n.down && len(n.got["n0"]) < sender.sent
@@ -79,7 +79,7 @@ func TestRepairsGoRoundALinkThatWorksOneWay(t *testing.T) {
 	c.send(sender, 10)
 	c.run(2050 * time.Millisecond)
 	c.blocked = func(from, to *testNode) bool { return from == n && to == sender }
-	c.stream(sender, 500, 300*time.Millisecond) // so often that the sender is always the latest to show the gap
+	c.sendAtRate(sender, 500, 300*time.Millisecond) // so often that the sender is always the latest to show the gap
 	c.expect(n, sender, 0, sender.sent)
 }
 
@@ -98,7 +98,7 @@ func TestTheLastMessageIsRepaired(t *testing.T) {
 
 func TestAnIdleClusterSendsAndKeepsNothing(t *testing.T) {
 	c := newCluster(t, 8)
-	c.stream(c.nodes[0], 100, time.Second)
+	c.sendAtRate(c.nodes[0], 100, time.Second)
 	c.run(retentionTime + 2*time.Second)
 	before := c.bytes
 	c.run(time.Minute)
@@ -117,9 +117,9 @@ func TestAReceiverThatFallsBehindSkipsAndCounts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 2)
 			sender, slow := c.nodes[0], c.nodes[1]
-			c.stream(sender, 100, time.Second)
+			c.sendAtRate(sender, 100, time.Second)
 			c.loss = 1
-			c.stream(sender, test.perSecond, test.outage) // which is never rejected
+			c.sendAtRate(sender, test.perSecond, test.outage) // which is never rejected
 			if sender.retention.loggedBytes > maxLogged+2000 {
 				t.Errorf("the sender retains %d bytes", sender.retention.loggedBytes)
 			}
@@ -137,7 +137,7 @@ func TestAReceiverThatFallsBehindSkipsAndCounts(t *testing.T) {
 func TestAllMembersCountWhatHasExpiredAtAnUnreachableSender(t *testing.T) {
 	c := newCluster(t, 12)
 	c.loss = 1
-	c.stream(c.nodes[0], 10, time.Second)
+	c.sendAtRate(c.nodes[0], 10, time.Second)
 	c.run(3 * time.Minute)
 	c.loss = 0
 	c.run(retentionTime + 10*time.Second)
@@ -170,11 +170,11 @@ func TestAFalseNumberSilencesNoSender(t *testing.T) {
 	for _, kind := range []byte{kindHead, kindFloor} {
 		c := newCluster(t, 6)
 		sender, n := c.nodes[0], c.nodes[1]
-		c.stream(sender, 10, time.Second)
-		n.Receive(c.now, n.view, "n2", (&piece{kind: kind, stream: sender.sender.stream.id, seq: 1 << 40, expired: true}).encode())
+		c.sendAtRate(sender, 10, time.Second)
+		n.Receive(c.now, n.view, "n2", (&piece{kind: kind, sequence: sender.sender.sequence.id, seq: 1 << 40, expired: true}).encode())
 		for range 6 {
 			c.run(retentionTime + 10*time.Second)
-			c.stream(sender, 10, time.Second)
+			c.sendAtRate(sender, 10, time.Second)
 		}
 		c.expectAll(sender)
 		c.run(4 * retentionTime)
@@ -192,9 +192,9 @@ func TestANewProcessGetsExactlyWhatWasSentSinceItJoined(t *testing.T) {
 				c := newCluster(t, 5)
 				sender := c.nodes[0]
 				c.loss, c.skew = 0.2, skew
-				c.stream(sender, 20, history)
+				c.sendAtRate(sender, 20, history)
 				first, restarted := sender.sent, c.start("n1")
-				c.stream(sender, 20, time.Second)
+				c.sendAtRate(sender, 20, time.Second)
 				c.run(3 * time.Second)
 				if c.expect(restarted, sender, first, sender.sent); restarted.skipped > 0 {
 					t.Errorf("it has counted %d older messages as skipped", restarted.skipped)
@@ -215,13 +215,13 @@ func TestAMessageThatWasDelayedInTransitStillPredatesANewProcess(t *testing.T) {
 			c := newCluster(t, 2)
 			sender, paused := c.nodes[0], c.nodes[1]
 			c.latency = test.delay
-			c.stream(sender, 100, 100*time.Millisecond)
+			c.sendAtRate(sender, 100, 100*time.Millisecond)
 			sender.down, c.latency = test.partition == 0, time.Millisecond
 			started := c.start("n2")
 			c.blocked = func(from, to *testNode) bool { return from == sender || to == sender || to == started }
 			c.run(test.delay + test.partition)
 			c.blocked = func(from, to *testNode) bool { return from == sender || to == sender }
-			started.Receive(c.now, started.view, paused.self, sender.sender.stream.headPiece(kindHead))
+			started.Receive(c.now, started.view, paused.self, sender.sender.sequence.headPiece(kindHead))
 			c.run(2 * retentionTime)
 			c.expect(paused, sender, 0, sender.sent)
 			if got := started.got[sender.self]; len(got) > 0 || started.skipped > 0 {
@@ -240,7 +240,7 @@ func TestSendersShareTheCapacity(t *testing.T) {
 			}
 		}
 		light := c.nodes[4]
-		c.stream(light, 50, time.Second)
+		c.sendAtRate(light, 50, time.Second)
 		total := 0
 		for _, n := range c.nodes[:senders] {
 			total += len(light.got[n.self])
@@ -261,10 +261,10 @@ func TestSwitchingToRumorsAndBackNeitherRepeatsNorReorders(t *testing.T) {
 	sender := c.nodes[0]
 	c.loss, c.size = 0.2, 20
 	for i := range 3 {
-		c.stream(sender, 20, time.Second)
+		c.sendAtRate(sender, 20, time.Second)
 		first, old := sender.sent, c.start(fmt.Sprint("old", i))
 		old.released = true
-		c.stream(sender, 20, time.Second)
+		c.sendAtRate(sender, 20, time.Second)
 		last := sender.sent
 		c.after(3*time.Second, func() {
 			if got := slices.DeleteFunc(old.got["n0"], func(i int) bool { return i < first || i >= last }); len(got) != last-first {
@@ -272,32 +272,32 @@ func TestSwitchingToRumorsAndBackNeitherRepeatsNorReorders(t *testing.T) {
 			}
 			old.down = true
 		})
-		c.stream(sender, 20, 3*time.Second)
+		c.sendAtRate(sender, 20, 3*time.Second)
 	}
-	c.stream(sender, 20, time.Second)
+	c.sendAtRate(sender, 20, time.Second)
 	c.run(5 * time.Second)
 	c.expectAll(sender)
 }
 
-// A member that does not know yet that the sender has streams delivers its rumors. The stream then continues after them.
-func TestAStreamTakesOverFromRumors(t *testing.T) {
+// A member that does not know yet that the sender has sequences delivers its rumors. The sequence then continues after them.
+func TestASequenceTakesOverFromRumors(t *testing.T) {
 	c := newCluster(t, 3)
 	sender, n := c.nodes[0], c.nodes[1]
 	n.released = true
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	n.released = false
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.run(time.Second)
 	c.expectAll(sender)
 }
 
-// Rumors reach a member with streams through released ones, although it cannot reach the sender.
-func TestRumorsFillAStream(t *testing.T) {
+// Rumors reach a member with sequences through released ones, although it cannot reach the sender.
+func TestRumorsFillASequence(t *testing.T) {
 	c := newCluster(t, 3)
 	sender, n := c.nodes[0], c.nodes[1]
 	c.nodes[2].released = true
 	c.blocked = func(from, to *testNode) bool { return from == sender && to == n || from == n && to == sender }
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.run(time.Second)
 	c.expectAll(sender)
 }
@@ -306,7 +306,7 @@ func TestRumorsFillAStream(t *testing.T) {
 func TestAFloodRepeatsNoRumor(t *testing.T) {
 	c := newCluster(t, 2)
 	c.nodes[1].released = true
-	c.stream(c.nodes[0], 10, 100*time.Second)
+	c.sendAtRate(c.nodes[0], 10, 100*time.Second)
 	c.run(3 * time.Minute)
 	c.expectAll(c.nodes[0])
 }
@@ -315,7 +315,7 @@ func TestALeavingSenderIsFlushedOnlyWhenAMemberHasAll(t *testing.T) {
 	c := newCluster(t, 8)
 	sender := c.nodes[0]
 	c.loss = 1
-	c.stream(sender, 1000, 10*time.Millisecond)
+	c.sendAtRate(sender, 1000, 10*time.Millisecond)
 	sender.table.Leave(c.now)
 	for _, n := range c.nodes[1:] {
 		n.table.Apply(c.now, sender.view.Self().Claim, member.Own)
@@ -336,9 +336,9 @@ func TestALeavingSenderIsFlushedOnlyWhenAMemberHasAll(t *testing.T) {
 // the receiver comes to rest.
 func FuzzPieces(f *testing.F) {
 	for kind := range kindFloor + 1 {
-		p := piece{kind: kind, stream: 7, seq: 3, age: time.Second, clock: 1 << 40, sender: "n2", text: []byte("text"),
+		p := piece{kind: kind, sequence: 7, seq: 3, age: time.Second, clock: 1 << 40, sender: "n2", text: []byte("text"),
 			more: []uint64{4, 9}, expired: true}
-		f.Add(p.encode()[1:], (&piece{kind: kindData, stream: 7, seq: maxNumber}).encode()[1:])
+		f.Add(p.encode()[1:], (&piece{kind: kindData, sequence: 7, seq: maxNumber}).encode()[1:])
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		c := newCluster(t, 3)
@@ -346,12 +346,12 @@ func FuzzPieces(f *testing.F) {
 		c.send(sender, 10)
 		c.run(2 * time.Second)
 		for _, raw := range [][]byte{first, second, first} {
-			raw = append([]byte{streamKind}, raw...)
+			raw = append([]byte{sequenceKind}, raw...)
 			p, ok := parsePiece(raw)
 			if again, _ := parsePiece(p.encode()); ok && !reflect.DeepEqual(p, again) {
 				t.Fatalf("%+v became %+v", p, again)
 			}
-			if p.stream != sender.sender.stream.id && p.sender != "n0" {
+			if p.sequence != sender.sender.sequence.id && p.sender != "n0" {
 				n.Receive(c.now, n.view, "n2", raw)
 				c.ready(n)
 			}
@@ -360,7 +360,7 @@ func FuzzPieces(f *testing.F) {
 		c.run(4 * retentionTime)
 		c.expectAll(sender)
 		if len(n.repair.lacking) > 0 || n.retention.heldBytes != 0 {
-			t.Errorf("%d streams still have gaps, and %d bytes are held", len(n.repair.lacking), n.retention.heldBytes)
+			t.Errorf("%d sequences still have gaps, and %d bytes are held", len(n.repair.lacking), n.retention.heldBytes)
 		}
 	})
 }

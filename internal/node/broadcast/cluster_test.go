@@ -28,7 +28,7 @@ type cluster struct {
 	timers timers
 	bytes  int // sent by all
 
-	size     int           // of the messages of stream, in bytes
+	size     int           // of the messages of sendAtRate, in bytes
 	skew     time.Duration // of the wall clock of the next process to start
 	latency  time.Duration
 	loss     float64
@@ -76,11 +76,11 @@ func (c *cluster) start(name string) *testNode {
 	self.Stamp.Boot += uint64((wallAtZero + c.now + c.skew).Milliseconds()) << 8
 	table := member.New(member.Config{MaxMembers: 2000, TombstoneTTL: time.Hour}, self)
 	n := &testNode{table: table, view: table.View(), got: map[string][]int{}, wakeAt: member.Never}
-	hasStreams := func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released }
+	hasSequences := func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released }
 	n.Broadcaster = New(c.now, Config{
 		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: roundInterval,
 			ProbeTimeout: 500 * time.Millisecond},
-		MaxPiece: 1330, HasStreams: hasStreams, TakesCalls: hasStreams, RoundTrip: func(string) time.Duration { return 2 * c.latency },
+		MaxPiece: 1330, HasSequences: hasSequences, TakesCalls: hasSequences, RoundTrip: func(string) time.Duration { return 2 * c.latency },
 	})
 	n.Contacted(c.now)
 	if old := c.byName[name]; old != nil {
@@ -207,8 +207,8 @@ func (c *cluster) send(n *testNode, size int) bool {
 	return ok
 }
 
-// stream sends messages at a steady rate.
-func (c *cluster) stream(n *testNode, perSecond int, span time.Duration) {
+// sendAtRate sends messages at a steady rate.
+func (c *cluster) sendAtRate(n *testNode, perSecond int, span time.Duration) {
 	for end := c.now + span; c.now < end; c.run(time.Second / time.Duration(perSecond)) {
 		if ok := c.send(n, c.size); !ok {
 			c.Fatalf("message %d is rejected", n.sent)

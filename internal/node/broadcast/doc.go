@@ -1,14 +1,14 @@
 // Package broadcast delivers the application's messages to all members, at most once and in the order of each sender. It performs no
 // I/O: inputs take the time and a view of the members, and [Broadcaster.Ready] returns what to send and to deliver.
 //
-// # Streams
+// # Sequences
 //
-// The messages of one process are a stream, numbered from 1. As in Bimodal Multicast (Birman et al. 1999), each message is pushed once
+// The messages of one process are a sequence, numbered from 1. As in Bimodal Multicast (Birman et al. 1999), each message is pushed once
 // along a tree, and members pull what the tree has lost:
 //
 //	tree.go      the sender paces its messages, and each relay splits its part of the ring among its children
-//	stream.go    a receiver orders the messages, and retains them for others, bounded in bytes and time
-//	heads.go     members gossip how far they have each stream
+//	sequence.go  a receiver orders the messages, and retains them for others, bounded in bytes and time
+//	heads.go     members gossip how far they have each sequence
 //	repair.go    a member requests what it lacks, and skips what no member has
 //	serve.go     a member answers requests, also for messages from before its start
 //	tcp.go       heads and requests fall back to TCP, as probes do
@@ -23,6 +23,6 @@
 // # Rumors
 //
 // Released versions know only rumors, which every member repeats a fixed number of times (gossip.go, order.go). While a member
-// without streams is listed, a sender sends each message in both ways, under one number. A member with streams relays the rumors, and
-// delivers those of senders with streams only through their stream. So it has one order per sender, whichever way a message takes.
+// without sequences is listed, a sender sends each message in both ways, under one number. A member with sequences relays the rumors, and
+// delivers those of senders with sequences only through their sequence. So it has one order per sender, whichever way a message takes.
 package broadcast

@@ -89,7 +89,7 @@ func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []
 		g.queue.Add(&rumor{number, bytes.Clone(piece), member.Never}, false)
 		b.freshRumor = true
 	}
-	if s := b.streamOfRumor(now, view, m.From, number); s != nil {
+	if s := b.sequenceOfRumor(now, view, m.From, number); s != nil {
 		b.mergeRumor(now, view, s, number, m.Text)
 		return
 	}
@@ -100,18 +100,18 @@ func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []
 	}
 }
 
-// streamOfRumor returns the stream of a rumor's sender, or nil if that is not known to have one.
-func (b *Broadcaster) streamOfRumor(now time.Duration, view member.View, sender string, number uint64) *stream {
+// sequenceOfRumor returns the sequence of a rumor's sender, or nil if that is not known to have one.
+func (b *Broadcaster) sequenceOfRumor(now time.Duration, view member.View, sender string, number uint64) *sequence {
 	id, m := sequenceKey(sender, number), view.Get(sender)
-	if b.streams[id] == nil && (!b.cfg.HasStreams(sender) || id != streamID(&m)) {
+	if b.sequences[id] == nil && (!b.cfg.HasSequences(sender) || id != sequenceID(&m)) {
 		return nil
 	}
-	return b.stream(now, id, sender)
+	return b.sequence(now, id, sender)
 }
 
-// mergeRumor adds a rumor to its stream. A rumor has no age, and only the low bits of its number. So if it may predate this node, or
-// the stream has no position yet, it only shows that the message exists.
-func (b *Broadcaster) mergeRumor(now time.Duration, view member.View, s *stream, number uint64, text []byte) {
+// mergeRumor adds a rumor to its sequence. A rumor has no age, and only the low bits of its number. So if it may predate this node, or
+// the sequence has no position yet, it only shows that the message exists.
+func (b *Broadcaster) mergeRumor(now time.Duration, view member.View, s *sequence, number uint64, text []byte) {
 	ahead := steps(s.done, number)
 	seq := s.done + uint64(ahead)
 	if s.isOwn || ahead <= 0 || s.has(seq) {

@@ -23,14 +23,14 @@ func loads(t *testing.T, members int, test func(c *cluster, perSecond int)) {
 	}
 }
 
-// expectWithin streams for a while, and checks throughout that no message from first on takes longer than limit to reach n.
+// expectWithin sends for a while, and checks throughout that no message from first on takes longer than limit to reach n.
 func (c *cluster) expectWithin(limit time.Duration, n, sender *testNode, first, perSecond int) {
 	c.Helper()
 	const step = 100 * time.Millisecond
 	var sent []int // by step
 	for i := range int((limit + time.Second) / step) {
 		sent = append(sent, sender.sent)
-		c.stream(sender, perSecond, step)
+		c.sendAtRate(sender, perSecond, step)
 		if then := i + 1 - int(limit/step); then >= 0 && first+len(n.got[sender.self]) < sent[then] {
 			c.Fatalf("after %v, %s has %d of the %d messages that are %v old", time.Duration(i+1)*step, n.self, len(n.got[sender.self]),
 				sent[then]-first, limit)
@@ -45,12 +45,12 @@ func (c *cluster) expectWithin(limit time.Duration, n, sender *testNode, first, 
 func TestANewcomerGetsBroadcastsWithinTwoSeconds(t *testing.T) {
 	loads(t, 2, func(c *cluster, perSecond int) {
 		sender := c.nodes[0]
-		c.stream(sender, perSecond, 4*time.Second)
+		c.sendAtRate(sender, perSecond, 4*time.Second)
 		c.skew = -time.Hour // so that only their ages date the messages
 		n := c.start("new")
 		c.run(3 * c.latency) // what is in transit at its start may get through
 		joined := sender.sent
-		c.stream(sender, perSecond, time.Second)
+		c.sendAtRate(sender, perSecond, time.Second)
 		c.run(500 * time.Millisecond)
 		got := n.got[sender.self]
 		if len(got) == 0 || got[0] > joined || joined-got[0] > 1+perSecond*int(c.latency)*2/int(time.Second) {
@@ -65,9 +65,9 @@ func TestAMemberWhoseOnlyRelayRestartsLosesNothing(t *testing.T) {
 	loads(t, 3, func(c *cluster, perSecond int) {
 		sender, relay, n := c.nodes[0], c.nodes[1], c.nodes[2]
 		c.cut("n0", "n2")
-		c.stream(sender, perSecond, time.Second)
+		c.sendAtRate(sender, perSecond, time.Second)
 		relay.down = true
-		c.stream(sender, perSecond, 500*time.Millisecond)
+		c.sendAtRate(sender, perSecond, 500*time.Millisecond)
 		c.run(time.Millisecond) // the resolution of a message's clock
 		first, successor := sender.sent, c.start("n1")
 		c.expectWithin(2*time.Second, n, sender, 0, perSecond)
@@ -82,14 +82,14 @@ func TestTheLastMessagesPassARelayThatHasRestartedSince(t *testing.T) {
 	sender, n := c.nodes[0], c.nodes[2]
 	c.cut("n0", "n2")
 	c.nodes[1].down = true
-	c.stream(sender, 100, time.Second)
+	c.sendAtRate(sender, 100, time.Second)
 	c.run(5 * time.Second)
 	successor := c.start("n1")
 	c.run(5 * time.Second)
 	c.expect(n, sender, 0, sender.sent)
 	c.expect(successor, sender, 0, 0)
 	c.run(3 * retentionTime)
-	if s := successor.streams[sender.sender.stream.id]; s.backfill != nil || successor.retention.loggedBytes > 0 {
+	if s := successor.sequences[sender.sender.sequence.id]; s.backfill != nil || successor.retention.loggedBytes > 0 {
 		t.Error("the relay keeps what it has fetched")
 	}
 }
@@ -104,7 +104,7 @@ func TestRepairFallsBackToTCP(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			loads(t, 2, func(c *cluster, perSecond int) {
 				c.dropsUDP, c.loss = drops, 1
-				c.stream(c.nodes[0], perSecond, 500*time.Millisecond)
+				c.sendAtRate(c.nodes[0], perSecond, 500*time.Millisecond)
 				c.loss = 0
 				c.expectWithin(2*time.Second, c.nodes[1], c.nodes[0], 0, perSecond)
 			})
@@ -119,7 +119,7 @@ func TestRepairNeedsNoTCPWhereUDPWorks(t *testing.T) {
 		if noTCP {
 			c.latency = 50 * time.Millisecond // so that the gap is too large for UDP
 		}
-		c.stream(c.nodes[0], 500, 4*time.Second)
+		c.sendAtRate(c.nodes[0], 500, 4*time.Second)
 		c.loss = 0
 		c.run(6 * time.Second)
 		if c.expectAll(c.nodes[0]); !noTCP && c.calls > 0 {
@@ -144,15 +144,15 @@ func TestOnlyMessagesThatWereDueAreCounted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 3)
-			c.stream(c.nodes[0], 1000, time.Second)
+			c.sendAtRate(c.nodes[0], 1000, time.Second)
 			c.run(2 * retentionTime)
 			n := c.start("new")
 			c.start("young")
 			c.run(test.settle)
 			c.blocked = func(from, to *testNode) bool { return from == n || to == n }
-			c.stream(c.byName[test.sender], 1, 10*time.Second)
+			c.sendAtRate(c.byName[test.sender], 1, 10*time.Second)
 			c.run(retentionTime - 2*time.Second)
-			c.stream(c.byName[test.sender], 1, time.Second) // it is still retained, and shows the gap
+			c.sendAtRate(c.byName[test.sender], 1, time.Second) // it is still retained, and shows the gap
 			c.run(3 * time.Second)
 			if test.restarts {
 				c.start(test.sender)
@@ -173,12 +173,12 @@ func TestMessagesThatNoMemberHasCostNoOthers(t *testing.T) {
 	c.send(sender, 10)
 	c.run(time.Second)
 	c.noTCP, c.loss, c.size = true, 1, 10
-	c.stream(sender, 1000, 200*time.Millisecond)
+	c.sendAtRate(sender, 1000, 200*time.Millisecond)
 	c.loss = 0
 	c.cut("n0", "n2")
-	c.stream(sender, 10_000, 50*time.Millisecond)
+	c.sendAtRate(sender, 10_000, 50*time.Millisecond)
 	c.cut("n0", "n1")
-	c.stream(sender, 1000, time.Millisecond)
+	c.sendAtRate(sender, 1000, time.Millisecond)
 	c.run(c.latency)
 	sender.down = true
 	c.run(3 * retentionTime)
@@ -191,11 +191,11 @@ func TestMessagesThatNoMemberHasCostNoOthers(t *testing.T) {
 func TestGivingUpSkipsNoRecentMessage(t *testing.T) {
 	c := newCluster(t, 2)
 	sender, n := c.nodes[0], c.nodes[1]
-	c.stream(sender, 1, time.Second)
+	c.sendAtRate(sender, 1, time.Second)
 	c.loss = 1
 	for _, wait := range []time.Duration{retentionTime - time.Second, 3 * time.Second} {
 		c.send(sender, 10)
-		n.Receive(c.now, n.view, "n0", sender.sender.stream.headPiece(kindHead))
+		n.Receive(c.now, n.view, "n0", sender.sender.sequence.headPiece(kindHead))
 		c.ready(n)
 		c.run(wait)
 	}
@@ -206,15 +206,15 @@ func TestGivingUpSkipsNoRecentMessage(t *testing.T) {
 	}
 }
 
-// A process starts while the sender is cut off, and finds a place in its stream that is out of date.
+// A process starts while the sender is cut off, and finds a place in its sequence that is out of date.
 func TestWhatASenderHasSentInAPartitionBeforeTheStartIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
 	sender := c.nodes[0]
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.blocked = func(from, to *testNode) bool { return from == sender || to == sender }
-	c.stream(sender, 10, 5*time.Second)
+	c.sendAtRate(sender, 10, 5*time.Second)
 	n := c.start("new")
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.run(2 * retentionTime)
 	c.blocked = func(_, _ *testNode) bool { return false }
 	c.run(retentionTime)
@@ -226,11 +226,11 @@ func TestWhatASenderHasSentInAPartitionBeforeTheStartIsNoLoss(t *testing.T) {
 func TestAHeadAloneIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
 	sender := c.nodes[0]
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.run(2 * retentionTime)
 	n := c.start("new")
 	c.loss = 1
-	n.Receive(c.now, n.view, "n0", sender.sender.stream.headPiece(kindHead))
+	n.Receive(c.now, n.view, "n0", sender.sender.sequence.headPiece(kindHead))
 	c.run(2 * retentionTime)
 	if n.skipped > 0 || len(n.repair.lacking) > 0 {
 		t.Errorf("%d messages from before its start are counted, and %d gaps are open", n.skipped, len(n.repair.lacking))
@@ -240,13 +240,13 @@ func TestAHeadAloneIsNoLoss(t *testing.T) {
 // The last messages of a sender that has crashed have reached nobody. Its head outlives it, and reaches a new process.
 func TestALostTailFromBeforeTheStartIsNoLoss(t *testing.T) {
 	c := newCluster(t, 2)
-	c.stream(c.nodes[0], 10, time.Second)
+	c.sendAtRate(c.nodes[0], 10, time.Second)
 	c.run(time.Second)
 	n := c.start("new")
 	c.run(5 * time.Second)
-	s := c.nodes[0].sender.stream
+	s := c.nodes[0].sender.sequence
 	c.loss = 1
-	n.Receive(c.now, n.view, "n1", (&piece{kind: kindHead, stream: s.id, seq: s.done + 3}).encode())
+	n.Receive(c.now, n.view, "n1", (&piece{kind: kindHead, sequence: s.id, seq: s.done + 3}).encode())
 	c.run(2 * retentionTime)
 	if n.skipped != 0 {
 		t.Errorf("%d messages were counted as lost", n.skipped)
@@ -257,9 +257,9 @@ func TestALostTailFromBeforeTheStartIsNoLoss(t *testing.T) {
 func TestAReturnedMemberCountsTheGapWithoutALinkToTheSender(t *testing.T) {
 	c := newCluster(t, 5)
 	sender, n := c.nodes[0], c.nodes[4]
-	c.stream(sender, 1, time.Second)
+	c.sendAtRate(sender, 1, time.Second)
 	c.blocked = func(from, to *testNode) bool { return from == n || to == n }
-	c.stream(sender, 10, time.Second)
+	c.sendAtRate(sender, 10, time.Second)
 	c.run(2 * retentionTime)
 	c.cut("n0", "n4")
 	for _, o := range c.nodes[:4] {
@@ -305,7 +305,7 @@ func TestALeaverWithoutUDPHandsOverWithinASecond(t *testing.T) {
 	c := newCluster(t, 4)
 	sender := c.nodes[0]
 	c.latency, c.dropsUDP = 25*time.Millisecond, func(from, to *testNode, _ int) bool { return from == sender || to == sender }
-	c.stream(sender, 1000, 10*time.Millisecond)
+	c.sendAtRate(sender, 1000, 10*time.Millisecond)
 	c.leave(sender, c.nodes[1:]...)
 	if c.run(time.Second); !sender.IsFlushed() {
 		t.Error("it is not flushed")
@@ -315,8 +315,8 @@ func TestALeaverWithoutUDPHandsOverWithinASecond(t *testing.T) {
 	c.expectAll(sender)
 }
 
-// A member delivers rumors until it knows that the sender has streams. It cannot deliver what it has missed before the last of them.
-func TestAStreamCountsWhatRumorsHaveMissed(t *testing.T) {
+// A member delivers rumors until it knows that the sender has sequences. It cannot deliver what it has missed before the last of them.
+func TestASequenceCountsWhatRumorsHaveMissed(t *testing.T) {
 	c := newCluster(t, 2)
 	sender, n := c.nodes[0], c.nodes[1]
 	n.released = true

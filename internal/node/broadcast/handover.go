@@ -17,10 +17,10 @@ type handover struct {
 	pollAt   time.Duration
 }
 
-// received is how far this node had a stream of another process when it left.
+// received is how far this node had a sequence of another process when it left.
 type received struct {
-	stream *stream
-	seq    uint64
+	sequence *sequence
+	seq      uint64
 }
 
 const (
@@ -33,9 +33,9 @@ func (b *Broadcaster) IsFlushed() bool {
 	return len(b.rumors.own) == 0 && b.sender.isAcked() && len(b.handover.received) == 0
 }
 
-func (o *sender) isAcked() bool { return o.stream == nil || o.stream.acked >= o.last }
+func (o *sender) isAcked() bool { return o.sequence == nil || o.sequence.acked >= o.last }
 
-func (h *handover) begin(active []*stream) {
+func (h *handover) begin(active []*sequence) {
 	h.hasBegun = true
 	for _, s := range active {
 		s.acked = 0
@@ -54,7 +54,7 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 	if !h.hasBegun {
 		h.begin(b.heads.active)
 	}
-	h.received = slices.DeleteFunc(h.received, func(r received) bool { return r.stream.acked >= r.seq })
+	h.received = slices.DeleteFunc(h.received, func(r received) bool { return r.sequence.acked >= r.seq })
 	pollsOwn := !o.isAcked() && len(o.queue) == 0
 	if !pollsOwn && len(h.received) == 0 {
 		return member.Never
@@ -63,17 +63,17 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		return h.pollAt
 	}
 	if pollsOwn {
-		polled := b.poll(now, view, b.cfg.HasStreams, [][]byte{o.stream.headPiece(kindPoll)})
+		polled := b.poll(now, view, b.cfg.HasSequences, [][]byte{o.sequence.headPiece(kindPoll)})
 		if !polled {
-			o.stream.acked = o.last
+			o.sequence.acked = o.last
 		}
 	}
 	var polls [][]byte
 	for _, r := range h.received {
-		polls = append(polls, (&piece{kind: kindPoll, stream: r.stream.id, seq: r.seq}).encode())
+		polls = append(polls, (&piece{kind: kindPoll, sequence: r.sequence.id, seq: r.seq}).encode())
 	}
 	if len(polls) > 0 {
-		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // older versions take the poller for the stream's sender
+		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // older versions take the poller for the sequence's sender
 		if !polled {
 			h.received = nil
 		}

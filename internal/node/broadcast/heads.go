@@ -10,38 +10,38 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A receiver learns that it lacks a message from a later one, or from a head: the number up to which another member has the stream.
-// Heads are gossiped in rounds for a second after a stream has changed, and then piggybacked on probes, over UDP or TCP, for
+// A receiver learns that it lacks a message from a later one, or from a head: the number up to which another member has the sequence.
+// Heads are gossiped in rounds for a second after a sequence has changed, and then piggybacked on probes, over UDP or TCP, for
 // retentionTime. After that, broadcasts cause no traffic, with two exceptions: the sender has no sign that any member knows of its last
 // message, or a member has just been listed.
 type heads struct {
-	active     []*stream // whose heads are sent
-	turn       int       // the index in active of the next head to send
+	active     []*sequence // whose heads are sent
+	turn       int         // the index in active of the next head to send
 	freshUntil time.Duration
 	recent     map[string]recentMember
 }
 
-// A recentMember has joined, or is back after it was declared failed. Its probes carry the heads of idle streams too. So a new process
-// finds its place in each stream, and one that was away for longer than messages are retained can count what it has missed.
+// A recentMember has joined, or is back after it was declared failed. Its probes carry the heads of idle sequences too. So a new process
+// finds its place in each sequence, and one that was away for longer than messages are retained can count what it has missed.
 type recentMember struct {
 	until  time.Duration
 	serial uint64 // of the latest entry when a new process was listed: see joinMargin
 }
 
 const (
-	freshRounds = 5  // gossip intervals for which the head of a changed stream is sent in rounds
+	freshRounds = 5  // gossip intervals for which the head of a changed sequence is sent in rounds
 	maxHeads    = 32 // in one packet
 	maxHeadSize = 17 // bytes
 )
 
 func (b *Broadcaster) freshTime() time.Duration { return freshRounds * b.cfg.Protocol.GossipInterval }
 
-func (s *stream) headPiece(kind byte) []byte {
-	return (&piece{kind: kind, stream: s.id, seq: s.done}).encode()
+func (s *sequence) headPiece(kind byte) []byte {
+	return (&piece{kind: kind, sequence: s.id, seq: s.done}).encode()
 }
 
-// announce begins to gossip the head of a stream that has changed.
-func (b *Broadcaster) announce(now time.Duration, s *stream) {
+// announce begins to gossip the head of a sequence that has changed.
+func (b *Broadcaster) announce(now time.Duration, s *sequence) {
 	if s.isBackfill() {
 		return
 	}
@@ -59,16 +59,16 @@ func (b *Broadcaster) addHeads(now time.Duration, view member.View, p *swim.Pack
 	}
 }
 
-// takeHeads returns up to limit heads for a probe of a member, or for a round of gossip. The active streams take turns. A node that has
+// takeHeads returns up to limit heads for a probe of a member, or for a round of gossip. The active sequences take turns. A node that has
 // left sends none, because the receiver would take them as a sign that its messages are safe: see handover.
 func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, isProbe bool, limit int) (pieces [][]byte) {
 	h := &b.heads
-	h.active = slices.DeleteFunc(h.active, func(s *stream) bool {
-		s.isActive = now-s.changedAt < retentionTime || s == b.sender.stream && s.acked < s.done
+	h.active = slices.DeleteFunc(h.active, func(s *sequence) bool {
+		s.isActive = now-s.changedAt < retentionTime || s == b.sender.sequence && s.acked < s.done
 		return !s.isActive
 	})
 	isRecent := isProbe && now < h.recent[to].until
-	if len(h.active) == 0 && !isRecent || limit <= 0 || !b.cfg.HasStreams(to) || view.Self().State == member.Left {
+	if len(h.active) == 0 && !isRecent || limit <= 0 || !b.cfg.HasSequences(to) || view.Self().State == member.Left {
 		return nil
 	}
 	if isRecent {
@@ -76,7 +76,7 @@ func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, 
 	}
 	for seen := 0; seen < len(h.active) && len(pieces) < limit; seen++ {
 		switch s := h.active[h.turn%len(h.active)]; {
-		case isProbe && now-s.changedAt >= retentionTime: // this node's own stream, after an outage
+		case isProbe && now-s.changedAt >= retentionTime: // this node's own sequence, after an outage
 			pieces = append(pieces, s.headPiece(kindPoll))
 		case isProbe || now-s.changedAt < b.freshTime():
 			pieces = append(pieces, s.headPiece(kindHead))
@@ -86,27 +86,27 @@ func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, 
 	return pieces
 }
 
-// idleHeads returns up to limit heads of streams that are not active: this node's own, and those of random live members.
+// idleHeads returns up to limit heads of sequences that are not active: this node's own, and those of random live members.
 func (b *Broadcaster) idleHeads(view member.View, limit int) (pieces [][]byte) {
-	isIdle := func(s *stream) bool { return s != nil && s.done > 0 && !s.isActive }
-	if own := b.sender.stream; isIdle(own) {
+	isIdle := func(s *sequence) bool { return s != nil && s.done > 0 && !s.isActive }
+	if own := b.sender.sequence; isIdle(own) {
 		pieces = append(pieces, own.headPiece(kindHead))
 	}
-	for _, m := range view.Pick(b.rng, limit-len(pieces), func(m member.Member) bool { return isIdle(b.streams[streamID(&m)]) }) {
-		pieces = append(pieces, b.streams[streamID(&m)].headPiece(kindHead))
+	for _, m := range view.Pick(b.rng, limit-len(pieces), func(m member.Member) bool { return isIdle(b.sequences[sequenceID(&m)]) }) {
+		pieces = append(pieces, b.sequences[sequenceID(&m)].headPiece(kindHead))
 	}
 	return pieces
 }
 
 // receiveHead handles a head or a poll of the member r.to.
-func (b *Broadcaster) receiveHead(now time.Duration, view member.View, s *stream, p *piece, r *response) {
+func (b *Broadcaster) receiveHead(now time.Duration, view member.View, s *sequence, p *piece, r *response) {
 	if p.kind == kindHead && r.to.State.Live() {
 		s.acked = max(s.acked, min(p.seq, s.done))
 	}
 	if p.kind == kindPoll && view.Self().State != member.Left {
 		r.pieces = append(r.pieces, s.headPiece(kindHead))
 	}
-	if p.seq <= s.done && s.id == streamID(&r.to) { // another member's head may be out of date
+	if p.seq <= s.done && s.id == sequenceID(&r.to) { // another member's head may be out of date
 		s.isAnchored = true
 	}
 	if !s.isOwn && p.seq > s.done {

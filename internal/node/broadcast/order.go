@@ -8,7 +8,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// The rumors of a process without streams are delivered in FIFO order. Gossip reorders them, so a message is held until its predecessors
+// The rumors of a process without sequences are delivered in FIFO order. Gossip reorders them, so a message is held until its predecessors
 // have arrived or are overdue. The upper bits of its number are a hash of the sender's life, and the lower bits count from 1. Ordering
 // needs nothing else, so it also applies to a sender that is not listed yet, or has just restarted.
 const (
@@ -25,13 +25,13 @@ const (
 
 // An order holds back the messages that have arrived too early.
 type order struct {
-	sequences map[uint64]*sequence // by sequenceKey
-	held      []heldMessage        // in order of arrival
-	joined    time.Duration        // when this node first listed another member; member.Never until then
+	senders map[uint64]*progress // by sequenceKey
+	held    []heldMessage        // in order of arrival
+	joined  time.Duration        // when this node first listed another member; member.Never until then
 }
 
-// A sequence is the progress in the messages of one process.
-type sequence struct {
+// A progress is how far the rumors of one process have been delivered.
+type progress struct {
 	started bool          // a message has been delivered
 	last    uint64        // the highest number delivered
 	heard   time.Duration // when a message last arrived, or the sender was last seen listed
@@ -39,7 +39,7 @@ type sequence struct {
 
 type heldMessage struct {
 	Message
-	sequence *sequence
+	progress *progress
 	number   uint64
 	until    time.Duration
 }
@@ -49,7 +49,7 @@ func firstNumber(m member.Member) uint64 {
 	return member.Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, countBits) &^ countMask
 }
 
-// steps is how far a number is after another one of the same sequence. It is negative if it is before that.
+// steps is how far a number is after another one of the same process. It is negative if it is before that.
 func steps(from, to uint64) int {
 	n := int((to - from) & countMask)
 	if n > countMask/2 {
@@ -61,7 +61,7 @@ func steps(from, to uint64) int {
 func sequenceKey(sender string, number uint64) uint64 { return member.Hash(sender, number&^countMask) }
 
 // isDue reports whether no predecessor of a message is missing.
-func (s *sequence) isDue(number uint64) bool {
+func (s *progress) isDue(number uint64) bool {
 	if !s.started {
 		return number&countMask == 1
 	}
@@ -82,15 +82,15 @@ func predates(view member.View, name string) bool {
 	return StartedBefore(view.Get(name).Stamp.Boot, view.Self().Stamp.Boot)
 }
 
-// takeSequence hands the messages of a process over to its stream, which fetches the held ones again. It returns the sequence if
+// takeProgress hands the messages of a process over to its sequence, which fetches the held ones again. It returns the progress if
 // messages of it were delivered.
-func (o *order) takeSequence(key uint64) *sequence {
-	s := o.sequences[key]
+func (o *order) takeProgress(key uint64) *progress {
+	s := o.senders[key]
 	if s == nil {
 		return nil
 	}
-	delete(o.sequences, key)
-	o.held = slices.DeleteFunc(o.held, func(h heldMessage) bool { return h.sequence == s })
+	delete(o.senders, key)
+	o.held = slices.DeleteFunc(o.held, func(h heldMessage) bool { return h.progress == s })
 	if !s.started {
 		return nil
 	}
@@ -100,14 +100,14 @@ func (o *order) takeSequence(key uint64) *sequence {
 // hold queues a message for delivery in order. It returns false if the message has no place in an order.
 func (o *order) hold(now time.Duration, view member.View, m Message, number uint64) (held bool) {
 	key, wait := sequenceKey(m.From, number), gapTimeout
-	s := o.sequences[key]
+	s := o.senders[key]
 	if s == nil {
 		// The first release uses random numbers. They match neither the listed life nor, as a rule, the count of a new process.
 		if from := view.Get(m.From); from.State.Live() && number&^countMask != firstNumber(from) && number&countMask > maxRumors {
 			return false
 		}
-		s = &sequence{}
-		o.sequences[key] = s
+		s = &progress{}
+		o.senders[key] = s
 		if !o.expectsBacklog(now) {
 			wait = firstTimeout
 		}
@@ -123,14 +123,14 @@ func (o *order) hold(now time.Duration, view member.View, m Message, number uint
 // receives stray copies of what older members sent before. It is not owed those, and skips them to keep the order.
 func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_ []Message, again time.Duration) {
 	for {
-		i := slices.IndexFunc(o.held, func(h heldMessage) bool { return h.sequence.isDue(h.number) })
+		i := slices.IndexFunc(o.held, func(h heldMessage) bool { return h.progress.isDue(h.number) })
 		if i < 0 {
 			i, again = o.overdue(now)
 		}
 		if i < 0 {
 			return due, again
 		}
-		h, s := o.held[i], o.held[i].sequence
+		h, s := o.held[i], o.held[i].progress
 		o.held = slices.Delete(o.held, i, i+1)
 		switch {
 		case !s.started || steps(s.last, h.number) > 0:
@@ -142,7 +142,7 @@ func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_
 	}
 }
 
-// overdue finds the message to continue with when one has waited too long: the earliest of the same sequence. It returns -1 if all
+// overdue finds the message to continue with when one has waited too long: the earliest of the same process. It returns -1 if all
 // can wait until again.
 func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
 	first, again = -1, member.Never
@@ -154,22 +154,22 @@ func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
 	}
 	late := slices.IndexFunc(o.held, func(h heldMessage) bool { return h.until == again })
 	for i, h := range o.held {
-		if h.sequence == o.held[late].sequence && (first < 0 || steps(o.held[first].number, h.number) < 0) {
+		if h.progress == o.held[late].progress && (first < 0 || steps(o.held[first].number, h.number) < 0) {
 			first = i
 		}
 	}
 	return first, again
 }
 
-// expire drops the sequences of processes that are not listed and have been silent for seenTTL.
+// expire drops the progress of processes that are not listed and have been silent for seenTTL.
 func (o *order) expire(now time.Duration, view member.View) {
-	if len(o.sequences) == 0 {
+	if len(o.senders) == 0 {
 		return
 	}
 	for m := range view.All() {
-		if s := o.sequences[sequenceKey(m.Name, firstNumber(m))]; s != nil && m.State.Live() {
+		if s := o.senders[sequenceKey(m.Name, firstNumber(m))]; s != nil && m.State.Live() {
 			s.heard = now
 		}
 	}
-	maps.DeleteFunc(o.sequences, func(_ uint64, s *sequence) bool { return now-s.heard >= seenTTL })
+	maps.DeleteFunc(o.senders, func(_ uint64, s *progress) bool { return now-s.heard >= seenTTL })
 }

@@ -7,30 +7,30 @@ import (
 	"github.com/nekton-go/nekton/internal/fields"
 )
 
-// A piece is what members tell each other about a stream:
+// A piece is what members tell each other about the sequence with an ID:
 //
-//	3 │ 0 data    │ stream 8 │ seq │ age │ clock │ limit 8 │ sender │ text
-//	3 │ 1 head    │ stream 8 │ seq                                       the member has all messages up to seq, or has skipped them
-//	3 │ 2 poll    │ stream 8 │ seq                                       a head that asks for a head in return
-//	3 │ 3 request │ stream 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
-//	3 │ 4 floor   │ stream 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
+//	3 │ 0 data    │ ID 8 │ seq │ age │ clock │ limit 8 │ sender │ text
+//	3 │ 1 head    │ ID 8 │ seq                                       the member has all messages up to seq, or has skipped them
+//	3 │ 2 poll    │ ID 8 │ seq                                       a head that asks for a head in return
+//	3 │ 3 request │ ID 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
+//	3 │ 4 floor   │ ID 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
 //
 // An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
 // is the age of the oldest message that the requester may be owed, or 0 if that is not told.
 type piece struct {
-	kind    byte
-	stream  uint64
-	seq     uint64
-	age     time.Duration
-	clock   uint64 // see sendTime
-	limit   uint64 // the receiver forwards the message to the members between itself and this ring position
-	sender  string
-	text    []byte
-	more    []uint64 // the numbers of a request after seq
-	expired bool     // see floor
+	kind     byte
+	sequence uint64
+	seq      uint64
+	age      time.Duration
+	clock    uint64 // see sendTime
+	limit    uint64 // the receiver forwards the message to the members between itself and this ring position
+	sender   string
+	text     []byte
+	more     []uint64 // the numbers of a request after seq
+	expired  bool     // see floor
 }
 
-const streamKind = 3 // released versions skip a piece that begins with this byte
+const sequenceKind = 3 // released versions skip a piece that begins with this byte
 
 const (
 	kindData byte = iota
@@ -52,7 +52,7 @@ func (p *piece) sendTime(now time.Duration) sendTime { return sendTime{now - p.a
 
 func (p *piece) encode() []byte {
 	b := make([]byte, 0, 48+len(p.sender)+len(p.text)+len(p.more))
-	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, streamKind, p.kind), p.stream), p.seq)
+	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, sequenceKind, p.kind), p.sequence), p.seq)
 	if p.kind == kindHead || p.kind == kindPoll {
 		return b
 	}
@@ -85,7 +85,7 @@ func parsePiece(b []byte) (p piece, ok bool) {
 		return x
 	}
 	r.Byte()
-	p.kind, p.stream, p.seq = r.Byte(), r.Uint64(), number()
+	p.kind, p.sequence, p.seq = r.Byte(), r.Uint64(), number()
 	if p.kind != kindHead && p.kind != kindPoll {
 		p.age = time.Duration(number()) * time.Microsecond
 	}

@@ -11,11 +11,11 @@ import (
 // A receiver requests the messages that the tree has not brought, in batches over UDP. It stays with a peer for as long as that supplies
 // the first missing message. If two requests in a row do not, or if the batches would take too long, it also asks over TCP.
 type repair struct {
-	lacking []*stream // with a gap
+	lacking []*sequence // with a gap
 	calls   []*call
 }
 
-// A gap is the state of a stream in which messages up to its head are missing.
+// A gap is the state of a sequence in which messages up to its head are missing.
 type gap struct {
 	isOpen    bool
 	since     time.Duration
@@ -46,7 +46,7 @@ func (b *Broadcaster) repairDelay() time.Duration {
 }
 
 // noteHead notes that the member from has message seq.
-func (b *Broadcaster) noteHead(now time.Duration, s *stream, from string, seq uint64) {
+func (b *Broadcaster) noteHead(now time.Duration, s *sequence, from string, seq uint64) {
 	if seq <= s.done {
 		return
 	}
@@ -63,7 +63,7 @@ func (b *Broadcaster) requestMissing(now time.Duration, view member.View) (next 
 	next = member.Never
 	r := &b.repair
 	batch := max(2, maxRequested/max(1, len(r.lacking)))
-	r.lacking = slices.DeleteFunc(r.lacking, func(s *stream) bool {
+	r.lacking = slices.DeleteFunc(r.lacking, func(s *sequence) bool {
 		switch waited := now - max(s.gap.since, s.changedAt); {
 		case waited < retentionTime-minSearch:
 			s.gap.searched = s.gap.overdue
@@ -84,7 +84,7 @@ func (b *Broadcaster) requestMissing(now time.Duration, view member.View) (next 
 }
 
 // request asks for the overdue messages: for up to batch of them over UDP, and if that will not do, for many more over TCP.
-func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, batch int) {
+func (b *Broadcaster) request(now time.Duration, view member.View, s *sequence, batch int) {
 	g := &s.gap
 	if g.first > s.done {
 		g.failures++
@@ -103,7 +103,7 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 
 	// The peer cannot see the time in transit, which makes each message look newer here. So the age reaches back by a margin, and
 	// further after each failure.
-	p := piece{kind: kindRequest, stream: s.id, seq: missing[0], more: missing[1:]}
+	p := piece{kind: kindRequest, sequence: s.id, seq: missing[0], more: missing[1:]}
 	p.age = max(now-b.owedSince(s), 0) + (rtt+2*b.repairDelay())*time.Duration(1+g.failures)
 	b.post(to, p.encode())
 	if (g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)) && b.mayCall(now, to) {
@@ -121,7 +121,7 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *stream, ba
 
 // nextBatch returns the numbers to request over UDP. After some failures the first ones may be lost for good, so half of the requests
 // move on through the rest of the gap. Otherwise those would be skipped too, although a member has them.
-func (s *stream) nextBatch(batch int) []uint64 {
+func (s *sequence) nextBatch(batch int) []uint64 {
 	g, numbers := &s.gap, s.missing(s.done, batch)
 	if len(numbers) < batch || g.failures/2%2 == 0 {
 		return numbers
@@ -135,7 +135,7 @@ func (s *stream) nextBatch(batch int) []uint64 {
 }
 
 // missing returns the numbers of the first overdue messages after a number, up to limit.
-func (s *stream) missing(after uint64, limit int) (numbers []uint64) {
+func (s *sequence) missing(after uint64, limit int) (numbers []uint64) {
 	for seq := after + 1; seq <= s.gap.overdue && len(numbers) < limit; seq++ {
 		if !s.has(seq) {
 			numbers = append(numbers, seq)
@@ -161,14 +161,14 @@ func (b *Broadcaster) choosePeer(view member.View, g *gap) member.Member {
 
 // isTooLargeForUDP reports whether a gap would take more than half of ProbeTimeout at one batch per round trip. Before the first
 // response, most of what seems to be missing may predate this process.
-func (b *Broadcaster) isTooLargeForUDP(s *stream, batch int, rtt time.Duration) bool {
+func (b *Broadcaster) isTooLargeForUDP(s *sequence, batch int, rtt time.Duration) bool {
 	count := int64(s.head-s.done) - int64(len(s.held))
 	roundTrips := int64(b.cfg.Protocol.ProbeTimeout / 2 / cmp.Or(rtt, b.repairDelay()))
 	return s.done > 0 && count > max(maxRequested, roundTrips*int64(batch))
 }
 
 // receiveFloor stops waiting for messages that predate this process, or that have expired everywhere.
-func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *stream, p *piece) {
+func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *sequence, p *piece) {
 	f := floor{p.seq, p.sendTime(now), p.expired}
 	switch {
 	case f.seq <= s.done:
@@ -183,9 +183,9 @@ func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *strea
 	s.floor, s.gap.requestAt = f, now
 }
 
-// giveUp ends the wait for messages that no member has supplied. If this node has delivered none of the stream, all of them may
+// giveUp ends the wait for messages that no member has supplied. If this node has delivered none of the sequence, all of them may
 // predate it, so it counts none, and waits for the next head.
-func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
+func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *sequence) {
 	if len(s.held) == 0 && s.delivered == 0 && b.mayPredate(view, s) {
 		s.head = s.done
 		return
@@ -195,7 +195,7 @@ func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *stream) {
 
 // skip gives up on the missing messages up to seq, and reports them. If this node cannot tell from which message on it was a member,
 // it reports only the last before the first that it holds.
-func (b *Broadcaster) skip(now time.Duration, view member.View, s *stream, seq uint64) {
+func (b *Broadcaster) skip(now time.Duration, view member.View, s *sequence, seq uint64) {
 	if !s.isAnchored && s.delivered == 0 && b.mayPredate(view, s) {
 		first := seq
 		if held := s.heldUpTo(seq); len(held) > 0 {

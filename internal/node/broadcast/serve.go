@@ -17,11 +17,11 @@ type response struct {
 	pieces  [][]byte
 }
 
-// maxBackfills limits the backfills of one stream. Each member that lacks even earlier messages adds one.
+// maxBackfills limits the backfills of one sequence. Each member that lacks even earlier messages adds one.
 const maxBackfills = 4
 
-// serve answers a request from a stream, and from its backfills.
-func (b *Broadcaster) serve(now time.Duration, s *stream, request *piece, r *response) {
+// serve answers a request from a sequence, and from its backfills.
+func (b *Broadcaster) serve(now time.Duration, s *sequence, request *piece, r *response) {
 	age := func(e *entry) time.Duration {
 		if e.serial <= b.heads.recent[r.to.Name].serial {
 			return now - e.sent.at + joinMargin
@@ -42,7 +42,7 @@ func (b *Broadcaster) serve(now time.Duration, s *stream, request *piece, r *res
 		}
 	}
 	if f := s.floor; first <= f.seq {
-		p := piece{kind: kindFloor, stream: s.id, seq: f.seq, age: now - f.sent.at, clock: f.sent.clock, expired: f.expired, sender: s.sender}
+		p := piece{kind: kindFloor, sequence: s.id, seq: f.seq, age: now - f.sent.at, clock: f.sent.clock, expired: f.expired, sender: s.sender}
 		r.pieces = append(r.pieces, p.encode())
 		if !f.expired && p.age < request.age && s.depth < maxBackfills {
 			b.serve(now, b.backfill(now, s, request), request, r)
@@ -56,7 +56,7 @@ func (b *Broadcaster) serve(now time.Duration, s *stream, request *piece, r *res
 }
 
 // find returns a message that is retained or held, or nil.
-func (s *stream) find(seq uint64) *entry {
+func (s *sequence) find(seq uint64) *entry {
 	i, logged := slices.BinarySearchFunc(s.log, seq, func(e *entry, seq uint64) int { return cmp.Compare(e.seq, seq) })
 	if logged {
 		return s.log[i]
@@ -65,23 +65,23 @@ func (s *stream) find(seq uint64) *entry {
 }
 
 // backfill fetches the messages from before this process's start that an older member requests, since that member may have no other
-// link to the sender. The backfill is a stream of its own, which is repaired like any other, and delivers nothing. The requester finds
+// link to the sender. The backfill is a sequence of its own, which is repaired like any other, and delivers nothing. The requester finds
 // the messages there when it asks again.
 //
 //	backfill   floor │ request.seq ……… head
 //	s                           ……… floor │ log ……… done
-func (b *Broadcaster) backfill(now time.Duration, s *stream, request *piece) *stream {
+func (b *Broadcaster) backfill(now time.Duration, s *sequence, request *piece) *sequence {
 	if s.backfill == nil {
 		before := max(request.seq, 1) - 1
-		s.backfill = &stream{id: s.id, sender: s.sender, depth: s.depth + 1, since: now - request.age,
+		s.backfill = &sequence{id: s.id, sender: s.sender, depth: s.depth + 1, since: now - request.age,
 			floor: floor{seq: before, sent: s.floor.sent}, done: before, changedAt: now}
 		b.extendBackfill(now, s)
 	}
 	return s.backfill
 }
 
-// extendBackfill makes a backfill reach up to the floor, which rises until this node has found its place in the stream.
-func (b *Broadcaster) extendBackfill(now time.Duration, s *stream) {
+// extendBackfill makes a backfill reach up to the floor, which rises until this node has found its place in the sequence.
+func (b *Broadcaster) extendBackfill(now time.Duration, s *sequence) {
 	if fill := s.backfill; fill != nil && fill.head < s.floor.seq && !s.floor.expired {
 		b.noteHead(now, fill, s.sender, s.floor.seq)
 		fill.gap.overdue = fill.head
@@ -91,10 +91,10 @@ func (b *Broadcaster) extendBackfill(now time.Duration, s *stream) {
 	}
 }
 
-func (s *stream) isBackfill() bool { return s.depth > 0 }
+func (s *sequence) isBackfill() bool { return s.depth > 0 }
 
 // partFor returns the backfill that a message belongs to, or else s.
-func (s *stream) partFor(seq uint64) *stream {
+func (s *sequence) partFor(seq uint64) *sequence {
 	for s.backfill != nil && seq <= s.backfill.head && seq <= s.floor.seq {
 		s = s.backfill
 	}

@@ -19,11 +19,11 @@ type sendTime struct {
 }
 
 // predatesStart reports whether a message was sent before this process could be a member, or before the time that a backfill covers.
-func (b *Broadcaster) predatesStart(s *stream, sent sendTime) bool {
+func (b *Broadcaster) predatesStart(s *sequence, sent sendTime) bool {
 	return sent.at < b.owedSince(s) || !s.isBackfill() && sent.clock != 0 && sent.clock < b.clock.start
 }
 
-func (b *Broadcaster) owedSince(s *stream) time.Duration {
+func (b *Broadcaster) owedSince(s *sequence) time.Duration {
 	if s.isBackfill() {
 		return s.since
 	}
@@ -32,7 +32,7 @@ func (b *Broadcaster) owedSince(s *stream) time.Duration {
 
 // passOver stops waiting for the messages up to one that predates this process. If that is recent, members whose only relay was this
 // node's predecessor may lack it.
-func (b *Broadcaster) passOver(now time.Duration, s *stream, f floor) {
+func (b *Broadcaster) passOver(now time.Duration, s *sequence, f floor) {
 	b.advance(now, s, f.seq, false)
 	s.floor = f
 	b.extendBackfill(now, s)
@@ -41,9 +41,9 @@ func (b *Broadcaster) passOver(now time.Duration, s *stream, f floor) {
 	}
 }
 
-// mayPredate reports whether the process of a stream may have sent messages before this one started.
-func (b *Broadcaster) mayPredate(view member.View, s *stream) bool {
-	if m := view.Get(s.sender); streamID(&m) == s.id {
+// mayPredate reports whether the process of a sequence may have sent messages before this one started.
+func (b *Broadcaster) mayPredate(view member.View, s *sequence) bool {
+	if m := view.Get(s.sender); sequenceID(&m) == s.id {
 		return predates(view, s.sender)
 	}
 	_, isYounger := b.replaced[s.id]

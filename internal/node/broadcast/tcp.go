@@ -22,7 +22,7 @@ const (
 	maxCalls        = 8                // in progress, so that they leave connections to the probes
 	maxCallState    = 32 << 10         // bytes in the ping of a call
 	maxCallResponse = 1 << 20          // bytes in its ack, by entry.size: half a second at maxRate
-	maxRequestedTCP = 1 << 13          // messages of one stream in a call
+	maxRequestedTCP = 1 << 13          // messages of one sequence in a call
 	maxHeadsTCP     = 1 << 10          // in a ping or an ack
 	callTimeout     = 10 * time.Second // that of a connection
 )
@@ -91,7 +91,7 @@ func (b *Broadcaster) ReceiveFrame(now time.Duration, view member.View, f *swim.
 		r.room, state = maxCallResponse, state[:min(len(state), 2*maxCallState)]
 	}
 	for e := range entries.All(state) {
-		if e.Kind == entries.Broadcast && IsStream(e.Body) {
+		if e.Kind == entries.Broadcast && IsSequence(e.Body) {
 			b.receivePiece(now, view, f.From.Name, e.Body, &r)
 		}
 	}

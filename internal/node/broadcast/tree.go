@@ -16,24 +16,24 @@ const (
 	maxQueued = 1 << 12               // messages that wait for their turn
 )
 
-// sender is the state of this node's own stream.
+// sender is the state of this node's own sequence.
 type sender struct {
-	stream  *stream
-	last    uint64        // the number of the latest message
-	queue   []*entry      // not sent yet
-	freeAt  time.Duration // when the messages of all senders so far have used up their time at maxRate
-	shareAt time.Duration // when this node may send regardless, by its equal share of the rate
+	sequence *sequence
+	last     uint64        // the number of the latest message
+	queue    []*entry      // not sent yet
+	freeAt   time.Duration // when the messages of all senders so far have used up their time at maxRate
+	shareAt  time.Duration // when this node may send regardless, by its equal share of the rate
 }
 
-// enqueue adds a message to this node's stream, and returns its number.
+// enqueue adds a message to this node's sequence, and returns its number.
 func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) (seq uint64) {
 	o := &b.sender
-	if id := streamID(self); o.stream == nil || o.stream.id != id { // the node has begun another life
-		o.stream, o.last = &stream{id: id, sender: self.Name, isOwn: true}, 0
-		b.streams[id] = o.stream
+	if id := sequenceID(self); o.sequence == nil || o.sequence.id != id { // the node has begun another life
+		o.sequence, o.last = &sequence{id: id, sender: self.Name, isOwn: true}, 0
+		b.sequences[id] = o.sequence
 	}
 	o.last++
-	o.queue = append(o.queue, b.newEntry(o.stream, o.last, text, sendTime{now, b.clock.read(now)}))
+	o.queue = append(o.queue, b.newEntry(o.sequence, o.last, text, sendTime{now, b.clock.read(now)}))
 	return o.last
 }
 
@@ -61,12 +61,12 @@ func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.D
 }
 
 func (e *entry) piece(now time.Duration) piece {
-	return piece{kind: kindData, stream: e.stream.id, seq: e.seq, age: now - e.sent.at, clock: e.sent.clock,
-		sender: e.stream.sender, text: e.text}
+	return piece{kind: kindData, sequence: e.sequence.id, seq: e.seq, age: now - e.sent.at, clock: e.sent.clock,
+		sender: e.sequence.sender, text: e.text}
 }
 
 // receiveData handles a message from the tree, or one that was requested.
-func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *stream, from string, p *piece) {
+func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *sequence, from string, p *piece) {
 	sent := p.sendTime(now)
 	if !b.predatesStart(s, sent) {
 		s.undoFalseSkip(p.seq, sent.at)
@@ -92,7 +92,7 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *stream
 //	self │ a b c │ d e f │ g h i │ j k l │ limit      a gets the limit d, and j gets limit
 //
 // Ranges never overlap, so no member gets a message twice, even if the relays' member lists differ. Suspects and members without
-// streams are passed over.
+// sequences are passed over.
 func (b *Broadcaster) forward(view member.View, p piece, limit uint64) {
 	self, first := view.Self().Place, view.Live()-view.Others() // a node that has left is not on the ring
 	count := sort.Search(view.Others(), func(i int) bool { return view.At(first+i).Place-self-1 >= limit-self-1 })
@@ -112,5 +112,5 @@ func (b *Broadcaster) forward(view member.View, p piece, limit uint64) {
 }
 
 func (b *Broadcaster) canRelay(m member.Member) bool {
-	return m.State == member.Alive && b.cfg.HasStreams(m.Name)
+	return m.State == member.Alive && b.cfg.HasSequences(m.Name)
 }

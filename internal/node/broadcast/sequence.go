@@ -9,14 +9,14 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A stream is what this node has of the messages of one process.
+// A sequence is what this node has of the messages of one process.
 //
 //	1 ……… floor │ log ……… done │ held, with gaps ……… head
 //
 // Every message up to done has been delivered or skipped, and done never falls below delivered. So no message is delivered
 // twice or out of order.
-type stream struct {
-	id     uint64 // see streamID
+type sequence struct {
+	id     uint64 // see sequenceID
 	sender string // empty until a piece has named it
 	isOwn  bool
 	floor  floor
@@ -27,15 +27,15 @@ type stream struct {
 
 	delivered  uint64        // the latest message that was delivered
 	isAnchored bool          // all messages after done were sent since this process was listed, even if it has delivered none
-	asRumors   *sequence     // if not nil, what was delivered before the sender was known to have streams
+	asRumors   *progress     // if not nil, what was delivered before the sender was known to have sequences
 	changedAt  time.Duration // when done last increased
 	heardAt    time.Duration
 	isActive   bool   // it is in heads.active
 	acked      uint64 // a live member has reported this head
 	gap        gap
 
-	backfill *stream       // if not nil, messages up to floor that this node has fetched for others
-	depth    int           // 0, or for a backfill one more than that of its stream
+	backfill *sequence     // if not nil, messages up to floor that this node has fetched for others
+	depth    int           // 0, or for a backfill one more than that of its sequence
 	since    time.Duration // of a backfill: it needs no message from before
 }
 
@@ -46,17 +46,17 @@ type floor struct {
 	expired bool // it was retained for the full time, so no other member has it either; otherwise it predates this process
 }
 
-// An entry is a message of a stream.
+// An entry is a message of a sequence.
 type entry struct {
-	stream *stream
-	seq    uint64
-	text   []byte
-	sent   sendTime
-	serial uint64        // counts the messages that this node has sent or received
-	keptAt time.Duration // when it has entered the log
+	sequence *sequence
+	seq      uint64
+	text     []byte
+	sent     sendTime
+	serial   uint64        // counts the messages that this node has sent or received
+	keptAt   time.Duration // when it has entered the log
 }
 
-// retention bounds the messages of all streams together.
+// retention bounds the messages of all sequences together.
 type retention struct {
 	logged      []*entry // in the order in which they have entered their logs
 	loggedBytes int
@@ -69,30 +69,30 @@ const (
 	maxHeldBytes  = 16 << 20 // beyond it, a message that is out of order is dropped, and requested again later
 	entryOverhead = 100      // bytes that a message counts besides its text, in memory and on the wire
 
-	maxStreams = 1 << 15         // twice the size of the largest cluster
-	streamTTL  = 5 * time.Minute // after its sender is gone and its last piece has arrived; no member retains a message that long
+	maxSequences = 1 << 15         // twice the size of the largest cluster
+	sequenceTTL  = 5 * time.Minute // after its sender is gone and its last piece has arrived; no member retains a message that long
 )
 
-func (b *Broadcaster) newEntry(s *stream, seq uint64, text []byte, sent sendTime) *entry {
+func (b *Broadcaster) newEntry(s *sequence, seq uint64, text []byte, sent sendTime) *entry {
 	b.serial++
-	return &entry{stream: s, seq: seq, text: text, sent: sent, serial: b.serial}
+	return &entry{sequence: s, seq: seq, text: text, sent: sent, serial: b.serial}
 }
 
 func (e *entry) size() int { return len(e.text) + entryOverhead }
 
-// streamID identifies the stream of a process. It can also be computed from a rumor of that process.
-func streamID(m *member.Member) uint64 { return sequenceKey(m.Name, firstNumber(*m)) }
+// sequenceID identifies the sequence of a process. It can also be computed from a rumor of that process.
+func sequenceID(m *member.Member) uint64 { return sequenceKey(m.Name, firstNumber(*m)) }
 
-// stream returns a stream, and creates it if needed. It returns nil if there are too many.
-func (b *Broadcaster) stream(now time.Duration, id uint64, sender string) *stream {
-	s := b.streams[id]
-	if s == nil && len(b.streams) >= maxStreams {
+// sequence returns a sequence, and creates it if needed. It returns nil if there are too many.
+func (b *Broadcaster) sequence(now time.Duration, id uint64, sender string) *sequence {
+	s := b.sequences[id]
+	if s == nil && len(b.sequences) >= maxSequences {
 		b.due = append(b.due, Message{From: sender, Err: errFlood})
 		return nil
 	}
 	if s == nil {
-		s = &stream{id: id, asRumors: b.order.takeSequence(id)}
-		b.streams[id] = s
+		s = &sequence{id: id, asRumors: b.order.takeProgress(id)}
+		b.sequences[id] = s
 	}
 	if s.sender == "" {
 		s.sender = sender
@@ -101,11 +101,11 @@ func (b *Broadcaster) stream(now time.Duration, id uint64, sender string) *strea
 	return s
 }
 
-func (s *stream) has(seq uint64) bool { return seq <= s.done || s.held[seq] != nil }
+func (s *sequence) has(seq uint64) bool { return seq <= s.done || s.held[seq] != nil }
 
 // undoFalseSkip takes a skip back if a message that it has covered was sent only afterwards. The skip then rests on a corrupt or forged
 // number, and would silence the sender for good.
-func (s *stream) undoFalseSkip(seq uint64, sentAt time.Duration) {
+func (s *sequence) undoFalseSkip(seq uint64, sentAt time.Duration) {
 	if s.delivered < seq && seq <= s.done && sentAt > s.changedAt {
 		s.done, s.head, s.gap.overdue = seq-1, seq, seq
 		if s.floor.seq >= seq {
@@ -115,7 +115,7 @@ func (s *stream) undoFalseSkip(seq uint64, sentAt time.Duration) {
 }
 
 // accept takes a message that this node does not have, and delivers all that are due.
-func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sent sendTime, text []byte) {
+func (b *Broadcaster) accept(now time.Duration, s *sequence, seq uint64, sent sendTime, text []byte) {
 	e := b.newEntry(s, seq, bytes.Clone(text), sent)
 	switch {
 	case b.predatesStart(s, sent): // and so do its predecessors
@@ -134,7 +134,7 @@ func (b *Broadcaster) accept(now time.Duration, s *stream, seq uint64, sent send
 
 // advance stops waiting for the messages up to seq, and delivers the held ones that are then due. If owed is set, it reports the
 // missing ones as skipped.
-func (b *Broadcaster) advance(now time.Duration, s *stream, seq uint64, owed bool) {
+func (b *Broadcaster) advance(now time.Duration, s *sequence, seq uint64, owed bool) {
 	if seq > s.done {
 		missing := seq - s.done
 		for _, held := range s.heldUpTo(seq) {
@@ -156,7 +156,7 @@ func (b *Broadcaster) advance(now time.Duration, s *stream, seq uint64, owed boo
 
 // heldUpTo returns the numbers of the held messages up to seq, in order. A new process passes over thousands of messages one by one,
 // so a single step does not look at all that are held.
-func (s *stream) heldUpTo(seq uint64) (numbers []uint64) {
+func (s *sequence) heldUpTo(seq uint64) (numbers []uint64) {
 	if seq == s.done+1 && s.held[seq] == nil {
 		return nil
 	}
@@ -170,14 +170,14 @@ func (s *stream) heldUpTo(seq uint64) (numbers []uint64) {
 }
 
 func (b *Broadcaster) deliverHeld(now time.Duration, e *entry) {
-	delete(e.stream.held, e.seq)
+	delete(e.sequence.held, e.seq)
 	b.retention.heldBytes -= e.size()
 	b.deliver(now, e)
 }
 
-// deliver passes the next message of a stream to the application, unless it is this node's own, and retains it.
+// deliver passes the next message of a sequence to the application, unless it is this node's own, and retains it.
 func (b *Broadcaster) deliver(now time.Duration, e *entry) {
-	s := e.stream
+	s := e.sequence
 	if s.asRumors != nil && steps(s.asRumors.last, e.seq) > 0 {
 		s.asRumors = nil
 	}
@@ -199,10 +199,10 @@ func (b *Broadcaster) deliver(now time.Duration, e *entry) {
 func (r *retention) evict(now time.Duration) {
 	for len(r.logged) > 0 && (r.loggedBytes > maxLogged || now-r.logged[0].keptAt >= retentionTime) {
 		e := r.logged[0]
-		r.logged, e.stream.log = dropFirst(r.logged), dropFirst(e.stream.log)
+		r.logged, e.sequence.log = dropFirst(r.logged), dropFirst(e.sequence.log)
 		r.loggedBytes -= e.size()
-		if e.seq > e.stream.floor.seq {
-			e.stream.floor = floor{e.seq, e.sent, true}
+		if e.seq > e.sequence.floor.seq {
+			e.sequence.floor = floor{e.seq, e.sent, true}
 		}
 	}
 }
@@ -216,16 +216,16 @@ func dropFirst(queue []*entry) []*entry {
 	return queue[1:]
 }
 
-// forgetStreams drops expired backfills, and the streams of processes that have ended.
-func (b *Broadcaster) forgetStreams(now time.Duration, view member.View) {
-	maps.DeleteFunc(b.streams, func(id uint64, s *stream) bool {
+// forgetSequences drops expired backfills, and the sequences of processes that have ended.
+func (b *Broadcaster) forgetSequences(now time.Duration, view member.View) {
+	maps.DeleteFunc(b.sequences, func(id uint64, s *sequence) bool {
 		if fill := s.backfill; fill != nil && !fill.gap.isOpen && now-fill.changedAt >= retentionTime {
 			s.backfill = nil
 		}
-		if now-max(s.heardAt, s.changedAt) < streamTTL || s == b.sender.stream {
+		if now-max(s.heardAt, s.changedAt) < sequenceTTL || s == b.sender.sequence {
 			return false
 		}
 		m := view.Get(s.sender)
-		return m.State == member.Unknown || m.State == member.Left || streamID(&m) != id // a failed member may be back
+		return m.State == member.Unknown || m.State == member.Left || sequenceID(&m) != id // a failed member may be back
 	})
 }
