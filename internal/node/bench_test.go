@@ -100,6 +100,9 @@ func pushPull(t testing.TB, w *wirev2.Wire, opener, answerer *node.Node) {
 
 // A push-pull of tables that agree does not look at their members, and a known member takes little memory.
 func TestManyMembersCostLittle(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compares wall-clock times")
+	}
 	quickest := func(members int) time.Duration {
 		opener, w := amid(t, members)
 		answerer, _ := amid(t, members)

@@ -24,6 +24,9 @@ func packet(piece []byte) *swim.Packet {
 // A node remembers for a minute which messages it has read. Somebody who sends many short ones must not take
 // all memory in this way.
 func TestManyMessagesTakeLittleMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it handles a million messages")
+	}
 	n, _ := amid(t, 1)
 	before := heapAlloc()
 	var r swim.Ready

@@ -29,6 +29,9 @@ func lose(t *testing.T, members int) (took time.Duration) {
 
 // When all members are lost at once, each costs the same, however many there are. Meanwhile the node has its lock, and all calls wait.
 func TestManyLostMembersCostWhatEachDoes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compares wall-clock times")
+	}
 	// Twenty small clusters are timed together. A single one fits into a time slice, and would escape the load of the machine.
 	few, many := time.Hour, time.Hour
 	for range 3 {

@@ -29,7 +29,9 @@ func TestEveryMemberGetsEveryMessageInOrderAndCheaply(t *testing.T) {
 		{"20% loss at a latency of 80 ms", 100, func(c *cluster, _ *testNode) { c.loss, c.latency = 0.2, 80*time.Millisecond }, 3},
 	}
 	sizes, span := []int{2, 8, 64}, 100*time.Millisecond
-	if os.Getenv("NEKTON_LONG") != "" {
+	if testing.Short() {
+		sizes = sizes[:2]
+	} else if os.Getenv("NEKTON_LONG") != "" {
 		sizes, span = append(sizes, 1000), 500*time.Millisecond
 	}
 	for _, size := range sizes {
@@ -341,8 +343,10 @@ func FuzzPieces(f *testing.F) {
 		f.Add(p.encode()[1:], (&piece{kind: kindData, sequence: 7, seq: maxNumber}).encode()[1:])
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		c := newCluster(t, 3)
-		sender, n := c.nodes[0], c.nodes[1]
+		c := newCluster(t, 0)
+		// An input costs the rounds and the requests until its gaps expire, and a request over TCP has thousands of numbers.
+		c.round, c.noCalls = 20*c.round, len(first)%16 != 0
+		sender, n, _ := c.start("n0"), c.start("n1"), c.start("n2")
 		c.send(sender, 10)
 		c.run(2 * time.Second)
 		for _, raw := range [][]byte{first, second, first} {

@@ -30,12 +30,14 @@ type cluster struct {
 
 	size     int           // of the messages of sendAtRate, in bytes
 	skew     time.Duration // of the wall clock of the next process to start
+	round    time.Duration // between two rounds of gossip; the timing of probes is in proportion
 	latency  time.Duration
 	loss     float64
 	blocked  func(from, to *testNode) bool
 	dropsUDP func(from, to *testNode, size int) bool // also where TCP passes
 	noTCP    bool
-	calls    int // connections that were opened for broadcasts
+	noCalls  bool // no member announces repair over TCP
+	calls    int  // connections that were opened for broadcasts
 }
 
 type testNode struct {
@@ -50,10 +52,7 @@ type testNode struct {
 	skipped  uint64
 }
 
-const (
-	roundInterval = 200 * time.Millisecond
-	wallAtZero    = 50 * 365 * 24 * time.Hour // since 1970
-)
+const wallAtZero = 50 * 365 * 24 * time.Hour // since 1970
 
 func claimOf(name string) member.Claim {
 	h := member.Hash(name)
@@ -63,7 +62,8 @@ func claimOf(name string) member.Claim {
 
 func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{T: t, rng: rand.New(rand.NewPCG(1, uint64(size))), byName: map[string]*testNode{}, size: 1000, latency: time.Millisecond,
-		blocked: func(_, _ *testNode) bool { return false }, dropsUDP: func(_, _ *testNode, _ int) bool { return false }}
+		round: 200 * time.Millisecond, blocked: func(_, _ *testNode) bool { return false },
+		dropsUDP: func(_, _ *testNode, _ int) bool { return false }}
 	for i := range size {
 		c.start(fmt.Sprint("n", i))
 	}
@@ -78,9 +78,9 @@ func (c *cluster) start(name string) *testNode {
 	n := &testNode{table: table, view: table.View(), got: map[string][]int{}, wakeAt: member.Never}
 	hasSequences := func(name string) bool { return !n.released && c.byName[name] != nil && !c.byName[name].released }
 	n.Broadcaster = New(c.now, Config{
-		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: roundInterval,
-			ProbeTimeout: 500 * time.Millisecond},
-		MaxPiece: 1330, HasSequences: hasSequences, TakesCalls: hasSequences, RoundTrip: func(string) time.Duration { return 2 * c.latency },
+		Protocol: swim.Config{Self: self, Rand: c.rng, GossipNodes: 3, RetransmitMult: 4, GossipInterval: c.round, ProbeTimeout: c.round * 5 / 2},
+		MaxPiece: 1330, HasSequences: hasSequences, TakesCalls: func(name string) bool { return !c.noCalls && hasSequences(name) },
+		RoundTrip: func(string) time.Duration { return 2 * c.latency },
 	})
 	n.Contacted(c.now)
 	if old := c.byName[name]; old != nil {
@@ -92,16 +92,16 @@ func (c *cluster) start(name string) *testNode {
 		n.Joined(c.now, n.view, table.Apply(c.now, o.view.Self().Claim, member.Own))
 	}
 	c.nodes, c.byName[name] = append(c.nodes, n), n
-	c.after(time.Duration(c.rng.Int64N(int64(roundInterval))), func() { c.gossip(n, 0) })
+	c.after(time.Duration(c.rng.Int64N(int64(c.round))), func() { c.gossip(n, 0) })
 	return n
 }
 
-// gossip is a round of gossip if one is wanted, and a probe once per second.
+// gossip is a round of gossip if one is wanted, and a probe in every fifth round.
 func (c *cluster) gossip(n *testNode, round int) {
 	if n.down {
 		return
 	}
-	c.after(roundInterval, func() { c.gossip(n, round+1) })
+	c.after(c.round, func() { c.gossip(n, round+1) })
 	if n.WantsRounds(c.now) {
 		c.piggyback(n, 3, 0)
 	}

@@ -16,6 +16,9 @@ func loads(t *testing.T, members int, test func(c *cluster, perSecond int)) {
 		rtt             time.Duration
 	}{{20, 30, lan}, {20, 30, wan}, {1000, 30, lan}, {1800, 1000, wan}, {15_000, 10, wan}} {
 		t.Run(fmt.Sprintf("%d of %d bytes per second, RTT %v", load.perSecond, load.size, load.rtt), func(t *testing.T) {
+			if testing.Short() && load.perSecond > 1000 {
+				t.Skip("it sends many messages")
+			}
 			c := newCluster(t, members)
 			c.size, c.latency = load.size, load.rtt/2
 			test(c, load.perSecond)
