@@ -13,6 +13,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/slots"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -29,7 +30,7 @@ import (
 //
 // A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
 //
-// Requests reuse TCP connections, unless the member runs a version without that feature. Up to 128 requests for one topic at one member
+// Requests reuse TCP connections, unless the member runs 0.1 or 0.2. Up to 128 requests for one topic at one member
 // are outstanding at a time, and further ones wait in order. A dead or slow member does not delay requests to other members, as long as
 // fewer than 256 pairs of member and topic are stalled. Topics that begin with "nekton/" are reserved for nekton's own packages, and have
 // separate capacity.
@@ -45,7 +46,7 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []by
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
 	defer cancel()
-	r, err := n.ask(ctx, lane{name, topic}, body)
+	r, err := n.ask(ctx, slots.Lane{Member: name, Topic: topic}, body)
 	err = withEnd(ctx, err)
 	if err == nil && r.err != nil && r.err.Error() == tooMany {
 		err = ErrBusy
@@ -68,25 +69,25 @@ func withEnd(ctx context.Context, err error) error {
 }
 
 // ask gets the response of a member. The error says why there is none.
-func (n *Node) ask(ctx context.Context, to lane, body []byte) (reply, error) {
+func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, error) {
 	if ctx.Err() != nil {
 		return reply{}, context.Cause(ctx)
 	}
-	if to.member == n.name {
-		r, err := n.wait(ctx, n.name, packChecked(to.topic, body))
+	if to.Member == n.name {
+		r, err := n.wait(ctx, n.name, packChecked(to.Topic, body))
 		return r, maybeHandled(err)
 	}
-	if _, live := n.Member(to.member); !live && !n.cluster.failedLately(to.member) {
+	if _, live := n.Member(to.Member); !live && !n.cluster.failedLately(to.Member) {
 		return reply{}, ErrNoMember
 	}
-	ctx, stop := n.whileMember(ctx, to.member)
+	ctx, stop := n.whileMember(ctx, to.Member)
 	defer stop()
-	slots := n.inflight[classOf(to.topic)]
-	if !slots.acquire(ctx, to) {
+	limiter := n.capacityFor(to.Topic).slots
+	if !limiter.Acquire(ctx, to) {
 		return reply{}, whyUnsent(ctx, ErrBusy)
 	}
-	defer slots.release(to)
-	return n.send(ctx, to.member, packChecked(to.topic, body)) // only now, since any number of waiting requests may share one body
+	defer limiter.Release(to)
+	return n.send(ctx, to.Member, packChecked(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 
 // send sends a request, and repeats it while it is certain that the member has not handled it.
@@ -244,7 +245,7 @@ func (n *Node) wait(ctx context.Context, from string, text []byte) (reply, error
 		return reply{}, errors.New("malformed message")
 	}
 	select {
-	case r := <-n.enqueue(m, max(len(m.Body), requestCost)):
+	case r := <-n.enqueueRequest(m):
 		if r.err == nil && len(r.body) > MaxMessage {
 			r.err = fmt.Errorf("the answer has %d bytes, the limit is %d", len(r.body), MaxMessage)
 		}

@@ -72,88 +72,33 @@ func (c *Config) validateHandlers() (errs []error) {
 
 // register replaces the handler of a topic. Queued messages move to the new one.
 func (n *Node) register(topic string, h Handler) {
-	t := &handler{wake: make(chan struct{}, 1), replaced: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ctx.Err() != nil {
 		return
 	}
-	if old := n.topics[topic]; old != nil {
-		close(old.replaced)
-		t.calls = old.calls
-	} else {
-		t.calls = inbox.New[call](&n.backlog)
-	}
-	n.topics[topic] = t
+	calls := n.capacityFor(topic).calls.Read(topic)
 	for range max(1, h.Concurrency) {
-		n.spawn(func() { n.runHandler(topic, t, h.Func) })
+		n.spawn(func() { n.runHandler(calls, h.Func) })
 	}
 }
 
 // runHandler calls f for queued messages, until the handler is replaced or the node is closed.
-func (n *Node) runHandler(topic string, t *handler, f func(Message) ([]byte, error)) {
-	for n.ctx.Err() == nil {
-		c, ok := n.takeCall(topic, t)
-		if !ok {
-			select {
-			case <-t.wake:
-			case <-t.replaced:
-				return
-			case <-n.ctx.Done():
-			}
-			continue
-		}
+func (n *Node) runHandler(calls *inbox.Reader[call], f func(Message) ([]byte, error)) {
+	for c, ok := calls.Next(n.ctx); ok; c, ok = calls.Next(n.ctx) {
 		answer, err := f(c.message)
 		if c.answer == nil {
 			continue
 		}
-		if err != nil && meansNotHandled(topic, err.Error()) { // such as the relayed Text of an AnswerError
+		if err != nil && meansNotHandled(c.message.Topic, err.Error()) { // such as the relayed Text of an AnswerError
 			err = fmt.Errorf("handler: %w", err)
 		}
 		c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
 	}
 }
 
-// takeCall returns the next message for a handler, unless it has been replaced. If more are waiting, it wakes another goroutine.
-func (n *Node) takeCall(topic string, t *handler) (c call, ok bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.topics[topic] != t {
-		return c, false
-	}
-	c, ok = t.calls.Take()
-	n.queued[classOf(topic)] -= c.cost
-	if t.calls.Len() > 0 {
-		t.signal()
-	}
-	return c, ok
-}
-
-const (
-	// maxWaitingBytes is how much memory the requests of all application topics may take while they wait. Internal topics have a
-	// quarter as much of their own.
-	maxWaitingBytes = 128 * MaxMessage
-	// requestCost is the least that a waiting request counts, in bytes. It holds a connection, and this limits those to 4,096.
-	requestCost = maxWaitingBytes / 4096
-)
-
-// A handler is the queue of a topic, which its goroutines share.
-type handler struct {
-	calls    *inbox.Queue[call] // guarded by Node.mu
-	wake     chan struct{}      // capacity 1
-	replaced chan struct{}      // closed when its topic has another handler
-}
-
-func (t *handler) signal() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
-
 type call struct {
 	message Message
-	cost    int        // bytes that a request counts while it waits
 	answer  chan reply // capacity 1; nil for a broadcast
 }
 
@@ -164,40 +109,21 @@ type reply struct {
 
 // enqueueBroadcast queues a broadcast for its handler, or drops it if the queue is full.
 func (n *Node) enqueueBroadcast(m Message) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	t := n.topics[m.Topic]
-	if t == nil {
-		return
-	}
-	if queued := t.calls.AddBroadcast(call{message: m}, len(m.Topic)+len(m.Body)); !queued {
+	if err := n.capacityFor(m.Topic).calls.AddBroadcast(m.Topic, call{message: m}, len(m.Topic)+len(m.Body)); err == inbox.ErrFull {
 		n.noteFullQueue(m.Topic)
 	}
-	t.signal()
 }
 
-// enqueue queues a request for its handler, or rejects it if the queue is full.
-func (n *Node) enqueue(m Message, cost int) (answer chan reply) {
+// enqueueRequest queues a request for its handler, or rejects it.
+func (n *Node) enqueueRequest(m Message) (answer chan reply) {
 	answer = make(chan reply, 1)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	t := n.topics[m.Topic]
-	if t == nil {
+	switch n.capacityFor(m.Topic).calls.AddRequest(m.Topic, call{m, answer}, max(len(m.Body), requestCost)) {
+	case inbox.ErrNoReader:
 		answer <- reply{err: errors.New(noHandler(m.Topic))}
-		return answer
-	}
-	class, limit := classOf(m.Topic), maxWaitingBytes
-	if class == internalTraffic {
-		limit /= 4
-	}
-	queued := n.queued[class]+cost <= limit && t.calls.AddRequest(call{m, cost, answer})
-	if !queued {
+	case inbox.ErrFull:
 		n.noteFullQueue(m.Topic)
 		answer <- reply{err: errors.New(tooMany)}
-		return answer
 	}
-	n.queued[class] += cost
-	t.signal()
 	return answer
 }
 
@@ -208,7 +134,7 @@ func (n *Node) noteFullQueue(topic string) {
 	}
 }
 
-// tooMany and noHandler are the responses of a node that cannot call a handler. Other versions compare these texts.
+// tooMany and noHandler are the responses of a node that cannot call a handler. Other releases compare these texts.
 const tooMany = "too many messages are waiting"
 
 func noHandler(topic string) string { return fmt.Sprintf("no handler for topic %q", topic) }

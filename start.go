@@ -12,11 +12,13 @@ import (
 
 	"github.com/nekton-go/nekton/internal/carrier"
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/inbox"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/seeds"
+	"github.com/nekton-go/nekton/internal/slots"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/store"
@@ -42,11 +44,9 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	n := &Node{
 		name: c.Name, config: c,
 		cluster: cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: protocol.MaxMembers},
-		topics:  map[string]*handler{},
-		inflight: [...]*inflight{
-			applicationTraffic: newInflight(applicationShared, applicationLimit),
-			internalTraffic:    newInflight(internalShared, internalLimit),
-		},
+
+		application: capacity{slots.New(applicationShared, applicationLimit), inbox.NewTopics[call](maxWaitingBytes)},
+		internal:    capacity{slots.New(internalShared, internalLimit), inbox.NewTopics[call](maxWaitingBytes / 4)},
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()

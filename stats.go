@@ -121,7 +121,7 @@ type askCounter struct {
 
 // count records a call of Ask. It is meant to be deferred, so it takes a pointer to the call's error.
 func (c *askCounter) count(topic string, began time.Time, err *error) {
-	if classOf(topic) == internalTraffic {
+	if isInternal(topic) {
 		return
 	}
 	result, took := c.stats.counterOf(*err), time.Since(began)

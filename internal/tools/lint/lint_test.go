@@ -36,6 +36,7 @@ var below = map[string][]string{
 	"internal/fields":  {},
 	"internal/inbox":   {},
 	"internal/logs":    {},
+	"internal/slots":   {},
 	"internal/tree":    {},
 	"store":            {"types", "internal/fields", "internal/tree", "swim/member"},
 	"quorum":           {"types"},
@@ -71,7 +72,7 @@ var below = map[string][]string{
 	"": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/rendezvous",
-		"internal/carrier", "internal/inbox", "internal/inspect", "internal/seeds", "report",
+		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",

@@ -20,7 +20,7 @@ var engineMutants = []mutant{
 	{"each overdue response costs a connection", "apitest.TestShortDeadlinesOnASlowHandlerDoNotEmptyThePool", "internal/engine/discredit.go",
 		"case !c.peer.expectsFalseAlarm(now):", "case true:"},
 	{"a deadline may end the next request", "apitest.TestADeadlineEndsOnlyItsOwnRequest", "internal/engine/kept.go", "<-decided\n", "\n"},
-	{"a slot that is granted to a canceled request leaks", "apitest.TestCapacityIsBackAfterCancellations", "inflight.go",
+	{"a slot that is granted to a canceled request leaks", "apitest.TestCapacityIsBackAfterCancellations", "internal/slots/slots.go",
 		"return true // it was granted meanwhile", "return false"},
 	{"idle connections keep their descriptors", "apitest.TestIdleConnectionsGiveWayWhenDescriptorsRunOut", "transport/kept.go",
 		"\t\tgiveWay()\n", "_ = giveWay\n"},

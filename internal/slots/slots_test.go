@@ -1,0 +1,29 @@
+package slots
+
+import (
+	"context"
+	"testing"
+)
+
+// fill takes the slots that a lane gets without waiting, and returns their number.
+func fill(f *Limiter, l Lane) (count int) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	for f.Acquire(ended, l) {
+		count++
+	}
+	return count
+}
+
+func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
+	f := New(12, 14)
+	for i, want := range []int{4, 3, 2, 1, 1, 1, 1, 1, 0} {
+		if got := fill(f, Lane{Member: string(rune('a' + i))}); got != want {
+			t.Errorf("lane %d gets %d slots, want %d", i, got, want)
+		}
+	}
+	f.Release(Lane{Member: "a"})
+	if got := fill(f, Lane{Member: "z"}); got != 1 || len(f.waiting) != 0 {
+		t.Errorf("after a release, a new lane gets %d slots and %d lanes wait, want 1 and 0", got, len(f.waiting))
+	}
+}
