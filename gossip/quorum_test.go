@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -154,6 +155,49 @@ func TestADomainIsDeactivatedAndBack(t *testing.T) {
 		w.shows("1", map[string]types.NodeStatus{"1": up, "2": up, "3": up, "4": up, "5": up})
 		w.activate(types.ClusterDomainsActiveMap{"a": on, "b": on, "w": on})
 		w.up("1", "2", "3", "4", "5")
+	})
+}
+
+// docs/failure-domains.md tells this story.
+func TestAnOperatorChoosesOneOfTwoPartitionedSites(t *testing.T) {
+	play(t, func(w *world) {
+		activate := func(active types.ClusterDomainsActiveMap, ids ...string) {
+			for _, id := range ids {
+				if err := w.nodes[id].UpdateClusterDomainsActiveMap(active); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		views := func(east1, west1 map[string]types.NodeStatus) { t.Helper(); w.shows("1", east1); w.shows("3", west1) }
+		type view = map[string]types.NodeStatus
+		const lost, doubt = types.NODE_STATUS_SUSPECT_DOWN, types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM
+		both, east := types.ClusterDomainsActiveMap{"east": on, "west": on}, types.ClusterDomainsActiveMap{"east": on}
+		w.domains = map[string]string{"1": "east", "2": "east", "3": "west", "4": "west"}
+		w.config = types.GossipStartConfiguration{QuorumProviderType: types.QUORUM_PROVIDER_FAILURE_DOMAINS, ActiveMap: both}
+		w.start("1", "2", "3", "4")
+		time.Sleep(5 * time.Second)
+		w.up("1", "2", "3", "4")
+
+		mend := w.network.Cut(func(a, b netip.AddrPort) bool { return (a.Addr().As4()[3] <= 2) != (b.Addr().As4()[3] <= 2) })
+		time.Sleep(time.Minute)
+		views(view{"1": doubt, "2": up, "3": lost, "4": lost}, view{"1": lost, "2": lost, "3": doubt, "4": up})
+		time.Sleep(3 * time.Minute)
+		views(view{"1": out, "2": up, "3": lost, "4": lost}, view{"1": lost, "2": lost, "3": out, "4": up})
+
+		activate(east, "1", "2")
+		w.shows("1", view{"1": up, "2": up, "3": lost, "4": lost})
+		time.Sleep(time.Minute)
+		views(view{"1": up, "2": up, "3": down, "4": down}, view{"1": lost, "2": lost, "3": out, "4": up})
+
+		activate(types.ClusterDomainsActiveMap{"west": on}, "3", "4") // the operator's mistake: split brain
+		views(view{"1": up, "2": up, "3": down, "4": down}, view{"1": lost, "2": lost, "3": up, "4": up})
+		activate(both, "3", "4")
+
+		mend() // west has never been told that it is inactive
+		time.Sleep(time.Minute)
+		w.up("1", "2", "3", "4")
+		activate(both, "1", "2")
+		w.up("1", "2", "3", "4")
 	})
 }
 
