@@ -1,0 +1,25 @@
+package guides
+
+import (
+	"context"
+	"log"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+)
+
+// overview is the first code of the README.
+func overview(ctx context.Context, name, addr string, seeds []string, schedule func(ctx context.Context, token int64) error) error {
+	node, err := nekton.Start(nekton.Config{Name: name, Listen: addr, Join: seeds, Voters: []string{"a", "b", "c"}})
+	if err != nil {
+		return err
+	}
+	defer node.Close()
+	go func() {
+		for event := range node.Events(ctx) {
+			log.Print(event) // "b joined", "c gone: failed"
+		}
+	}()
+	return lease.New(node).Campaign(ctx, "scheduler", 5*time.Second, schedule) // calls schedule on one node at a time
+}
