@@ -140,7 +140,7 @@ func (s *survey) signs() (all []sign) {
 	down := map[string]bool{} // or isolated, which explains all of its broken paths
 	for i := range s.Nodes {
 		r := &s.Nodes[i]
-		if down[r.Name] = r.Alone && len(r.Members) > 1; down[r.Name] {
+		if down[r.Name] = s.isolated[r.Name]; down[r.Name] {
 			continue
 		}
 		if d, failed := s.whyDown(r); d.kind != "" {

@@ -19,6 +19,7 @@ const (
 
 const (
 	oneWayBlock  = "one-way block"
+	restart      = "check the process's log for the cause, and restart it"
 	hostFirewall = "check the host's firewall and routes; UDP and TCP must be open in both directions"
 )
 
@@ -32,11 +33,16 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	if r.Err == nil || errors.Is(r.Err, ErrSilent) || errors.Is(r.Err, ErrWire) {
 		return d, 0
 	}
-	paths, heard := map[Path]int{}, 0
-	for _, v := range s.witnesses(r.Name) {
-		if v.speaks() {
-			heard++
+	views := s.witnesses(r.Name)
+	heard := slices.ContainsFunc(views, view.speaks)
+	if len(views) == 0 {
+		views = s.views[r.Name]
+		if slices.ContainsFunc(views, view.stillSpeaks) {
+			return d, 0 // it is running, and the finding about the isolated node explains the rest
 		}
+	}
+	paths := map[Path]int{}
+	for _, v := range views {
 		paths[v.Path]++
 		if ago := v.by.Time.Sub(v.Since); v.State == Failed && (failed == 0 || ago < failed) {
 			failed = max(1, ago)
@@ -45,21 +51,27 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	if failed > recently || paths[NoLong]+paths[NoPackets]+paths[NoStreams] > 0 {
 		return d, 0 // it is old, or checkPaths is more specific
 	}
+	if !slices.ContainsFunc(views, func(v view) bool { return v.State != Alive }) && paths[Nothing]+paths[Refusing]+paths[Hanging] > 0 {
+		return d, 0 // it acks probes through other members, so the fault is on the paths that checkPaths reports
+	}
 	switch {
 	case errors.Is(r.Err, ErrEnded) || paths[Refusing] > 0:
 		d.kind, d.detail = "process exited", "The host is up but refuses connections on that port"
-		d.do = "check the process's log for the cause, and restart it"
+		d.do = restart
 	case paths[Rejecting] > 0:
 		d.kind, d.detail = "key or cluster mismatch", "The process at that address has different encryption keys or a different cluster name"
 		d.do = "give it the same keys and Config.Cluster as the other nodes"
 	case errors.Is(r.Err, ErrHangs) || paths[Hanging] > 0:
 		d.kind, d.detail = "process unresponsive", "The host accepts TCP connections, but the process is paused, hung or starved of CPU"
 		d.do = "check the process state (T in ps means stopped), and its CPU and memory use"
-	case paths[Nothing] > 0 && heard > 0:
+	case paths[Nothing] > 0 && heard:
 		d = inboundBlocked()
 	case paths[Good] == 0 && (paths[Nothing] > 0 || failed > 0 && errors.Is(r.Err, ErrNoHost)):
 		d.kind, d.detail = "host unreachable", "No response over UDP or TCP"
 		d.do = "check that the host is up, then check its network and firewall"
+		if s.hasExited(r) {
+			d.detail, d.do = "The process exited, and its address has gone since, as that of a stopped container does", restart
+		}
 	default:
 		d.kind, d.detail, d.do = "query failed", "Error: "+logs.Sentence(Explain(r.Err)), "check the host and its network"
 	}
@@ -67,8 +79,16 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 }
 
 // speaks reports whether traffic arrived from a member after it became suspect. Since it did not refute, it must not be receiving any.
-func (v *view) speaks() bool {
+func (v view) speaks() bool {
 	return v.Why != nil && v.Heard.Sub(v.Since.Add(-v.Why.Waited)) > time.Second
+}
+
+func (v view) stillSpeaks() bool { return v.speaks() && v.by.Time.Sub(v.Heard) < justNow }
+
+// hasExited reports whether a member that did not respond refuses connections, or did when it was declared failed.
+func (s *survey) hasExited(r *Reply) bool {
+	refused := func(v view) bool { return v.State == Failed && v.Why != nil && v.Why.Refused }
+	return errors.Is(r.Err, ErrEnded) || !errors.Is(r.Err, ErrHangs) && slices.ContainsFunc(s.views[r.Name], refused)
 }
 
 // checkReachability diagnoses a node that responded to the query but is out of touch with its peers.
@@ -87,18 +107,22 @@ func (s *survey) checkReachability(r *Reply, note noter) {
 	}
 	slices.Sort(failed)
 	slices.Sort(suspect)
-	hears := slices.ContainsFunc(r.Members, func(m Member) bool { return m.Name != r.Name && r.Time.Sub(m.Heard) < justNow })
+	hears := slices.ContainsFunc(r.Members, func(m Member) bool { return view{&m, r}.stillSpeaks() })
+	isolated := s.isolated[r.Name]
 	const lookAround = "check for packet loss, a firewall or CPU starvation on these nodes"
 	switch {
 	case len(s.Nodes) == 1 && !r.Joined:
 		note(isCutOff, r.Name, "", diagnosis{kind: "not joined", after: " has not reached any of its seeds",
 			do: "read its log for the error; compare its Join, keys and Cluster with the other nodes', and check the firewall"})
-	case r.Alone && heard:
+	case isolated && heard:
 		note(isCutOff, r.Name, "", inboundBlocked())
-	case r.Alone && hears:
+	case isolated && hears:
 		note(isCutOff, r.Name, "", diagnosis{kind: oneWayBlock, before: "traffic from ", after: " reaches no peer",
 			detail: "Inbound traffic still arrives", do: hostFirewall})
-	case r.Alone:
+	case isolated && s.answered == 1:
+		note(isCutOff, r.Name, "", diagnosis{kind: "node isolated", after: " responded to this query but cannot reach any peer",
+			detail: "Either its network has failed, or all of their hosts have", do: "if the other hosts are up, " + hostFirewall})
+	case isolated:
 		note(isCutOff, r.Name, "", diagnosis{kind: "node isolated", after: " responded to this query but cannot reach any peer",
 			do: hostFirewall})
 	case len(failed) > 0:
@@ -107,7 +131,7 @@ func (s *survey) checkReachability(r *Reply, note noter) {
 	case len(suspect) > 0:
 		note(isMisjudged, r.Name, "", diagnosis{kind: "suspected while running", after: " responded to this query",
 			detail: "Suspected by " + commaList(suspect), do: lookAround})
-	case r.Unheard:
+	case r.Unheard && !r.Alone:
 		note(isCutOff, r.Name, "", diagnosis{kind: oneWayBlock, before: "no peer can initiate contact with ",
 			detail: "Outbound probes succeed", do: "check Config.Advertise, and that the firewall allows inbound UDP and TCP"})
 	}

@@ -14,7 +14,8 @@ const pathFirewall = "check firewalls and routes between these hosts; UDP and TC
 func pathDiagnoses() map[Path]diagnosis {
 	return map[Path]diagnosis{
 		NoPackets: {kind: "UDP blocked", detail: "Only TCP gets through", do: "allow UDP on the cluster port in both directions"},
-		NoStreams: {kind: "TCP blocked", detail: "Only UDP gets through", do: "allow TCP on the cluster port in both directions"},
+		NoStreams: {kind: "TCP blocked", detail: "Only UDP gets through",
+			do: "allow TCP on the cluster port in both directions; if it is allowed, check the limit of open files on these nodes"},
 		NoLong: {kind: "MTU black hole", detail: "Large packets are dropped and small ones get through",
 			do: "lower the interface MTU to that of the path, and allow ICMP so that path MTU discovery works"},
 		Refusing: {kind: "connections refused", detail: "TCP is refused and UDP gets no response",

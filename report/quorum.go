@@ -274,8 +274,10 @@ func (s *survey) whyMissing(g *group, name string) string {
 		return "different Voters"
 	case r != nil && r.Err == nil:
 		return "running, but disconnected"
-	case r != nil && errors.Is(r.Err, ErrEnded):
+	case r != nil && s.hasExited(r):
 		return "process exited"
+	case r != nil && errors.Is(r.Err, ErrHangs):
+		return "process unresponsive"
 	case r != nil:
 		return isUnreachable
 	case len(s.views[name]) > 0: // AskAll asks every listed member that has not left

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 
@@ -15,6 +16,8 @@ type survey struct {
 	side     map[string]int    // see Cluster.sides
 	answered int               // number of replies without an error
 
+	// isolated has the nodes that reach no peer, unless the peers' own failures explain that.
+	isolated map[string]bool
 	// failedAfterJoin has the members that some node reports as failed and not as a pending join.
 	failedAfterJoin map[string]bool
 }
@@ -48,13 +51,39 @@ func (c *Cluster) survey() *survey {
 			}
 		}
 	}
+	s.isolated = map[string]bool{}
+	for i := range c.Nodes {
+		if r := &c.Nodes[i]; r.Alone && s.isIsolated(r) {
+			s.isolated[r.Name] = true
+		}
+	}
 	return s
+}
+
+// isIsolated reports whether there is evidence against the network of a node that no peer responds to: a peer is running, or several
+// have fallen silent at once without a sign of a crash. If the host of a peer refuses or accepts its connections, its network works.
+func (s *survey) isIsolated(r *Reply) bool {
+	silent, reachesHost := 0, false
+	for i := range r.Members {
+		v, peer := view{&r.Members[i], r}, s.replies[r.Members[i].Name]
+		switch {
+		case peer == nil || peer == r:
+		case peer.Err == nil || errors.Is(peer.Err, ErrSilent) || v.stillSpeaks():
+			return true
+		case v.Path == Refusing || v.Path == Hanging || v.Path == Rejecting:
+			reachesHost = true
+		case errors.Is(peer.Err, ErrEnded) || errors.Is(peer.Err, ErrHangs):
+		case v.Why != nil && v.Why.Alone && !v.Why.Refused:
+			silent++
+		}
+	}
+	return silent > 1 && !reachesHost
 }
 
 // witnesses returns the views of a member, except those of isolated nodes, which see every member as failed.
 func (s *survey) witnesses(name string) (list []view) {
 	for _, v := range s.views[name] {
-		if !v.by.Alone {
+		if !s.isolated[v.by.Name] {
 			list = append(list, v)
 		}
 	}

@@ -19,7 +19,8 @@ type row struct {
 	Voter     bool     `json:"voter"`
 	Problems  []string `json:"problems"`
 
-	Unreachable bool `json:"unreachable"` // it has failed, and its host does not respond either
+	Unreachable bool `json:"unreachable"` // it has failed without a sign of a crash, and its host does not respond either
+	refused     bool // its host refused connections when it failed
 }
 
 // States that only the table has.
@@ -39,6 +40,7 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 		for _, m := range all.Nodes[i].Members {
 			if r := rows[m.Name]; r != nil {
 				r.State, r.Addr, r.Version = m.State, m.Addr.String(), cmp.Or(m.Release, r.Version)
+				r.refused = r.refused || m.Why != nil && m.Why.Refused
 				if i == 0 && m.State == report.Alive {
 					r.RoundTrip = float64(m.RoundTrip.Microseconds()) / 1000
 				}
@@ -67,7 +69,7 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 // addReply completes a row with the member's own reply. partition is nil if there is none.
 func (r *row) addReply(reply *report.Reply, partition *report.Finding) {
 	if reply.Err != nil {
-		r.Unreachable = r.State == report.Failed && errors.Is(reply.Err, report.ErrNoHost)
+		r.Unreachable = r.State == report.Failed && !r.refused && errors.Is(reply.Err, report.ErrNoHost)
 		if len(r.Problems) == 0 && !errors.Is(reply.Err, report.ErrSilent) && !errors.Is(reply.Err, report.ErrWire) {
 			r.addProblem(note(reply))
 		}

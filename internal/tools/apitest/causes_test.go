@@ -1,0 +1,110 @@
+//go:build go1.25
+
+package apitest
+
+import (
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/status"
+)
+
+// diagnose does what nekton doctor does.
+func (c *cluster) diagnose(from report.Source) []report.Finding {
+	before, err := report.AskAll(c.Context(), from)
+	time.Sleep(4 * time.Second)
+	after, again := report.AskAll(c.Context(), from)
+	if err := errors.Join(err, again); err != nil {
+		c.Fatal(err)
+	}
+	return after.Findings(before)
+}
+
+func kindsOf(findings []report.Finding) (kinds []string) {
+	for _, f := range findings {
+		kinds = append(kinds, f.Kind)
+	}
+	return kinds
+}
+
+func TestASurvivorIsBlamedOnlyIfThePeersAbsenceIsUnexplained(t *testing.T) {
+	kill := func(c *cluster) { c.nodes[1].Kill(); c.nodes[2].Kill() }
+	for name, test := range map[string]struct {
+		fault     func(*cluster)
+		want      []string
+		partition bool // may be named as a possibility
+	}{
+		"two processes crash": {kill, []string{"process exited"}, false},
+		"two containers stop": {func(c *cluster) {
+			kill(c)
+			time.Sleep(time.Second)
+			c.Split([]string{"n0"})
+		}, []string{"host unreachable"}, false},
+		"two processes are paused": {func(c *cluster) { c.Pause("n1", "n2") }, []string{"process unresponsive"}, false},
+		"one crashes and one loses power": {func(c *cluster) {
+			c.nodes[1].Kill()
+			c.Split([]string{"n2"})
+		}, []string{"process exited", "host unreachable"}, false},
+		"the node is cut off": {func(c *cluster) { c.Split([]string{"n0"}) }, []string{"host unreachable", "node isolated"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 3, func(cfg *nekton.Config) {
+				cfg.Voters, cfg.Join = []string{"n0", "n1", "n2"}, []string{"n0", "n1", "n2"}
+			}, func(c *cluster) {
+				defer c.Heal()
+				c.Delay(nektontest.Link{}, time.Millisecond, 5*time.Millisecond)
+				time.Sleep(40 * time.Second)
+				test.fault(c)
+				time.Sleep(15 * time.Second)
+				found := c.diagnose(c.nodes[0])
+				if want := append([]string{report.QuorumLost}, test.want...); !slices.Equal(kindsOf(found), want) {
+					c.Errorf("got %+v, want %q", found, want)
+				}
+				dashboard := httptest.NewRecorder()
+				status.Handler(c.nodes[0]).ServeHTTP(dashboard, httptest.NewRequest("GET", "http://localhost/cluster.json", nil))
+				for _, text := range []string{fmt.Sprint(found), dashboard.Body.String()} {
+					if strings.Contains(text, "network partition") != test.partition {
+						c.Errorf("a partition is possible: %v, but got %s", test.partition, text)
+					}
+				}
+				if got := c.log.count("Advertise") + c.log.count("MTU") + c.log.count("not UDP"); got > 0 {
+					c.Errorf("%d warnings name a false cause", got)
+				}
+			})
+		})
+	}
+}
+
+// An overloaded host acks too late for the first ping of a probe, but over UDP.
+func TestLateAcksAreNotBlockedUDP(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.Delay(nektontest.Link{Only: nektontest.UDP}, 400*time.Millisecond, 600*time.Millisecond)
+		if time.Sleep(time.Minute); c.log.count("not UDP") > 0 {
+			c.Error("the log says that UDP is blocked")
+		}
+	})
+}
+
+func TestAStaleKeyIsAKeyMismatch(t *testing.T) {
+	old, next := []byte("the old key \x00\x01\x02\x03"), []byte("the new key \x00\x01\x02\x03")
+	virtual(t, 1, func(cfg *nekton.Config) { cfg.Keys = [][]byte{old} }, func(c *cluster) {
+		client := nekton.Config{Network: c.Host("operator"), Keys: [][]byte{old}}
+		for step, keys := range map[int][][]byte{2: {next, old}, 3: {next}} {
+			if err := c.nodes[0].SetKeys(keys...); err != nil {
+				c.Fatal(err)
+			}
+			_, err := client.Inspect(c.Context(), "n0", report.Question{})
+			if !errors.Is(err, nekton.ErrRefused) || !strings.Contains(err.Error(), "key mismatch") {
+				c.Errorf("after step %d of the rotation, got %v", step, err)
+			}
+		}
+	})
+}
