@@ -83,7 +83,7 @@ func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]
 	}
 	var rejected *seal.RejectedError
 	switch {
-	case errors.As(err, &rejected) && c.Wire.Memberlist() && isKeyMismatch(rejected.Reason): // its refusal is unreadable too
+	case errors.As(err, &rejected) && isKeyMismatch(rejected.Reason): // by either side: a node that accepts a key may respond with another
 		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
 	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in the client's wire protocol
 		return nil, report.ErrOther

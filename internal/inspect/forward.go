@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"syscall"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
@@ -53,6 +54,8 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 	switch {
 	case errors.Is(err, seal.ErrTooLarge) || f.Refusal == report.ErrTooLarge.Error():
 		return nil, report.ErrTooLarge
+	case errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH):
+		return nil, report.ErrNoHost
 	case err != nil:
 		return nil, whyNoAnswer(ctx, connected, err)
 	case f.Kind == swim.FrameRefusal:
