@@ -66,11 +66,24 @@ func (n *Node) expectsOthers() bool {
 
 // whyAlone explains why the node has no peer. It is called with the engine's lock held.
 func (n *Node) whyAlone(us *node.Node) error {
-	if us.Core().View().Others() > 0 {
+	core := us.Core()
+	if core.View().Others() > 0 {
 		return errors.New("members have responded and their metadata is still in transit; the link may be slow")
 	}
 	if found := n.seeds.Outcome(); found.Err != nil || !found.Others {
 		return found.Err
 	}
-	return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise")
+	var aloneSince time.Duration // the seeds' successes may be older, and then show nothing
+	for m := range core.View().All() {
+		if m.Name != n.name {
+			aloneSince = max(aloneSince, m.Since)
+		}
+	}
+	switch unmet := core.Unmet(); {
+	case core.LastAnswer() <= aloneSince:
+		return errors.New("no response from any seed")
+	case len(unmet) > 0 && unmet[len(unmet)-1].At > aloneSince:
+		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise")
+	}
+	return errors.New("a peer responded but is not a member yet")
 }

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
+	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -41,7 +44,7 @@ const warnEach = 5 * time.Second
 
 // warn logs each lasting condition when it begins, and when its attributes change.
 func (n *Node) warn() {
-	told, answers := map[string]string{}, new(stillness)
+	told, udp := map[string]string{}, new(udpWatch)
 	for {
 		select {
 		case <-time.After(warnEach):
@@ -50,7 +53,7 @@ func (n *Node) warn() {
 		}
 		n.cluster.forget()
 		lasts := map[string]bool{}
-		for _, w := range n.warnings(answers) {
+		for _, w := range n.warnings(udp) {
 			facts := fmt.Sprint(w.facts...)
 			if lasts[w.message] = true; told[w.message] != facts && n.pace.Due(w.message) {
 				told[w.message] = facts
@@ -66,8 +69,8 @@ const (
 	mostMembers = node.MaxMembers // that a node can list
 )
 
-// warnings returns the conditions that hold now. The caller passes the same answers each time, to track when the last ack arrived.
-func (n *Node) warnings(answers *stillness) (list []warning) {
+// warnings returns the conditions that hold now. The caller passes the same udp each time.
+func (n *Node) warnings(udp *udpWatch) (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
 		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
@@ -89,24 +92,29 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.VoterList(), "other", loser)
 		}
 		view := core.View()
+		onlyTCP := udp.check(n.inspector.UDPAcksLocked(), core.LastAnswer(), view.Others() > 0)
 		if core.CutOff() || view.Others() == view.Suspects() {
-			answers.since = now
 			return
 		}
 		if view.Live() == mostMembers && core.Stats().Full > 0 {
 			add("member limit reached; ignoring additional members", "listed", view.Live())
 		}
-		silent := answers.last(now, core.Stats().Answers)
 		if now < enough {
 			return
 		}
-		if core.Apart() {
-			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", view.Self().Addr)
-		} else if silent > 2*enough {
-			add("members respond over TCP but not UDP; check that UDP is allowed to and from this port", "addr", view.Self().Addr)
+		switch addr := view.Self().Addr; {
+		case core.Apart() && n.config.Advertise != "":
+			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", addr)
+		case core.Apart():
+			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
+		case onlyTCP:
+			add("members respond over TCP but not UDP; check that UDP is allowed to and from this port", "addr", addr)
 		}
-		if never := unseen(node); len(never) > 0 {
-			add("some voters have never joined; Config.Voters takes node names, not addresses", "voters", never, "members", n.namesOf(20))
+		switch never := unseen(node); {
+		case slices.ContainsFunc(never, n.looksLikeAddress):
+			add("some voters are unknown to this node; Config.Voters takes node names, not addresses", "voters", never, "members", n.namesOf(20))
+		case len(never) > 0:
+			add("some voters are unknown to this node; check that they are running under these names", "voters", never, "members", n.namesOf(20))
 		}
 		if others := otherVoters(now, node); len(others) > 0 {
 			add("some members have a different voter list and do not count toward this node's quorum; call Node.ChangeVoters",
@@ -116,17 +124,33 @@ func (n *Node) warnings(answers *stillness) (list []warning) {
 	return list
 }
 
-// A stillness tracks how long a counter has been unchanged.
-type stillness struct {
-	count int
-	since time.Duration
+// A udpWatch collects the evidence that UDP is blocked: checks that find new responses, none of which was an ack over UDP. It counts
+// checks instead of time, because a paused or isolated node gets no acks either.
+type udpWatch struct {
+	acks         int
+	lastResponse time.Duration
+	onlyTCP      int // checks since the last ack
 }
 
-func (s *stillness) last(now time.Duration, count int) time.Duration {
-	if count != s.count {
-		s.count, s.since = count, now
+// onlyTCPChecks is how many such checks lead to a warning.
+const onlyTCPChecks = 4
+
+// check reports whether UDP is blocked.
+func (w *udpWatch) check(acks int, lastResponse time.Duration, hasPeers bool) bool {
+	if acks != w.acks || !hasPeers {
+		w.onlyTCP = 0
+	} else if lastResponse != w.lastResponse {
+		w.onlyTCP++
 	}
-	return now - s.since
+	w.acks, w.lastResponse = acks, lastResponse
+	return w.onlyTCP >= onlyTCPChecks
+}
+
+// looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.
+func (n *Node) looksLikeAddress(voter string) bool {
+	host, _, _ := net.SplitHostPort(withPort(voter, defaultPort))
+	_, notIP := netip.ParseAddr(host)
+	return notIP == nil || strings.Contains(voter, ":") && isPlace(voter) && !strings.Contains(n.name, ":")
 }
 
 // unseen returns the voters that are unknown to this node's membership list.

@@ -7,7 +7,9 @@ import (
 
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -22,6 +24,9 @@ type Inspector interface {
 	// IsQuery reports whether a frame is a diagnostic query, and ServeQuery writes its answer. They are called without any lock.
 	IsQuery(*swim.Frame) bool
 	ServeQuery(*transport.Stream, seal.Framing, *swim.Frame) error
+	// TestPath sends small and large pings to a member over UDP and TCP, and reports what got through, and whether TCP connected. It is
+	// called without any lock, and takes about a second unless the path is good.
+	TestPath(context.Context, *member.Member) (path report.Path, connected bool)
 }
 
 func (e *Engine) isQuery(f *swim.Frame) bool {

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -20,20 +20,32 @@ func (e *Engine) logSendError(err error, to probe.Peer) {
 // errStalled means that a connection opened, and then timed out.
 var errStalled = errors.New("TCP connection stalled")
 
-// warnOfStall logs a stalled connection. The kernel accepts connections for a hung process, but that process acks no packets either, so it
-// is soon suspect.
+// warnOfStall finds out in the background why a connection has stalled, at most once a minute. A pause of either process, overload and a
+// partition stall connections too, so it logs only a cause that a path test confirms.
 func (e *Engine) warnOfStall(at netip.AddrPort) {
+	if !e.pace.Due("stall") {
+		return
+	}
 	e.mu.Lock()
 	view := e.node.Core().View()
 	m := view.Get(view.Whose(at))
 	e.mu.Unlock()
-	message := "nekton: TCP connection timed out after connect; the peer may be hung or out of file descriptors"
-	if m.State == member.Alive {
-		message = "nekton: TCP connection stalled to a member that responds over UDP; check for an MTU black hole or heavy packet loss"
+	m.Addr = at
+	if e.cfg.Inspector == nil {
+		e.cfg.Logger.Warn("nekton: TCP connection timed out after connect", "addr", at, "member", m.Name)
+		return
 	}
-	if e.pace.Due(message) {
-		e.cfg.Logger.Warn(message, "addr", at, "member", m.Name)
-	}
+	e.streams.Run(func() {
+		switch path, connected := e.cfg.Inspector.TestPath(e.life, &m); {
+		case e.life.Err() != nil:
+		case path == report.NoLong:
+			e.cfg.Logger.Warn("nekton: TCP connection stalled, and only small packets reach the member; check for an MTU black hole",
+				"addr", at, "member", m.Name)
+		case path == report.Hanging || path == report.NoStreams && connected:
+			e.cfg.Logger.Warn("nekton: TCP connection timed out after connect; the peer may be hung or out of file descriptors",
+				"addr", at, "member", m.Name)
+		}
+	})
 }
 
 // checkSystem logs the problems around this node that last until an operator fixes them.

@@ -7,12 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"
 )
 
 // A member that accepts no TCP connections but acks probes stays alive, so only its callers can tell. A dial also fails while a member
-// crashes or is partitioned. The warning therefore needs two failed dials some time apart, each followed by an acked UDP ping, and no
-// successful dial in between.
+// crashes or is partitioned. The warning therefore needs two failed dials some time apart, each followed by a path test in which only
+// TCP fails, and no successful dial in between.
 
 const (
 	// outageAfter is how long dials must have failed. A proxy or firewall may reject them for three seconds while it restarts.
@@ -29,25 +31,27 @@ type outages struct {
 
 type outage struct {
 	failed   time.Time // the latest dial
-	pinged   time.Time // the latest ping
-	acked    bool      // whether that was acked
+	tested   time.Time // the latest path test
+	onlyUDP  bool      // its result
 	reported bool
 }
 
-// noteDialFailure logs an outage once it is certain. It may block for a ping.
+// noteDialFailure logs an outage once it is certain. It may block for a path test.
 func (e *Engine) noteDialFailure(to endpoint, began time.Time, err error) {
-	if transport.IsExhausted(err) || e.life.Err() != nil {
+	if transport.IsExhausted(err) || e.life.Err() != nil || e.cfg.Inspector == nil {
 		return
 	}
 	o, isDue := e.pool.outages.extend(to, began)
 	if !isDue {
 		return
 	}
-	_, silence := e.Ping(e.life, to.name, to.addr)
+	target := member.Claim{Name: to.name, Addr: to.addr, Stamp: member.Stamp{Life: to.life}}
+	path, connected := e.cfg.Inspector.TestPath(e.life, &member.Member{Claim: target})
+	onlyUDP := path == report.NoStreams && !connected
 	const message = "nekton: member responds over UDP but accepts no TCP connections, so requests to it fail; check its firewall"
 	e.pool.outages.mu.Lock()
-	isReported := o.acked && silence == nil && e.pool.outages.of[to] == o && e.pace.Due(message)
-	o.acked, o.reported = silence == nil, isReported
+	isReported := o.onlyUDP && onlyUDP && e.pool.outages.of[to] == o && e.pace.Due(message)
+	o.onlyUDP, o.reported = onlyUDP, isReported
 	e.pool.outages.mu.Unlock()
 	if !isReported {
 		return
@@ -58,7 +62,7 @@ func (e *Engine) noteDialFailure(to endpoint, began time.Time, err error) {
 	e.cfg.Logger.Warn(message, "member", to.name, "addr", to.addr, "error", err)
 }
 
-// extend notes a failed dial, and reports whether a ping is due.
+// extend notes a failed dial, and reports whether a path test is due.
 func (s *outages) extend(to endpoint, began time.Time) (o *outage, isDue bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,10 +76,10 @@ func (s *outages) extend(to endpoint, began time.Time) (o *outage, isDue bool) {
 	}
 	o = s.of[to]
 	o.failed = now
-	if o.reported || began.Sub(o.pinged) < outageAfter {
+	if o.reported || began.Sub(o.tested) < outageAfter {
 		return o, false
 	}
-	o.pinged = now
+	o.tested = now
 	return o, true
 }
 

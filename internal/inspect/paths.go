@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -26,7 +27,7 @@ const (
 	resultLifetime = 30 * time.Second        // older results are not reported
 	recentFailure  = time.Hour               // members that failed longer ago are not tested
 	testTimeout    = 1200 * time.Millisecond // for each path
-	pingAttempts   = 3                       // packets of each size, since some get lost
+	pingAttempts   = 8                       // packets of each size, spread over half of testTimeout
 )
 
 // Receivers ignore padding, both as a record of a packet and as an entry of a frame.
@@ -52,6 +53,7 @@ type paths struct {
 	testedAt time.Duration // 0 before the first test
 	results  map[process]report.Path
 	acks     map[uint32]chan struct{} // by sequence number of the ping; sending never blocks
+	udpAcks  int                      // all that have arrived, also for the protocol's probes
 }
 
 // testPaths tests the paths to suspect and failed members, and to random others. If the query ends first, there are no new results.
@@ -72,13 +74,13 @@ func (in *Inspector) testPaths(query context.Context) {
 	if began == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(in.engine.Context(), testTimeout)
+	ctx, cancel := context.WithCancel(in.engine.Context())
 	defer cancel()
 	defer context.AfterFunc(query, cancel)()
 	results, all := make([]report.Path, len(members)), sync.WaitGroup{}
 	for i, m := range members {
 		all.Add(1)
-		go func() { defer all.Done(); results[i] = in.testPath(ctx, &m) }()
+		go func() { defer all.Done(); results[i], _ = in.TestPath(ctx, &m) }()
 	}
 	all.Wait()
 	if query.Err() != nil {
@@ -102,66 +104,117 @@ func pickTargets(now time.Duration, view member.View) (members []member.Member) 
 	return append(members, view.Pick(rng, maxTested-len(members), func(m member.Member) bool { return m.State == member.Alive })...)
 }
 
-// testPath tests all paths to a member concurrently.
-func (in *Inspector) testPath(ctx context.Context, m *member.Member) report.Path {
-	var small, large bool
-	var all sync.WaitGroup
-	all.Add(2)
-	go func() { defer all.Done(); small = in.pingUDP(ctx, m, false) }()
-	go func() { defer all.Done(); large = in.pingUDP(ctx, m, true) }()
-	connected, err := in.pingTCP(ctx, m)
-	all.Wait()
-	var rejected *seal.RejectedError
-	switch {
-	case small && large && err == nil:
-		return report.Good
-	case small && !large:
-		return report.NoLong
-	case small || large:
-		return report.NoStreams
-	case err == nil:
-		return report.NoPackets
-	case transport.IsRefused(err):
-		return report.Refusing
-	case errors.As(err, &rejected):
-		return report.Rejecting
-	case connected:
-		return report.Hanging
-	}
-	return report.Nothing
+// A trial is the outcome of all pings of one path test.
+type trial struct {
+	smallAcks, largeAcks int // over UDP, of pingAttempts each
+
+	err                 error // of the large ping over TCP
+	connected, timedOut bool  // describe that ping
+	smallTCP            bool  // a small ping over TCP was acked
 }
 
-// pingUDP reports whether a member acks a ping. A padded ping has the size of the largest packet.
-func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool) bool {
-	acked := make(chan struct{}, pingAttempts)
-	for range pingAttempts {
-		seq, room, budget := rand.Uint32(), 0, 0
-		p := swim.Packet{
-			To:    probe.Peer{Name: m.Name, Addr: m.Addr},
-			Probe: probe.Message{Kind: probe.Ping, Seq: seq, Name: m.Name, Life: m.Stamp.Life},
-		}
-		in.engine.Read(func(_ time.Duration, n *node.Node) {
-			view := n.Core().View()
-			p.From, p.Print, room = view.Self().Name, view.Fingerprint(), n.Room()-len(m.Name)-paddingOverhead
-			budget = n.Protocol().Budget
-			in.paths.acks[seq] = acked
-		})
-		defer in.engine.Read(func(time.Duration, *node.Node) { delete(in.paths.acks, seq) })
-		switch {
-		case padded && in.wire.Memberlist(): // a record would be delivered to the application
-			p.Extension = noise(budget - in.wire.PacketSize(&p) - extensionOverhead)
-		case padded:
-			p.For, p.Pieces = swim.Mark(m.Name, m.Stamp.Life), [][]byte{append([]byte{paddingRecord}, make([]byte, max(0, room))...)}
-		}
-		in.engine.SendPacket(&p)
-		select {
-		case <-acked:
-			return true
-		case <-time.After(testTimeout / pingAttempts):
-		case <-ctx.Done():
+// judge names a fault only if one kind of traffic has failed throughout while another has lost nothing. Random loss, overload and a
+// fault that begins or ends during the test affect all kinds, and leave the path Untried.
+func (t *trial) judge() report.Path {
+	var rejected *seal.RejectedError
+	switch {
+	case t.largeAcks > 0 && t.err == nil:
+		return report.Good
+	case t.smallAcks == pingAttempts && t.largeAcks == 0:
+		return report.NoLong
+	case transport.IsExhausted(t.err): // of this process, which says nothing about the path
+	case t.smallAcks == pingAttempts && t.largeAcks == pingAttempts && !t.smallTCP:
+		return report.NoStreams
+	case t.smallAcks == pingAttempts && t.largeAcks == pingAttempts && t.connected && t.timedOut:
+		return report.NoLong
+	case t.smallAcks+t.largeAcks > 0:
+	case t.err == nil || t.smallTCP:
+		return report.NoPackets
+	case transport.IsRefused(t.err):
+		return report.Refusing
+	case errors.As(t.err, &rejected):
+		return report.Rejecting
+	case !t.connected:
+		return report.Nothing
+	case t.timedOut:
+		return report.Hanging
+	}
+	return report.Untried
+}
+
+// TestPath is part of [engine.Inspector]. It ends early if a large ping is acked over both protocols.
+func (in *Inspector) TestPath(ctx context.Context, m *member.Member) (path report.Path, connected bool) {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	var t trial
+	var all sync.WaitGroup
+	var passed atomic.Int32
+	run := func(f func()) { all.Add(1); go func() { defer all.Done(); f() }() }
+	pass := func() {
+		if passed.Add(1) == 2 {
+			cancel()
 		}
 	}
-	return false
+	run(func() { t.smallAcks = in.pingUDP(ctx, m, false, func() {}) })
+	run(func() { t.largeAcks = in.pingUDP(ctx, m, true, sync.OnceFunc(pass)) })
+	run(func() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(testTimeout / 3):
+			_, err := in.pingTCP(ctx, m, 0)
+			t.smallTCP = err == nil
+		}
+	})
+	t.connected, t.err = in.pingTCP(ctx, m, framePadding)
+	t.timedOut = ctx.Err() != nil
+	if t.err == nil {
+		pass()
+	}
+	all.Wait()
+	return t.judge(), t.connected
+}
+
+// pingUDP sends pingAttempts pings, calls onAck for each ack, and returns their number when ctx ends.
+func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool, onAck func()) (acks int) {
+	acked, next := make(chan struct{}, pingAttempts), time.After(0)
+	for sent := 0; ; {
+		select {
+		case <-next:
+			seq := in.sendPing(m, padded, acked)
+			defer in.engine.Read(func(time.Duration, *node.Node) { delete(in.paths.acks, seq) })
+			if sent++; sent < pingAttempts {
+				next = time.After(testTimeout / 2 / pingAttempts)
+			}
+		case <-acked:
+			acks++
+			onAck()
+		case <-ctx.Done():
+			return acks
+		}
+	}
+}
+
+// sendPing sends one ping over UDP, and returns its sequence number. A padded ping has the size of the largest packet.
+func (in *Inspector) sendPing(m *member.Member, padded bool, acked chan struct{}) uint32 {
+	seq, room, budget := rand.Uint32(), 0, 0
+	p := swim.Packet{
+		To:    probe.Peer{Name: m.Name, Addr: m.Addr},
+		Probe: probe.Message{Kind: probe.Ping, Seq: seq, Name: m.Name, Life: m.Stamp.Life},
+	}
+	in.engine.Read(func(_ time.Duration, n *node.Node) {
+		view := n.Core().View()
+		p.From, p.Print, room = view.Self().Name, view.Fingerprint(), n.Room()-len(m.Name)-paddingOverhead
+		budget = n.Protocol().Budget
+		in.paths.acks[seq] = acked
+	})
+	switch {
+	case padded && in.wire.Memberlist(): // a record would be delivered to the application
+		p.Extension = noise(budget - in.wire.PacketSize(&p) - extensionOverhead)
+	case padded:
+		p.For, p.Pieces = swim.Mark(m.Name, m.Stamp.Life), [][]byte{append([]byte{paddingRecord}, make([]byte, max(0, room))...)}
+	}
+	in.engine.SendPacket(&p)
+	return seq
 }
 
 // noise returns padding that compression does not shrink.
@@ -175,16 +228,20 @@ func noise(size int) []byte {
 
 // NoteAck is part of [engine.Inspector].
 func (in *Inspector) NoteAck(seq uint32) {
+	in.paths.udpAcks++
 	if acked := in.paths.acks[seq]; acked != nil {
 		delete(in.paths.acks, seq)
 		acked <- struct{}{}
 	}
 }
 
-// pingTCP sends a ping that fills several TCP segments.
-func (in *Inspector) pingTCP(ctx context.Context, m *member.Member) (connected bool, err error) {
+// UDPAcksLocked returns how many acks have arrived over UDP, however late. The caller holds the engine's lock.
+func (in *Inspector) UDPAcksLocked() int { return in.paths.udpAcks }
+
+// pingTCP sends a ping with some bytes of padding.
+func (in *Inspector) pingTCP(ctx context.Context, m *member.Member, padding int) (connected bool, err error) {
 	f := swim.Frame{Kind: swim.FramePing, From: in.engine.Self(), Name: m.Name, Life: m.Stamp.Life}
-	f.State = entries.Append(nil, entries.Padding, noise(framePadding))
+	f.State = entries.Append(nil, entries.Padding, noise(padding))
 	_, connected, err = in.engine.RoundTrip(ctx, in.engine.Layer(), probe.Peer{Name: m.Name, Addr: m.Addr}, &f)
 	return connected, err
 }

@@ -60,6 +60,7 @@ type Core interface {
 	Unmet() []swim.Unmet
 	Told(name string) bool
 	Pinged() time.Duration
+	LastAnswer() time.Duration
 	RoundTrip(name string) time.Duration
 	LastStall() (end, length time.Duration)
 	WorstDelay(now time.Duration) time.Duration

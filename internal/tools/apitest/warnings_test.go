@@ -303,7 +303,9 @@ func TestTheLogNamesWhatIsWrongWithTheConfig(t *testing.T) {
 	elsewhere := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 	for about, change := range map[string]func(*nekton.Config){
 		"list it; check Config.Advertise\" addr=10.0.0.3:99": func(c *nekton.Config) { c.Advertise = "n2:99" },
-		"takes node names, not addresses\" voters=[web]":     func(c *nekton.Config) { c.Voters = []string{"web"} },
+		"under these names\" voters=[web]":                   func(c *nekton.Config) { c.Voters = []string{"web"} },
+		"names, not addresses\" voters=[web:7946]":           func(c *nekton.Config) { c.Voters = []string{"web:7946"} },
+		"names, not addresses\" voters=[10.0.0.1]":           func(c *nekton.Config) { c.Voters = []string{"10.0.0.1"} },
 		"Config.Advertise is a wildcard address":             func(c *nekton.Config) { c.Advertise = "0.0.0.0" },
 		"Config.Voters has only empty names":                 func(c *nekton.Config) { c.Voters = strings.Split("", ",") },
 		"10.0.0.1:7946 is not in":                            func(c *nekton.Config) { c.Networks = elsewhere },
