@@ -21,7 +21,7 @@ import (
 //
 // A holder gossips that it has acquired a lease, and that the lease has ended. The hint is the announcement with the highest fencing
 // token among the members that are [Alive]. So it lags behind a change by the gossip delay, and behind a crash, pause or partition until
-// the holder is [Suspect] or has a successor. There are no hints while any member runs a version without this feature.
+// the holder is [Suspect] or has a successor. There are no hints while any member runs 0.1 or 0.2.
 // Announcements of members whose voter list loses a conflict are ignored: see [VoterList.Conflict].
 type LeaseHint struct {
 	Lease  string // the lease's name

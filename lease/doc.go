@@ -51,8 +51,9 @@
 // when a quorum answers that another candidate holds the lease, or when a quorum's clocks have advanced half a TTL more than its own.
 // Voters that were paused with it, itself included, cannot tell it so.
 //
-// Stale configuration or [nekton.Node.SetVoters] can create two voter lists that each have a quorum. Once their nodes are in contact, both
-// sides stop granting leases within MaxTerm, and log both lists. Until then, during a partition for example, each side can elect a holder.
+// Stale configuration or [nekton.Node.SetVoters] can create two voter lists that each have a quorum. Once their nodes are in contact, the
+// side with the shorter list stops granting leases within MaxTerm, or both do if the lists are equally long. Both sides log both lists.
+// Until then, during a partition for example, each side can elect a holder.
 //
 // # Alternatives
 //

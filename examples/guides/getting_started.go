@@ -2,9 +2,7 @@ package guides
 
 import (
 	"context"
-	"fmt"
 	"sync"
-	"time"
 
 	"github.com/nekton-go/nekton"
 )
@@ -15,8 +13,6 @@ func run(ctx context.Context, config nekton.Config, work func(context.Context, *
 	if err != nil {
 		return err
 	}
-	node.Handle("version", func(nekton.Message) ([]byte, error) { return []byte("1.4.2"), nil })
-
 	ctx, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
 	workers.Add(1)
@@ -30,15 +26,6 @@ func run(ctx context.Context, config nekton.Config, work func(context.Context, *
 	cancel()            // 1. Tell the work to stop.
 	workers.Wait()      // 2. Wait until it has stopped and released its leases.
 	return node.Close() // 3. Leave the cluster.
-}
-
-func join(ctx context.Context, node *nekton.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	if err := node.WaitJoined(ctx); err != nil {
-		return fmt.Errorf("join the cluster: %w", err) // lists each seed address and its error
-	}
-	return nil
 }
 
 // changes returns a channel that is signaled after each membership event. Signals that the receiver misses are merged into one.

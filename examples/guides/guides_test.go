@@ -34,8 +34,10 @@ func TestWorkStopsBeforeTheNodeLeaves(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a")
 		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
 		defer stop()
-		err := run(ctx, host(&c.Network, "b"), func(ctx context.Context, node *nekton.Node) {
-			if err := join(ctx, node); err != nil {
+		config := host(&c.Network, "b")
+		config.Handlers = map[string]nekton.Handler{"version": {Func: func(nekton.Message) ([]byte, error) { return []byte("1.4.2"), nil }}}
+		err := run(ctx, config, func(ctx context.Context, node *nekton.Node) {
+			if err := node.WaitJoined(ctx); err != nil {
 				t.Error(err)
 			}
 			signals := 0
@@ -104,7 +106,8 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 			t.Errorf("the first election took %v", took)
 		}
 		time.Sleep(time.Second)
-		old := leader(observer)
+		hint, _ := observer.LeaseHint("scheduler")
+		old := hint.Holder
 		stops[old]()
 		watch, stopWatching := context.WithTimeout(t.Context(), 3*time.Second) // less than the TTL
 		defer stopWatching()

@@ -31,12 +31,6 @@ func leadWhileHealthy(ctx context.Context, leases *lease.Leases, schedule func(c
 	return leases.WhileHealthy().Campaign(ctx, "scheduler", 5*time.Second, schedule)
 }
 
-// leader returns the name of the probable leader, or "" if none is known.
-func leader(node *nekton.Node) string {
-	hint, _ := node.LeaseHint("scheduler")
-	return hint.Holder
-}
-
 // followLeader calls route with the probable leader, and again after each change, until ctx ends.
 func followLeader(ctx context.Context, node *nekton.Node, route func(leader string)) {
 	for hint := range node.WatchLease(ctx, "scheduler") {
