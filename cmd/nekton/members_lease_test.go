@@ -23,17 +23,24 @@ func TestMembersListsLeaseHolders(t *testing.T) {
 	}
 	node.AnnounceLease("jobs", 1798246280153)
 	node.AnnounceLease("x\x1b[2J", 7)
+	node.AnnounceLease("x\x80", 8)
+	node.AnnounceLease("x\x81", 9)
 	const table = `
 LEASE       HOLDER (HINT)  TOKEN
 jobs        a              1798246280153
 "x\x1b[2J"  a              7
+"x\x80"     a              8
+"x\x81"     a              9
 `
 	if _, out, errs := runs(t, "members", at); !strings.Contains(out, table) || strings.Contains(out, "lease ") {
 		t.Errorf("want%sin\n%s%s", table, out, errs)
 	}
 	var a report.Answer
 	_, out, _ := runs(t, "members", at, "-json")
-	want := []report.Lease{{Name: "jobs", Holder: "a", Token: 1798246280153}, {Name: "x\x1b[2J", Holder: "a", Token: 7}}
+	want := []report.Lease{
+		{Name: "jobs", Holder: "a", Token: 1798246280153}, {Name: "x\x1b[2J", Holder: "a", Token: 7},
+		{Name: "x\x80", Holder: "a", Token: 8}, {Name: "x\x81", Holder: "a", Token: 9},
+	}
 	if err := json.Unmarshal([]byte(out), &a); err != nil || !slices.Equal(a.Leases, want) {
 		t.Errorf("%v; want the leases %v in\n%s", err, want, out)
 	}
