@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nekton-go/nekton/internal/logs"
@@ -37,8 +38,8 @@ func (g *group) tally() string {
 	return fmt.Sprintf("%d of %d %s", len(g.present), len(g.voters), verb(g.voters, "voter", "voters"))
 }
 
-// Quorum returns a line that names the nodes with quorum among those that answered: "Quorum: a,b,c (3 of 5 voters)" or
-// "Quorum: none". It is empty if none of them has voters.
+// Quorum returns a line that names the voters that form the quorum: "Quorum: a,b,c (3 of 5 voters)", or "Quorum: none" if no node that
+// answered has quorum. It is empty if none of them has voters.
 func (c *Cluster) Quorum() string { return quorumLine(c.groups(c.sides())) }
 
 func quorumLine(groups []*group) string {
@@ -48,7 +49,7 @@ func quorumLine(groups []*group) string {
 	var holders []string
 	for _, g := range groups {
 		if g.quorum {
-			holders = append(holders, fmt.Sprintf("%s (%s)", commaList(g.names), g.tally()))
+			holders = append(holders, fmt.Sprintf("%s (%s)", commaList(g.present), g.tally()))
 		}
 	}
 	return "Quorum: " + cmp.Or(strings.Join(holders, " and "), "none")
@@ -122,8 +123,8 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 	return groups
 }
 
-// CountVoters divides the voters into those that count for this node and those that do not. Older nodes send no MissingVoters, so the
-// member list is consulted as well.
+// CountVoters divides the voters into those that count for this node and those that do not. Nodes before 0.3 send no MissingVoters, so
+// the member list is consulted as well.
 func (a *Answer) CountVoters() (present, missing []string) {
 	for _, name := range a.Voters {
 		m, listed := a.Sees(name)
@@ -187,7 +188,7 @@ func conflictingLists(g *group, groups []*group) Finding {
 	case len(g.rival) > len(g.voters) && otherGoesOn:
 		f.What += ". The longer list goes on"
 	case len(g.rival) < len(g.voters) && len(g.present) >= g.needed():
-		f.What += ". The longer list stops too, because nodes on one of the sides run an older release"
+		f.What += ". The longer list stops too, because nodes on one of the sides run a release before 0.4"
 	}
 	return f
 }
@@ -306,11 +307,14 @@ func (s *survey) explainMissing(g *group) string {
 // maxListed is how many names, or sides of a partition, a finding lists before it only counts them.
 const maxListed = 7
 
-// commaList returns "a,b,c", or "a,b,c,d,e,f,g and 3 more".
+// commaList returns "a,b,c", or "a,b,c,d,e,f,g and 3 more". A name with a comma is quoted.
 func commaList(names []string) string {
 	words := make([]string, min(len(names), maxListed))
 	for i := range words {
 		words[i] = logs.Word(names[i])
+		if words[i][0] != '"' && strings.Contains(words[i], ",") {
+			words[i] = strconv.Quote(words[i])
+		}
 	}
 	text := strings.Join(words, ",")
 	if more := len(names) - len(words); more > 0 {
