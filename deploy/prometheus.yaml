@@ -6,7 +6,7 @@ groups:
   - name: nekton
     interval: 1m # job_key:nekton_encryptions:total depends on this value
     rules:
-      # Quorum. Older releases do not export the number of voters. For them, a recent quorum or this alert itself shows that there are any.
+      # Quorum. Releases before 0.3 do not export the number of voters. For them, a recent quorum or this alert itself shows that there are any.
       - alert: NektonOutsideMajority
         expr: |
           nekton_in_majority == 0
@@ -59,6 +59,19 @@ groups:
         for: 15m
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
+      # A failure counts if it is at least the third in 30 minutes and another came over 10 minutes earlier, so one partition or a short
+      # crash loop does not. Nodes from 0.4 on also say whether one member has caused them. The alert outlasts the backoff between restarts.
+      - record: job:nekton_repeated_failure:group
+        expr: |
+          group by (job) (
+            increase(nekton_failed_total[2m]) > 0 and increase(nekton_failed_total[20m] offset 10m) > 0
+              and changes(nekton_failed_total[30m]) >= 3
+              unless nekton_members_flapping == 0
+          )
+      - alert: NektonMemberFlapping
+        expr: max_over_time(job:nekton_repeated_failure:group[10m])
+        annotations:
+          summary: "a member of {{ $labels.job }} keeps failing and coming back; a crash loop or a flapping link"
 
       # increase() stays above zero for the length of its range after the last event. So each range below is much shorter than the time
       # that the rule waits, or a problem that is over would alert. Two minutes hold two samples at a scrape interval of up to a minute.

@@ -38,7 +38,7 @@ tests:
         exp_alerts:
           - {exp_labels: {job: j, node: a}, exp_annotations: *noQuorum}
 
-  - name: a node of an older release loses quorum
+  - name: a node that exports no nekton_voters loses quorum
     interval: 1m
     input_series:
       - {series: 'nekton_in_majority{job="j",node="a"}', values: 1x10 0x1600}
@@ -90,6 +90,31 @@ tests:
         exp_alerts:
           - exp_labels: {job: j}
             exp_annotations: {summary: "every node of j misses a voter, so the cluster tolerates fewer failures"}
+
+  - name: a member crashes once a minute for 20 minutes
+    interval: 1m
+    input_series:
+      - {series: 'nekton_failed_total{job="j",node="a"}', values: 0x9 1+1x19 20x40}
+      - {series: 'nekton_members_flapping{job="j",node="a"}', values: 0x11 1x45 0x12}
+      - {series: 'nekton_failed_total{job="j",node="b"}', values: 0x70}
+      - {series: 'nekton_members_flapping{job="j",node="b"}', values: 0x70}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: NektonMemberFlapping, exp_alerts: []}
+      - &flapping
+        eval_time: 20m
+        alertname: NektonMemberFlapping
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: a member of j keeps failing and coming back; a crash loop or a flapping link}
+      - {eval_time: 42m, alertname: NektonMemberFlapping, exp_alerts: []}
+
+  - name: a pod crashes at the longest backoff, and its peers export no nekton_members_flapping
+    interval: 1m
+    input_series:
+      - {series: 'nekton_failed_total{job="j",node="a"}', values: 0x9 1x5 2x5 3x5 4x5 5x5 6x5 7x5}
+    alert_rule_test: [{<<: *flapping, eval_time: 22m}]
+    promql_expr_test: # without a gap
+      - {expr: 'sum(count_over_time(ALERTS{alertstate="firing"}[1h]))', eval_time: 51m, exp_samples: [{labels: '{}', value: 30}]}
 
   - name: all nodes are down for more than a day, and then one returns
     interval: 1m
@@ -210,6 +235,8 @@ tests:
       - {series: 'nekton_members{job="j",node="b",instance="new",state="alive"}', values: _x45 1 2x2 3x40}
       - {series: 'nekton_members{job="j",node="c",instance="new",state="alive"}', values: _x48 1 3x40}
       - {series: 'nekton_members_down{job="j",node="a",instance="new"}', values: _x42 0x47}
+      - {series: 'nekton_failed_total{job="j",node="a",instance="new"}', values: _x42 0x47}
+      - {series: 'nekton_left_total{job="j",node="a",instance="new"}', values: _x42 0 1x2 2x43}
       - {series: 'nekton_in_majority{job="j",node="a",instance="new"}', values: _x42 0 1x46}
       - {series: 'nekton_voters{job="j",node="a",instance="new"}', values: _x42 3x47}
       - {series: 'nekton_voters_alive{job="j",node="a",instance="new"}', values: _x42 1 2x5 3x40}
@@ -253,6 +280,26 @@ tests:
       - {series: 'nekton_false_alarms_total{job="j",node="a"}', values: 0x159 1+1x2 3x200}
     promql_expr_test: *silent
 
+  - name: a member crashes every 30 seconds for seven minutes
+    interval: 30s
+    input_series:
+      - {series: 'nekton_failed_total{job="j",node="a"}', values: 0x40 1+1x13 14x140}
+      - {series: 'nekton_members_flapping{job="j",node="a"}', values: 0x42 1x69 0x82}
+    promql_expr_test: *silent
+
+  - name: one partition fails many members over several scrapes, and later the observer restarts
+    interval: 15s
+    input_series:
+      - {series: 'nekton_failed_total{job="j",node="a"}', values: 0x80 3 9 12 20x60 0x220}
+    promql_expr_test: *silent
+
+  - name: different members fail, each of them once
+    interval: 1m
+    input_series:
+      - {series: 'nekton_failed_total{job="j",node="a"}', values: 0+1x90}
+      - {series: 'nekton_members_flapping{job="j",node="a"}', values: 0x90}
+    promql_expr_test: *silent
+
   - name: a node rejects peers for seven minutes, and loses messages for two
     interval: 15s
     input_series:
@@ -283,6 +330,8 @@ tests:
       - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 1x10 2x80}
       - {series: 'nekton_members{job="j",node="b",state="alive"}', values: _x10 1 2x80}
       - {series: 'nekton_members_down{job="j",node="b"}', values: _x10 1 0x80}
+      - {series: 'nekton_failed_total{job="j",node="b"}', values: _x10 5x81}
+      - {series: 'nekton_members_flapping{job="j",node="b"}', values: _x10 1 0x80}
       - {series: 'nekton_in_majority{job="j",node="b"}', values: _x10 0 1x80}
       - {series: 'nekton_voters{job="j",node="b"}', values: _x10 2x81}
       - {series: 'nekton_voters_alive{job="j",node="b"}', values: _x10 1 2x80}

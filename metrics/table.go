@@ -16,6 +16,8 @@ func allMetrics() []metric {
 			return samples{{"alive"}: uint64(s.Alive), {"suspect"}: uint64(s.Suspect), {"gone"}: uint64(s.Gone)}
 		}},
 		{"members_down", "", "Members that failed in the last 24 hours and have not rejoined.", func(s *stats) value { return single(s.Down) }},
+		{"members_flapping", "", "Members that failed three times or more in the last 30 minutes.",
+			func(s *stats) value { return single(s.Flapping) }},
 		{"health_score", "", "Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks.",
 			func(s *stats) value { return single(s.HealthScore) }},
 		{"joined_total", "", "Members that joined, rejoined or restarted.", func(s *stats) value { return single(s.Joined) }},
