@@ -41,13 +41,13 @@ type Answer struct {
 	Majority bool              `json:"majority"`         // the node has quorum
 	Keys     []string          `json:"keys,omitempty"`   // fingerprints of its encryption keys; the first key encrypts
 
-	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Older nodes omit it.
+	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Since 0.3.
 	MissingVoters []string `json:"missingVoters,omitempty"`
 	// ConflictingVoters is another voter list with a quorum, for which this node has given up its own: see nekton.VoterList.Conflict.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
-	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Older nodes omit it, and so do summaries and
-	// answers to strangers.
+	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Since 0.3. A summary has only the node's
+	// own leases, and an answer to a stranger has none.
 	Leases []Lease `json:"leases,omitempty"`
 
 	Joined  bool          `json:"joined"`            // the node has joined the cluster, or has no seeds to join
@@ -89,8 +89,8 @@ type Member struct {
 	Check   string         `json:"check,omitempty"`   // the error from its nekton.Config.Check, if any
 	Names   netip.AddrPort `json:"names,omitzero"`    // its advertised address, if that differs from Addr
 
-	// Instance identifies its process: see nekton.Member.Instance. It is 0 on memberlist's wire protocol. Older nodes omit it, and the
-	// three fields that follow.
+	// Instance identifies its process: see nekton.Member.Instance. It is 0 on memberlist's wire protocol. Nodes before 0.4 omit
+	// it, and the three fields that follow.
 	Instance    uint64    `json:"instance,omitempty"`
 	Failures    int       `json:"failures,omitempty"`   // within FailureWindow: see nekton.Member.Failures
 	Restarts    int       `json:"restarts,omitempty"`   // how many of those failures were followed by a new process

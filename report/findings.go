@@ -69,7 +69,8 @@ func (c *Cluster) Findings(before *Cluster) []Finding {
 		earlier = before.survey()
 	}
 	problems, notes := s.quorumFindings(earlier)
-	return slices.Concat(problems, s.memberFindings(earlier), notes)
+	members := s.memberFindings(earlier)
+	return slices.Concat(problems, members, s.flappingFindings(members), notes)
 }
 
 // memberFindings merges the signs that are present in both surveys into findings about individual members.

@@ -42,6 +42,8 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{problem, capitalize(confirmed[first].Kind), ""}
 	case v.Findings == nil || slices.ContainsFunc(latest, isProblem) || slices.ContainsFunc(v.Members, isUnexplained):
 		return verdict{checking, "Checking …", ""}
+	case findKind(confirmed, report.Flapping) != nil:
+		return verdict{warning, "Flapping", "Members reach each other at the moment, but not all are stable."}
 	case len(confirmed) > 0 && findKind(confirmed, report.QuorumAtRisk) == nil:
 		return verdict{warning, "Some members cannot be checked", ""}
 	case len(confirmed) > 0:
@@ -66,7 +68,8 @@ func (v *view) mayBePartitioned() bool {
 // isUnexplained reports whether a member is in trouble that the next round may explain. A failed member without a finding is a voter
 // that failed long ago.
 func isUnexplained(r row) bool {
-	return r.State == report.Suspect || r.State != report.Failed && len(r.Problems) > 0
+	isCurrent := func(problem string) bool { return problem != report.Flapping }
+	return r.State == report.Suspect || r.State != report.Failed && slices.ContainsFunc(r.Problems, isCurrent)
 }
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

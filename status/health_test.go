@@ -150,6 +150,34 @@ func TestTheDashboardIsNotGreenWhileItConfirmsAProblem(t *testing.T) {
 	})
 }
 
+func TestTheDashboardIsNotGreenForAFlappingMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
+		for range report.FlappingFailures {
+			c.WaitAgreed()
+			c.Crash("c")
+			c.Start("c")
+		}
+		c.WaitAgreed()
+		for _, node := range c.Running() {
+			if o := (visitor{t, status.Handler(node)}).watch(5*time.Second, "Flapping", "map[alive:2 alive/flapping:1]"); o.Health != "warning" {
+				t.Errorf("on %v its health is %s", node, o.Health)
+			}
+		}
+	})
+}
+
+func TestTheDashboardTellsLeaseNamesApart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 1)
+		c.nodes[0].AnnounceLease("x\x80", 1)
+		c.nodes[0].AnnounceLease("x\x81", 2)
+		if got, want := fmt.Sprint(visitor{t, status.Handler(c.nodes[0])}.next().Leases), `[{"x\x80" n1 1} {"x\x81" n1 2}]`; got != want {
+			t.Errorf("the leases are %s, want %s", got, want)
+		}
+	})
+}
+
 func TestTheDashboardFollowsTheLossOfVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, 5)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
+	"unicode/utf8"
 
 	"github.com/nekton-go/nekton/report"
 )
@@ -57,6 +59,13 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 	for i := range all.Nodes {
 		if r := rows[all.Nodes[i].Name]; r != nil {
 			r.addReply(&all.Nodes[i], findKind(findings, report.Partition))
+		}
+	}
+	for _, f := range findings { // last, because it does not explain a missing reply
+		for _, name := range f.Members {
+			if r := rows[name]; r != nil && f.Kind == report.Flapping {
+				r.addProblem(f.Kind)
+			}
 		}
 	}
 	table := make([]row, 0, len(rows))
@@ -113,5 +122,11 @@ func leaseHolders(all *report.Cluster) []report.Lease {
 	}
 	leases := slices.AppendSeq([]report.Lease{}, maps.Values(latest))
 	slices.SortFunc(leases, func(a, b report.Lease) int { return cmp.Compare(a.Name, b.Name) })
-	return leases[:min(len(leases), mostLeases)]
+	leases = leases[:min(len(leases), mostLeases)]
+	for i := range leases {
+		if !utf8.ValidString(leases[i].Name) { // a browser would show all invalid bytes alike
+			leases[i].Name = strconv.Quote(leases[i].Name)
+		}
+	}
+	return leases
 }

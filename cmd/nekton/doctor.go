@@ -15,7 +15,7 @@ import (
 
 const doctorHelp = `Queries all members and reports problems, the most severe first, each with a remedy. Lost quorum
 and network partitions come first. The exit status is 1 if there is a problem, and 0 if there are
-only notes, such as "One more failure loses quorum".
+only notes, such as "One more failure loses quorum" or a flapping member that is up at the moment.
 
   nekton doctor 10.0.0.7:7946
   nekton doctor 10.0.0.7:7946 -json | jq -r '.findings[].kind'
@@ -104,21 +104,23 @@ func printDiagnosis(w io.Writer, cluster *report.Cluster, found []report.Finding
 	for urgent < len(found) && (found[urgent].Kind == report.QuorumLost || found[urgent].Kind == report.Partition) {
 		urgent++
 	}
-	summary := summarize(cluster, !slices.ContainsFunc(found, isProblem))
+	summary := summarize(cluster, found)
 	if quorum := cluster.Quorum(); quorum != "" && urgent == 0 {
 		summary += quorum + ".\n"
 	}
 	fmt.Fprint(w, strings.Join(slices.Insert(paragraphs, urgent, summary), "\n"))
 }
 
-func summarize(cluster *report.Cluster, healthy bool) string {
+func summarize(cluster *report.Cluster, found []report.Finding) string {
 	answered := 0
 	for _, r := range cluster.Nodes {
 		if r.Err == nil {
 			answered++
 		}
 	}
-	switch {
+	switch healthy := !slices.ContainsFunc(found, isProblem); {
+	case healthy && slices.ContainsFunc(found, func(f report.Finding) bool { return f.Kind == report.Flapping }):
+		return fmt.Sprintf("Warning: %d of %d members responded, but not all are stable.\n", answered, len(cluster.Nodes))
 	case healthy && len(cluster.Nodes) == 1:
 		return fmt.Sprintf("Healthy: %s is the only member.\n", logs.Word(cluster.Nodes[0].Name))
 	case healthy:

@@ -69,9 +69,13 @@ func members(ctx context.Context, c *command) error {
 func printMembers(out io.Writer, a *report.Answer) error {
 	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left}
 	slices.SortStableFunc(a.Members, func(x, y report.Member) int {
-		return cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State))
+		return cmp.Or(cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State)), cmp.Compare(y.Failures, x.Failures))
 	})
 	header := "NAME\tADDRESS\tSTATE\tAGE\tRTT\tVERSION\tMETADATA"
+	anyFailures := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Failures > 0 })
+	if anyFailures {
+		header += "\tFAILURES"
+	}
 	if slices.ContainsFunc(a.Members, func(m report.Member) bool { return reason(&m, a.Name) != "" }) {
 		header += "\tREASON"
 	}
@@ -96,7 +100,11 @@ func printMembers(out io.Writer, a *report.Answer) error {
 			version = "memberlist"
 		}
 		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
-		fmt.Fprintln(w, strings.Join([]string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values), reason(m, a.Name)}, "\t"))
+		cells := []string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values)}
+		if anyFailures {
+			cells = append(cells, failures(m))
+		}
+		fmt.Fprintln(w, strings.Join(append(cells, reason(m, a.Name)), "\t"))
 	}
 	_ = w.Flush() // a strings.Builder does not fail
 	for line := range strings.Lines(table.String()) {
@@ -126,6 +134,18 @@ func reason(m *report.Member, observer string) string {
 		return why
 	}
 	return "health check failing: " + logs.Sentence(m.Check)
+}
+
+// failures returns a text such as "8 in 30 min (flapping)", or "" for a member without recent failures.
+func failures(m *report.Member) string {
+	if m.Failures == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d in %s", m.Failures, report.Short(report.FailureWindow))
+	if m.IsFlapping() {
+		text += " (flapping)"
+	}
+	return text
 }
 
 // metadataWidth is the width of the metadata column, in characters.
