@@ -137,6 +137,23 @@ func (s *Streams) Open(ctx context.Context, to netip.AddrPort, handle Handler) e
 	return s.open(ctx, to, handle)
 }
 
+// OpenExempt is like [Streams.Open], but takes no outbound slot. Use it for connections that stay open, so that they cannot block
+// others. The caller must limit their number itself.
+func (s *Streams) OpenExempt(ctx context.Context, to netip.AddrPort, handle Handler) error {
+	if !s.join() {
+		return net.ErrClosed
+	}
+	defer s.group.Done()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	err := s.run(ctx, to, handle)
+	if err != nil && s.life.Err() != nil {
+		return net.ErrClosed
+	}
+	return err
+}
+
 // Go runs [Streams.Open] in a new goroutine, and passes its error to done.
 func (s *Streams) Go(to netip.AddrPort, handle Handler, done func(error)) {
 	if !s.Run(func() { done(s.open(context.Background(), to, handle)) }) {

@@ -5,9 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/nekton-go/nekton/internal/fields"
-	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/voters"
-	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -48,19 +46,6 @@ const (
 
 	maxField = 64 // bytes
 )
-
-// ownAccount returns this node's full account.
-func (n *Node) ownAccount() account {
-	view := n.core.View()
-	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, isFull: true,
-		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.Version()}
-}
-
-// appendAccount appends this node's account to the state of a frame.
-func (n *Node) appendAccount(state []byte) []byte {
-	own := n.ownAccount()
-	return entries.Append(state, entries.Account, own.append(nil))
-}
 
 // appendBrief appends what each ack has.
 func (a *account) appendBrief(b []byte) []byte { return binary.AppendUvarint(b, uint64(a.parts)) }

@@ -35,18 +35,6 @@ func (n *Node) appendCapabilities(state []byte) []byte {
 	return entries.Append(state, entries.Account, n.briefAccount)
 }
 
-// noteCapabilities records what a member announces in a state.
-func (n *Node) noteCapabilities(name string, state []byte) {
-	if !n.keepsIdle() {
-		return
-	}
-	if b, ok := entries.Find(state, entries.Account); ok && n.core.View().Get(name).State.Live() {
-		n.known[name] = knowledge{parts: parseAccount(b, "").parts}
-	} else {
-		delete(n.known, name)
-	}
-}
-
 // idleRequest returns the state of a ping that asks for an idle connection. On memberlist's wire protocol a frame does not identify its
 // sender, so the state does.
 func (n *Node) idleRequest(place int) []byte {

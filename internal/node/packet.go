@@ -74,23 +74,5 @@ func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
 	return hurry
 }
 
-// addAccount adds this node's account to an ack. A forwarded ack gets the addresses and features of the probed member instead.
-func (n *Node) addAccount(ack *probe.Message) {
-	switch {
-	case ack.Name == "":
-		forwarded := account{parts: n.parts(), addrs: ack.OtherAddrs}
-		if k := n.announcedBy(ack.Target); k.parts != 0 {
-			forwarded.target = target{ack.Target, k.life, k.parts}
-		}
-		ack.Payload = forwarded.append(nil)
-	case slices.Contains(n.firstPings, ack.Seq):
-		own := n.ownAccount()
-		own.pingSeq, own.pingLife = ack.Ask, ack.Life
-		ack.Payload = own.append(nil)
-	default:
-		ack.Payload = n.briefAccount
-	}
-}
-
 // Room returns how many bytes fit into an otherwise empty packet.
 func (n *Node) Room() int { return n.room }

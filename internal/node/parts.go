@@ -1,11 +1,14 @@
 package node
 
 import (
+	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // A Part is an optional feature of wire protocol v2. A member announces its features in every ack, and a relay passes them on with
@@ -106,5 +109,48 @@ func (n *Node) learnFromRelay(now time.Duration, t target, solicited bool) {
 	order := t.life.Compare(n.core.View().Get(t.name).Stamp.Life)
 	if t.name != "" && n.known[t.name].life != t.life && (order == 0 || order > 0 && solicited) {
 		n.known[t.name], n.commonIsValid, n.recountAt = knowledge{life: t.life, parts: t.parts}, false, now
+	}
+}
+
+// ownAccount returns this node's full account.
+func (n *Node) ownAccount() account {
+	view := n.core.View()
+	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, isFull: true,
+		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.Version()}
+}
+
+// appendAccount appends this node's account to the state of a frame.
+func (n *Node) appendAccount(state []byte) []byte {
+	own := n.ownAccount()
+	return entries.Append(state, entries.Account, own.append(nil))
+}
+
+// addAccount adds this node's account to an ack. A forwarded ack gets the addresses and features of the probed member instead.
+func (n *Node) addAccount(ack *probe.Message) {
+	switch {
+	case ack.Name == "":
+		forwarded := account{parts: n.parts(), addrs: ack.OtherAddrs}
+		if k := n.announcedBy(ack.Target); k.parts != 0 {
+			forwarded.target = target{ack.Target, k.life, k.parts}
+		}
+		ack.Payload = forwarded.append(nil)
+	case slices.Contains(n.firstPings, ack.Seq):
+		own := n.ownAccount()
+		own.pingSeq, own.pingLife = ack.Ask, ack.Life
+		ack.Payload = own.append(nil)
+	default:
+		ack.Payload = n.briefAccount
+	}
+}
+
+// noteCapabilities records what a member announces in a state.
+func (n *Node) noteCapabilities(name string, state []byte) {
+	if !n.keepsIdle() {
+		return
+	}
+	if b, ok := entries.Find(state, entries.Account); ok && n.core.View().Get(name).State.Live() {
+		n.known[name] = knowledge{parts: parseAccount(b, "").parts}
+	} else {
+		delete(n.known, name)
 	}
 }

@@ -35,6 +35,9 @@ var (
 // A Wire speaks for one cluster. It has no state, and may be used concurrently.
 type Wire struct{ hash uint32 } // of the name of the cluster
 
+// A reader takes fields from bytes, and values that have several fields.
+type reader struct{ fields.Reader }
+
 // New returns the wire of a cluster.
 func New(cluster string) *Wire {
 	h := fnv.New32a()
