@@ -68,7 +68,7 @@ func (r failureReason) LogValue() slog.Value { return slog.StringValue(r.String(
 // votersOf returns the sorted names of the voters that count for a node, and of the others.
 func votersOf(us *node.Node) (alive, missing []string) {
 	alive, missing = []string{}, []string{} // in JSON, nil would be null
-	for _, name := range us.VoterList() {
+	for _, name := range us.Voting.List() {
 		if us.Quorum.Votes(types.NodeId(name)) {
 			alive = append(alive, name)
 		} else {

@@ -38,7 +38,7 @@ type VoterList struct {
 // VoterList returns this node's voter list. The caller owns the slices.
 func (n *Node) VoterList() (list VoterList) {
 	n.engine.Do(func(now time.Duration, node *node.Node) {
-		list = VoterList{slices.Clone(node.VoterList()), node.VotersStableFor(now), slices.Clone(node.ConflictingVoters())}
+		list = VoterList{slices.Clone(node.Voting.List()), node.Voting.StableFor(now), slices.Clone(node.Voting.Conflict())}
 	})
 	return list
 }
@@ -76,7 +76,7 @@ func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	err := n.engine.Until(ctx, func(*node.Node) bool { return change.Done })
 	n.engine.Do(func(_ time.Duration, node *node.Node) {
 		if err = cmp.Or(change.Err, err); !change.Done {
-			node.StopChange(change)
+			node.Voting.StopChange(change)
 		}
 	})
 	if err != nil && change.Unanswered != nil {

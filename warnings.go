@@ -83,13 +83,13 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 		if n.alone() && n.expectsOthers() {
 			add("cannot reach any other member; retrying", "error", n.whyAlone(node))
 		}
-		if rival := node.ConflictingVoters(); rival != nil {
+		if rival := node.Voting.Conflict(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
-				"call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters", "voters", node.VoterList(), "other", rival)
+				"call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters", "voters", node.Voting.List(), "other", rival)
 		}
-		if loser := node.LosingVoters(); loser != nil {
+		if loser := node.Voting.Loser(); loser != nil {
 			add("a shorter voter list has a quorum too; its nodes stop, and this node goes on; "+
-				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.VoterList(), "other", loser)
+				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", loser)
 		}
 		view := core.View()
 		onlyTCP := udp.check(n.inspector.UDPAcksLocked(), core.LastAnswer(), view.Others() > 0)
@@ -118,7 +118,7 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 		}
 		if others := otherVoters(now, node); len(others) > 0 {
 			add("some members have a different voter list and do not count toward this node's quorum; call Node.ChangeVoters",
-				"voters", node.VoterList(), "others", others)
+				"voters", node.Voting.List(), "others", others)
 		}
 	})
 	return list
@@ -155,7 +155,7 @@ func (n *Node) looksLikeAddress(voter string) bool {
 
 // unseen returns the voters that are unknown to this node's membership list.
 func unseen(node *node.Node) (names []string) {
-	for _, name := range node.VoterList() {
+	for _, name := range node.Voting.List() {
 		if node.Core().View().Get(name).State == member.Unknown {
 			names = append(names, name)
 		}
@@ -166,7 +166,7 @@ func unseen(node *node.Node) (names []string) {
 // otherVoters describes up to five voter lists that differ from this node's, each with the first member that has it.
 func otherVoters(now time.Duration, node *node.Node) (lists []string) {
 	has := map[string]string{}
-	for name, list := range node.OtherVoters(now) {
+	for name, list := range node.PollOtherVoters(now) {
 		if text := fmt.Sprint(list); has[text] == "" || name < has[text] {
 			has[text] = name
 		}

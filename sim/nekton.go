@@ -216,10 +216,8 @@ func (r *real) Frame(now time.Duration, stream uint64, b []byte) (reply []byte, 
 }
 
 func (r *real) Broken(now time.Duration, stream uint64, err error) {
-	if s, is := r.idle[stream]; is && errors.Is(err, io.EOF) {
-		r.Node.StreamClosed(now, s.seq)
-	} else if is {
-		r.Node.StreamEnded(now, s.seq)
+	if s, is := r.idle[stream]; is {
+		r.Node.StreamEnded(now, s.seq, errors.Is(err, io.EOF))
 	} else if d := r.streams[stream]; d != nil {
 		r.Node.Broken(now, d, errors.Is(err, syscall.ECONNREFUSED))
 	}

@@ -3,17 +3,7 @@ package sim
 import (
 	"slices"
 	"time"
-
-	"github.com/nekton-go/nekton/internal/node"
 )
-
-// An elector has voters of its own, and can change those of the whole cluster. It stands beside [Node], since programs may have nodes of
-// their own.
-type elector interface {
-	VoterList() []string
-	ChangeVoters(now time.Duration, names []string) *node.Change
-	StopChange(*node.Change)
-}
 
 // An election is what the operator knows of the voters.
 type election struct {
@@ -38,7 +28,7 @@ const patienceOfOperators = time.Minute
 
 // changeVoters lets a node change the voters of all. When that is done, nodes start with the new ones.
 func (c *Cluster) changeVoters(p *process, names []string) {
-	n, ok := p.node.(elector)
+	n, ok := p.node.(*real) // a program may have nodes of its own, which cannot
 	if !ok {
 		return
 	}
@@ -52,7 +42,7 @@ func (c *Cluster) changeVoters(p *process, names []string) {
 				c.voters.config, c.voters.open = names, false
 			case change.Done || !p.runs():
 			case c.Now() >= end:
-				p.do(func(time.Duration) { n.StopChange(change) })
+				p.do(func(time.Duration) { n.Voting.StopChange(change) })
 			default:
 				c.After(100*time.Millisecond, look)
 			}
@@ -77,8 +67,8 @@ func (c *Cluster) doChange(a *Action) error {
 
 // voters are those of a process, sorted.
 func (p *process) voters() []string {
-	if n, ok := p.node.(elector); ok && !p.cluster.settings.Domains {
-		return n.VoterList()
+	if n, ok := p.node.(*real); ok && !p.cluster.settings.Domains {
+		return n.Voting.List()
 	}
 	return p.cluster.voters.config
 }

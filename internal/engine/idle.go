@@ -19,9 +19,6 @@ func (e *Engine) watchIdle(s *transport.Stream, slot int, seq uint32) {
 	if before != nil {
 		_ = before.Close()
 	}
-	ended := (*node.Node).StreamEnded
-	if errors.Is(s.Wait(), io.EOF) {
-		ended = (*node.Node).StreamClosed
-	}
-	e.input(func(now time.Duration, n *node.Node) { ended(n, now, seq) })
+	byFIN := errors.Is(s.Wait(), io.EOF)
+	e.input(func(now time.Duration, n *node.Node) { n.StreamEnded(now, seq, byFIN) })
 }

@@ -62,7 +62,7 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 	a := report.Answer{
 		Name: self.Name, Addr: self.Addr, Release: n.Release(self.Name), Began: began, Time: time.Now(),
 		Health: core.Health(), Alone: core.CutOff(), Unheard: core.Apart(), Table: view.Fingerprint(),
-		Majority: n.Quorum.InQuorum(), ConflictingVoters: slices.Clone(n.ConflictingVoters()),
+		Majority: n.Quorum.InQuorum(), ConflictingVoters: slices.Clone(n.Voting.Conflict()),
 		Late:    core.WorstDelay(now),
 		Members: make([]report.Member, 0, view.Len()), Changes: slices.Clone(in.history.changes),
 		Settings: map[string]string{

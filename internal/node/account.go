@@ -47,11 +47,8 @@ const (
 	maxField = 64 // bytes
 )
 
-// appendBrief appends what each ack has.
-func (a *account) appendBrief(b []byte) []byte { return binary.AppendUvarint(b, uint64(a.parts)) }
-
 func (a *account) append(b []byte) []byte {
-	b = binary.AppendUvarint(a.appendBrief(b), uint64(len(a.addrs)))
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.parts)), uint64(len(a.addrs)))
 	for _, at := range a.addrs {
 		b = fields.AppendAddr(b, at)
 	}

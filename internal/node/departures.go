@@ -25,7 +25,7 @@ import (
 //	1 │ horizon │ state │ name │ address │ life │ age …  response; the age is in milliseconds
 //
 // A joining node asks for all. Later, a node asks a peer whose table matches its own if that peer is older than its horizon, or if
-// peers have mentioned a process that it never met. It does not ask older versions, which skip the request.
+// peers have mentioned a process that it never met. It does not ask releases 0.1 and 0.2, which skip the request.
 type Departure struct {
 	Name  string
 	Addr  netip.AddrPort
@@ -42,18 +42,19 @@ const (
 	departureAsks = 5       // how many requests are made for an unmet process: a peer that has just joined cannot tell
 )
 
+// departures is the state of that exchange. Its methods return the members whose entry in missed has changed.
 type departures struct {
-	self     string
-	view     member.View
-	supports func(name string) bool // the member has announced that it answers requests
-	askDelay time.Duration          // between two requests
-	missed   map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
-	unmet    map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
-	asks     int                    // requests left for those
-	horizon  uint64                 // the boot of the oldest process whose departures we have, first-hand or not
-	askNext  time.Duration          // no request is made before
-	askPeer  string                 // the member to which the next Ready sends a request, if any
-	request  []byte
+	self      string
+	view      member.View
+	announced *announcements
+	askDelay  time.Duration          // between two requests
+	missed    map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
+	unmet     map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
+	asks      int                    // requests left for those
+	horizon   uint64                 // the boot of the oldest process whose departures we have, first-hand or not
+	askNext   time.Duration          // no request is made before
+	askPeer   string                 // the member to which the next Ready sends a request, if any
+	request   []byte
 }
 
 // Missed returns the latest departure of a member, if this node knows it only from a peer.
@@ -114,44 +115,38 @@ func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 // maybeAsk prepares a request to a member, if it may know something that we lack.
 func (ds *departures) maybeAsk(now time.Duration, name string) {
 	peer := ds.view.Get(name)
-	if now < ds.askNext || !peer.State.Live() || name == ds.self || !ds.supports(name) {
+	if now < ds.askNext || !peer.State.Live() || name == ds.self || !ds.announced.has(name, tellsDepartures) {
 		return
 	}
 	maps.DeleteFunc(ds.unmet, ds.knowsLife)
 	if ds.asks == 0 || len(ds.unmet) == 0 {
 		ds.unmet = nil
 	}
-	if !broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) && ds.unmet == nil {
-		return
+	var names []string // none asks for all
+	if !broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) {
+		if ds.unmet == nil {
+			return
+		}
+		names, ds.asks = slices.Sorted(maps.Keys(ds.unmet)), ds.asks-1
 	}
 	ds.request, ds.askPeer, ds.askNext = []byte{departureRequest}, name, now+ds.askDelay
-	if broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) {
-		return
-	}
-	ds.asks--
-	names := slices.Sorted(maps.Keys(ds.unmet))
 	for _, name := range names[:min(len(names), maxDepartures)] {
 		ds.request = fields.Append(ds.request, name)
 	}
 }
 
-// requestDepartures opens the push-pull that maybeAsk has prepared. It looks the address up only now: if the member has moved since
-// then, the core would take its former address for a seed, and accept a process of another cluster there.
-func (n *Node) requestDepartures(r *swim.Ready) {
-	ds := &n.departures
-	if ds.askPeer == "" {
-		return
-	}
-	if peer := ds.view.Get(ds.askPeer); peer.State.Live() {
-		dial := n.core.PushPull(peer.Addr)
-		dial.First.State = entries.Append(nil, entries.Departures, ds.request)
-		r.Dials = append(r.Dials, dial)
+// takeRequest returns the state for the push-pull that maybeAsk has prepared, or nil. It looks the address up only now: if the member has
+// moved since then, the core would take its former address for a seed, and accept a process of another cluster there.
+func (ds *departures) takeRequest() (to netip.AddrPort, state []byte) {
+	if ds.askPeer != "" && ds.view.Get(ds.askPeer).State.Live() {
+		to, state = ds.view.Get(ds.askPeer).Addr, entries.Append(nil, entries.Departures, ds.request)
 	}
 	ds.askPeer, ds.request = "", nil
+	return to, state
 }
 
-// answer answers the request in the first frame of a push-pull. met has the members that have answered this node.
-func (ds *departures) answer(now time.Duration, open, answer *swim.Frame, met map[string]knowledge) {
+// answer answers the request in the first frame of a push-pull.
+func (ds *departures) answer(now time.Duration, open, answer *swim.Frame) {
 	request, _ := entries.Find(open.State, entries.Departures)
 	if len(request) == 0 || request[0] != departureRequest {
 		return
@@ -160,7 +155,7 @@ func (ds *departures) answer(now time.Duration, open, answer *swim.Frame, met ma
 	for r := (fields.Reader{B: request[1:]}); len(r.B) > 0 && !r.Bad && len(wanted) < maxDepartures; {
 		wanted[r.Text()] = true
 	}
-	list := slices.DeleteFunc(ds.all(met), func(d Departure) bool { return len(wanted) > 0 && !wanted[d.Name] })
+	list := slices.DeleteFunc(ds.all(), func(d Departure) bool { return len(wanted) > 0 && !wanted[d.Name] })
 	slices.SortFunc(list, func(a, b Departure) int { // Dead sorts before Left
 		return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(b.Since, a.Since), cmp.Compare(a.Name, b.Name))
 	})
@@ -174,11 +169,11 @@ func (ds *departures) answer(now time.Duration, open, answer *swim.Frame, met ma
 }
 
 // all lists what this node has witnessed, and what it has learned from peers.
-func (ds *departures) all(met map[string]knowledge) []Departure {
+func (ds *departures) all() []Departure {
 	list := slices.Collect(maps.Values(ds.missed))
 	for m := range ds.view.All() {
 		_, superseded := ds.missed[m.Name]
-		_, answered := met[m.Name] // the table also keeps the goodbyes of processes that never answered
+		_, answered := ds.announced.known[m.Name] // the table also keeps the goodbyes of processes that never answered
 		if (m.State == member.Dead || m.State == member.Left && answered) && !superseded && m.Name != ds.self {
 			list = append(list, Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since})
 		}
@@ -203,7 +198,7 @@ func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names 
 			}
 		}
 	}
-	// A seed that is isolated, or runs an older version, does not answer. Later requests go to members that can, so one is enough.
+	// A seed that is isolated, or runs 0.1 or 0.2, does not answer. Later requests go to members that can, so one is enough.
 	if forAll := len(request) == 1; forAll && (answered || !open.Join) {
 		ds.horizon = min(ds.horizon, horizon)
 	}

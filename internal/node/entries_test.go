@@ -65,7 +65,7 @@ func FuzzEntriesOfAMember(f *testing.F) {
 		if place := placeIn(first); place < 0 || placeIn(appendPlace(nil, place)) != place {
 			t.Errorf("place %d", place)
 		}
-		if list := n.VoterList(); !slices.IsSorted(list) || len(slices.Compact(slices.Clone(list))) != len(list) {
+		if list := n.Voting.List(); !slices.IsSorted(list) || len(slices.Compact(slices.Clone(list))) != len(list) {
 			t.Errorf("voters %q", list)
 		}
 		now += 5 * time.Second

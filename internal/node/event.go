@@ -49,23 +49,23 @@ func (n *Node) followCore(now time.Duration) {
 
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
-	n.commonIsValid = false
+	n.announced.commonIsValid = false
 	n.emitMissed(n.departures.supersede(now, &m))
 	n.departures.forgetUnmet(m.Name)
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed
 	}
 	if !m.State.Live() {
-		n.voting.Gone(m.Name)
-	}
-	if n.memberlist && !m.State.Live() {
-		delete(n.known, m.Name) // there is no instance ID that would tell its successor from it
+		n.Voting.Gone(m.Name)
+		if n.memberlist {
+			delete(n.announced.known, m.Name) // there is no instance ID that would tell its successor from it
+		}
 	}
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
 	if begins && !self {
 		n.holdEvents(m.Name)
 		n.broadcasts.Joined(now, n.core.View(), c)
-		n.voting.Joined(now, m.Name, c.Was != member.Unknown)
+		n.Voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
 	if begins {

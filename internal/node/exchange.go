@@ -35,9 +35,10 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	switch f.Kind {
 	case swim.FrameOpen:
 		if !n.core.CutOff() { // it would have declared all members failed
-			n.departures.answer(now, f, &answer, n.known)
+			n.departures.answer(now, f, &answer)
 		}
-		if n.isSoleVoter() && !view.Get(f.From.Name).State.Live() {
+		isSoleVoter := n.core.CutOff() && n.Quorum.Votes(n.ID(n.cfg.Name)) && n.Quorum.InQuorum()
+		if isSoleVoter && !view.Get(f.From.Name).State.Live() {
 			answer.Rows = []repair.Row{answer.From} // we accuse no member, but the peer has to know that we do not list it
 		}
 	case swim.FrameAnswer:
@@ -46,12 +47,12 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 			answer.Kind = 0 // the peer lacks nothing
 		}
 	case swim.FramePing:
-		n.acceptIdle(now, f, &answer)
+		n.applyIdle(now, n.idle.accept(f, &answer))
 		n.handlePing(now, f, &answer)
 		n.serveBroadcasts(now, f, &answer)
 	case swim.FrameAck:
-		answer.Idle = n.openedIdle(now, dial, f)
-		n.voting.HandleAck(now, view, dial.First.Seq, f.State)
+		n.applyIdle(now, n.idle.settle(&dial.First, f.State, &answer))
+		n.Voting.HandleAck(now, view, dial.First.Seq, f.State)
 		n.broadcasts.CallEnded(now, dial.First.Seq, true)
 		n.receiveBroadcasts(now, f)
 	}
@@ -59,7 +60,7 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		n.departures.maybeAsk(now, f.From.Name)
 	}
 	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // now the peer lists us
-		answer.State = n.appendAccount(answer.State)
+		answer.State = n.announced.appendOwn(answer.State, n.Voting.Version())
 	}
 	if answer.Kind != 0 {
 		n.values.Describe(&answer)
@@ -80,12 +81,9 @@ func (n *Node) handlePing(now time.Duration, f, answer *swim.Frame) {
 	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
 		return
 	}
-	if body, ok := entries.Find(f.State, entries.Account); ok {
-		told := parseAccount(body, "")
-		n.learn(now, f.From.Name, &told)
-	}
+	n.readAccount(now, f)
 	if sender.State.Live() {
-		answer.State = append(answer.State, n.voting.HandlePing(now, n.core.View(), f.State)...)
+		answer.State = append(answer.State, n.Voting.HandlePing(now, n.core.View(), f.State)...)
 	}
 }
 
@@ -94,13 +92,10 @@ func (n *Node) readAccount(now time.Duration, f *swim.Frame) {
 	if body, ok := entries.Find(f.State, entries.Account); ok {
 		told := parseAccount(body, f.From.Addr.Addr().Zone())
 		n.learn(now, f.From.Name, &told)
-		n.core.AlsoAt(f.From.Name, told.addrs)
+		if f.Kind != swim.FramePing {
+			n.core.AlsoAt(f.From.Name, told.addrs)
+		}
 	}
-}
-
-// isSoleVoter reports whether this node is cut off and has quorum all the same.
-func (n *Node) isSoleVoter() bool {
-	return n.core.CutOff() && n.Quorum.Votes(n.ID(n.cfg.Name)) && n.Quorum.InQuorum()
 }
 
 // Broken reports that a connection of ours could not be opened, or has ended before it was answered.
@@ -108,10 +103,8 @@ func (n *Node) Broken(now time.Duration, dial *swim.Dial, connRefused bool) {
 	if connRefused {
 		n.core.Refused(now, dial)
 	}
-	if dial.First.Idle != 0 {
-		n.openedIdle(now, dial, &swim.Frame{})
-	}
-	n.voting.CallFailed(now, dial.First.Seq)
+	n.idle.settle(&dial.First, nil, nil)
+	n.Voting.CallFailed(now, dial.First.Seq)
 	n.broadcasts.CallEnded(now, dial.First.Seq, false)
 	if dial.First.Kind == swim.FrameOpen && !n.memberlist {
 		n.values.PushPullFailed(now, n.core.View(), dial)

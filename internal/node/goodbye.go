@@ -29,13 +29,13 @@ func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
 }
 
 // addGoodbyes adds to a packet the goodbyes of the predecessors of the processes that it announces.
-func (n *Node) addGoodbyes(p *swim.Packet) {
-	if len(n.goodbyes) == 0 {
+func addGoodbyes(p *swim.Packet, goodbyes map[string]goodbye, wire swim.Wire) {
+	if len(goodbyes) == 0 {
 		return
 	}
 	for _, c := range slices.Clone(p.Claims) {
-		g, ok := n.goodbyes[c.Name]
-		if size := n.wire.ClaimSize(&g.Claim); ok && c.State == member.Alive && g.Stamp.Life.Compare(c.Stamp.Life) < 0 && size <= p.Room {
+		g, ok := goodbyes[c.Name]
+		if size := wire.ClaimSize(&g.Claim); ok && c.State == member.Alive && g.Stamp.Life.Compare(c.Stamp.Life) < 0 && size <= p.Room {
 			p.Claims = slices.Insert(p.Claims, 0, g.Claim)
 			p.Room -= size
 		}

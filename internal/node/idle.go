@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -25,21 +26,35 @@ type idleStream struct {
 	open bool   // the other side has agreed
 }
 
-// farthest is how many places away we look for members that keep idle connections. Those of the first release do not.
+// An idleRing has the idle connections of a node. It keeps none unless the node announces idleStreams.
+type idleRing struct {
+	view      member.View
+	announced *announcements
+	rng       *rand.Rand
+	interval  time.Duration      // between two checks of the successors
+	sender    []byte             // entries that identify this node in a request, on memberlist's wire protocol
+	slots     map[int]idleStream // by slot
+	due       time.Duration      // when to check whether the successors have changed
+}
+
+// An idleOutcome is what the core has to learn after an input of the ring.
+type idleOutcome struct {
+	released []idleStream // each peer is told that the end of its connection does not mean that this node has crashed
+	kept     string       // a connection with this member stays open from now on
+	closed   string       // this member may have crashed
+}
+
+// farthest is how many places away we look for members that keep idle connections. Those of release 0.1 do not.
 const farthest = 16
 
-// keepsIdle is false without a probe interval: no member probes then, and there would be no pause between two dials.
-func (n *Node) keepsIdle() bool {
-	p := &n.cfg.Protocol
-	return !n.cfg.NoIdleStreams && (!n.memberlist || p.DetectCrashes) && p.Rules == swim.Nekton && p.ProbeInterval > 0
-}
+func (r *idleRing) isOn() bool { return r.announced.parts&idleStreams != 0 }
 
 // neighbors returns up to count members that keep idle connections, the nearest first. step is 1 for successors on the ring, and -1 for
 // predecessors. The result is stored in room, which the caller keeps on its stack: an idle node calls this once per period.
-func (n *Node) neighbors(room *[swim.MaxIdleStreams]member.Member, step, count int) []member.Member {
-	view, near := n.core.View(), room[:0]
-	for i := 1; i < min(view.Live(), farthest) && len(near) < count; i++ {
-		if m := view.At(i * step); n.Knows(m.Name, idleStreams) {
+func (r *idleRing) neighbors(room *[swim.MaxIdleStreams]member.Member, step, count int) []member.Member {
+	near := room[:0]
+	for i := 1; i < min(r.view.Live(), farthest) && len(near) < count; i++ {
+		if m := r.view.At(i * step); r.announced.has(m.Name, idleStreams) {
 			near = append(near, m)
 		}
 	}
@@ -47,60 +62,52 @@ func (n *Node) neighbors(room *[swim.MaxIdleStreams]member.Member, step, count i
 }
 
 // successors is how many idle connections we open. In a small cluster, more would only duplicate those that the others open.
-func (n *Node) successors() int {
-	view := n.core.View()
-	return min(max(swim.IdleStreams, view.Live()/2), swim.MaxIdleStreams, view.Others())
+func (r *idleRing) successors() int {
+	return min(max(swim.IdleStreams, r.view.Live()/2), swim.MaxIdleStreams, r.view.Others())
 }
 
-// openIdle opens the missing connections to our successors. It opens one at first, and then two per period, so that a mass
-// start is not slowed down.
-func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
-	view := n.core.View()
-	if !n.keepsIdle() || n.core.CutOff() || !view.Self().State.Live() {
-		return
+// schedule reports whether it is time to call dial, and otherwise when to ask again.
+func (r *idleRing) schedule(now time.Duration) (isDue bool, next time.Duration) {
+	switch {
+	case !r.isOn() || !r.view.Self().State.Live():
+	case r.view.Others() == 0:
+		r.due = now // the first connection opens right after joining
+	case now >= r.due:
+		return true, member.Never
+	case len(r.slots) < 2*r.successors(): // the next input may be two periods away
+		return false, r.due
 	}
-	if view.Others() == 0 {
-		n.idleDue = now // the first connection opens right after joining
-		return
-	}
-	if now < n.idleDue {
-		if len(n.idle) < 2*n.successors() { // the next input may be two periods away
-			r.Next = min(r.Next, n.idleDue)
-		}
-		return
-	}
-	if n.Meeting() { // the ring still changes
-		return
-	}
-	n.idleDue = now + n.cfg.Protocol.ProbeInterval
+	return false, member.Never
+}
+
+// dial returns the missing connections to our successors: one at first, and then two per period, so that a mass start is not slowed down.
+func (r *idleRing) dial(now time.Duration) (dials []swim.Dial, out idleOutcome) {
+	r.due = now + r.interval
 	var room [swim.MaxIdleStreams]member.Member
-	near, budget := n.neighbors(&room, 1, n.successors()), 2
-	if n.idle[1].name == "" {
+	near, budget := r.neighbors(&room, 1, r.successors()), 2
+	if r.slots[1].name == "" {
 		budget = 1
 	}
 	for i, m := range near {
-		place, slot := i+1, n.slotFor(m.Name, 1, near)
-		if s := n.idle[slot]; s.name == m.Name && s.life == m.Stamp.Life || place > swim.IdleStreams && !n.Knows(m.Name, farStreams) {
+		place, slot := i+1, r.slotFor(m.Name, 1, near)
+		isThere := r.slots[slot].name == m.Name && r.slots[slot].life == m.Stamp.Life
+		if len(dials) == budget || isThere || place > swim.IdleStreams && !r.announced.has(m.Name, farStreams) {
 			continue
 		}
-		seq := n.rng.Uint32()
-		n.release(now, slot)
-		n.idle[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: seq}
-		dial := entries.Ping(view, &m, seq, n.idleRequest(place))
+		dial := entries.Ping(r.view, &m, r.rng.Uint32(), append(appendPlace(nil, place), r.sender...))
 		dial.First.Idle = slot
-		r.Dials = append(r.Dials, dial)
-		budget--
-		if budget == 0 {
-			return
-		}
+		r.release(slot, &out)
+		r.slots[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: dial.First.Seq}
+		dials = append(dials, dial)
 	}
+	return dials, out
 }
 
 // slotFor returns the slot for a connection with one of some neighbors: the one that it has, or else the first that no other of them
 // has. step is as in neighbors.
-func (n *Node) slotFor(name string, step int, near []member.Member) (slot int) {
+func (r *idleRing) slotFor(name string, step int, near []member.Member) (slot int) {
 	for i := swim.MaxIdleStreams; i > 0; i-- {
-		holder := n.idle[i*step].name
+		holder := r.slots[i*step].name
 		if holder == name {
 			return i * step
 		}
@@ -115,41 +122,55 @@ func isAmong(members []member.Member, name string) bool {
 	return slices.ContainsFunc(members, func(m member.Member) bool { return m.Name == name })
 }
 
-// acceptIdle agrees to keep a connection open if its opener is one of our predecessors. Each has one slot, so no peer can use up our
-// limit on connections.
-func (n *Node) acceptIdle(now time.Duration, ping, ack *swim.Frame) {
+// accept agrees in the ack to keep a connection open if its opener is one of our predecessors. Each has one slot, so no peer can use up
+// our limit on connections.
+func (r *idleRing) accept(ping, ack *swim.Frame) (out idleOutcome) {
 	place := placeIn(ping.State)
-	if place == 0 || ack.Kind != swim.FrameAck || !n.keepsIdle() {
-		return
+	if place == 0 || ack.Kind != swim.FrameAck || !r.isOn() {
+		return out
 	}
 	var room [swim.MaxIdleStreams]member.Member
-	near := n.neighbors(&room, -1, swim.MaxIdleStreams)
-	if !isAmong(near, ping.From.Name) {
-		return
+	if near := r.neighbors(&room, -1, swim.MaxIdleStreams); isAmong(near, ping.From.Name) {
+		ack.Idle, ack.State, out.kept = r.slotFor(ping.From.Name, -1, near), appendPlace(ack.State, place), ping.From.Name
+		r.release(ack.Idle, &out)
+		r.slots[ack.Idle] = idleStream{ping.From.Name, ping.From.Stamp.Life, ping.Seq, true}
 	}
-	slot := n.slotFor(ping.From.Name, -1, near)
-	n.release(now, slot)
-	n.idle[slot] = idleStream{ping.From.Name, ping.From.Stamp.Life, ping.Seq, true}
-	ack.Idle, ack.State = slot, appendPlace(ack.State, place)
-	n.core.StreamStays(now, ping.From.Name)
+	return out
 }
 
-// openedIdle notes whether the other side has agreed to keep a connection of ours open. If not, our member lists may still differ,
-// and we try again. It returns the slot, or 0.
-func (n *Node) openedIdle(now time.Duration, dial *swim.Dial, ack *swim.Frame) (kept int) {
-	slot := dial.First.Idle
-	s := n.idle[slot]
-	switch {
-	case slot == 0 || s.seq != dial.First.Seq:
-	case placeIn(ack.State) != 0:
-		s.open = true
-		n.idle[slot] = s
-		n.core.StreamStays(now, s.name)
-		return slot
+// settle takes the state of the ack to a ping of ours, or nil if there was none. If the peer has agreed to keep the connection open, the
+// answer gets the slot. If not, our member lists may still differ, and dial tries again.
+func (r *idleRing) settle(ping *swim.Frame, state []byte, answer *swim.Frame) (out idleOutcome) {
+	switch s := r.slots[ping.Idle]; {
+	case ping.Idle == 0 || s.seq != ping.Seq:
+	case placeIn(state) == 0:
+		delete(r.slots, ping.Idle)
 	default:
-		delete(n.idle, slot)
+		s.open, answer.Idle, out.kept = true, ping.Idle, s.name
+		r.slots[ping.Idle] = s
 	}
-	return 0
+	return out
+}
+
+// end frees the slot of the open connection that began with the ping of a number. byFIN says that the peer has closed it.
+func (r *idleRing) end(seq uint32, byFIN bool) (out idleOutcome) {
+	for slot := -swim.MaxIdleStreams; slot <= swim.MaxIdleStreams; slot++ {
+		if s := r.slots[slot]; s.open && s.seq == seq {
+			r.release(slot, &out)
+			if byFIN && s.life == r.view.Get(s.name).Stamp.Life {
+				out.closed = s.name
+			}
+			break
+		}
+	}
+	return out
+}
+
+func (r *idleRing) release(slot int, out *idleOutcome) {
+	if s, used := r.slots[slot]; used {
+		delete(r.slots, slot)
+		out.released = append(out.released, s)
+	}
 }
 
 func appendPlace(state []byte, place int) []byte {
@@ -164,39 +185,36 @@ func placeIn(state []byte) int {
 	return 0
 }
 
-// release frees a slot, and tells the peer that the end of its connection does not mean that we have crashed.
-func (n *Node) release(now time.Duration, slot int) {
-	if s, used := n.idle[slot]; used {
-		delete(n.idle, slot)
+// openIdle opens the idle connections that are due, unless the ring still changes.
+func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
+	if n.core.CutOff() {
+		return
+	}
+	isDue, next := n.idle.schedule(now)
+	r.Next = min(r.Next, next)
+	if isDue && !n.Meeting() {
+		dials, out := n.idle.dial(now)
+		r.Dials = append(r.Dials, dials...)
+		n.applyIdle(now, out)
+	}
+}
+
+// StreamEnded says that the idle connection that began with the ping of a number has ended. byFIN says that the peer has closed it, and so
+// may have crashed. No process exit explains a reset or a timeout.
+func (n *Node) StreamEnded(now time.Duration, seq uint32, byFIN bool) {
+	if n.open {
+		n.applyIdle(now, n.idle.end(seq, byFIN))
+	}
+}
+
+func (n *Node) applyIdle(now time.Duration, out idleOutcome) {
+	for _, s := range out.released {
 		n.core.Outlived(now, s.name, s.seq)
 	}
-}
-
-// StreamEnded says that an idle connection has ended in a way that no process exit explains: it was reset, it has timed out, or the
-// peer has said that it has outlived it. seq is the number of its ping.
-func (n *Node) StreamEnded(now time.Duration, seq uint32) {
-	if slot := n.slotOf(seq); slot != 0 {
-		n.release(now, slot)
+	if out.kept != "" {
+		n.core.StreamStays(now, out.kept)
 	}
-}
-
-// StreamClosed says that an idle connection was closed with FIN, so the peer may have crashed.
-func (n *Node) StreamClosed(now time.Duration, seq uint32) {
-	if slot := n.slotOf(seq); slot != 0 {
-		s := n.idle[slot]
-		n.release(now, slot)
-		if s.life == n.core.View().Get(s.name).Stamp.Life {
-			n.core.StreamEnded(now, s.name)
-		}
+	if out.closed != "" {
+		n.core.StreamEnded(now, out.closed)
 	}
-}
-
-// slotOf returns the slot of the open connection that began with the ping of a number; 0 if there is none.
-func (n *Node) slotOf(seq uint32) int {
-	for slot := -swim.MaxIdleStreams; slot <= swim.MaxIdleStreams && n.open; slot++ {
-		if s := n.idle[slot]; s.open && s.seq == seq {
-			return slot
-		}
-	}
-	return 0
 }

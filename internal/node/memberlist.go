@@ -15,7 +15,7 @@ func (n *Node) receiveMemberlist(now time.Duration, from netip.AddrPort, p *swim
 	n.core.Receive(now, from, p)
 	n.followCore(now)
 	if p.Probe.Kind == probe.Ack {
-		n.noteCapabilities(n.core.View().Whose(from), p.Extension)
+		n.announced.learnCapabilities(n.core.View().Whose(from), p.Extension)
 	}
 	for _, piece := range slices.Backward(p.Pieces) {
 		n.events = append(n.events, Event{Kind: Message, Name: p.From, Text: append([]byte(nil), piece...)})
@@ -27,25 +27,8 @@ func (n *Node) receiveMemberlist(now time.Duration, from netip.AddrPort, p *swim
 // An ack without that field withdraws them, because a member may have restarted on another library under the same name and address.
 // Members that announce nothing are never dialed for an idle connection.
 
-// appendCapabilities appends this node's announcement to a state, if it keeps idle connections.
-func (n *Node) appendCapabilities(state []byte) []byte {
-	if !n.keepsIdle() {
-		return state
-	}
-	return entries.Append(state, entries.Account, n.briefAccount)
-}
-
-// idleRequest returns the state of a ping that asks for an idle connection. On memberlist's wire protocol a frame does not identify its
-// sender, so the state does.
-func (n *Node) idleRequest(place int) []byte {
-	state := appendPlace(nil, place)
-	if n.memberlist {
-		state = entries.Append(n.appendCapabilities(state), entries.Sender, []byte(n.cfg.Name))
-	}
-	return state
-}
-
-// negotiateIdle handles a request for an idle connection, or its response, on memberlist's wire protocol.
+// negotiateIdle handles a request for an idle connection, or its response, on memberlist's wire protocol. A frame does not identify its
+// sender there, so the state does.
 func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim.Frame) {
 	if f.Kind != swim.FramePing && f.Kind != swim.FrameAck {
 		return // the state of any other frame is the application's, and may be large
@@ -54,11 +37,11 @@ func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim
 	switch {
 	case requested && answer.Kind == swim.FrameAck:
 		ping := *f
-		ping.From.Name, answer.State = string(sender), n.appendCapabilities(nil)
-		n.noteCapabilities(ping.From.Name, f.State)
-		n.acceptIdle(now, &ping, answer)
+		ping.From.Name, answer.State = string(sender), n.announced.capabilities
+		n.announced.learnCapabilities(ping.From.Name, f.State)
+		n.applyIdle(now, n.idle.accept(&ping, answer))
 	case f.Kind == swim.FrameAck && dial.First.Idle != 0:
-		n.noteCapabilities(dial.Name, f.State)
-		answer.Idle = n.openedIdle(now, dial, f)
+		n.announced.learnCapabilities(dial.Name, f.State)
+		n.applyIdle(now, n.idle.settle(&dial.First, f.State, answer))
 	}
 }

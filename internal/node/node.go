@@ -1,12 +1,15 @@
 // Package node is one whole member without I/O. A Node passes each input to the protocol core (package swim) and to the parts above
 // it, and carries their results to each other:
 //
-//	packet, frame, time ──▶ swim.Core ──changes──▶ values      metadata (package store)
-//	                                               broadcast   the application's messages
-//	                                               voters      voter lists, for the count in package quorum
+//	packet, frame, time ──▶ swim.Core ──changes──▶ values         metadata (package store)
+//	                                               broadcast      the application's messages
+//	                                               voters         voter lists, for the count in package quorum
+//	                                               parts.go       the features that members announce
+//	                                               idle.go        idle connections, which reveal crashes
+//	                                               departures.go  failures and leaves that this node has missed
 //
-// Each part is a package that takes the time and a view of the members, and returns what it wants done. On memberlist's wire protocol
-// they stay empty, and the owner handles metadata and messages itself.
+// Each part takes the time and a view of the members, and returns what it wants done. On memberlist's wire protocol only features and idle
+// connections are used, and the owner handles metadata and messages itself.
 //
 // After each input the owner calls Ready, and does what it says. A Node is not safe for concurrent use: its owner guards it with one
 // lock. A Wire has no state, so bytes are parsed and written without that lock.
@@ -61,14 +64,23 @@ type Config struct {
 	Versions [6]byte // lowest, highest and current version of memberlist's protocol and of the application's; zero: memberlist's default
 }
 
+// parts returns the features that a node announces. Without a probe interval it keeps no idle connections: no member probes then, and
+// there would be no pause between two dials.
+func (c *Config) parts(wire Wire) Part {
+	if p := &c.Protocol; c.NoIdleStreams || wire.Memberlist() && !p.DetectCrashes || p.Rules != swim.Nekton || p.ProbeInterval <= 0 {
+		return c.Parts | ours&^(idleStreams|farStreams)
+	}
+	return c.Parts | ours
+}
+
 // A Node is one member. Metadata, voters and statuses outlive Close, and may be changed before Open.
 type Node struct {
 	Quorum *quorum.Machine
 	Values *store.Store
+	Voting *voters.Voting // an event of kind Published follows each change of Voting.IsOutranked
 
 	cfg       Config
-	beside    *Node // this process on the other wire protocol, or nil
-	voting    *voters.Voting
+	beside    *Node         // this process on the other wire protocol, or nil
 	recountAt time.Duration // when to count the votes again
 	wasApart  bool          // at the last count, some members did not list this node
 	waiting   bool          // see Waiting
@@ -78,28 +90,22 @@ type Node struct {
 
 // A run is the state of one membership, which Open replaces as a whole.
 type run struct {
-	open       bool // until Close
-	core       *swim.Core
+	open bool // until Close
+	core *swim.Core
+	coreInputs
 	values     *values.Replicator
 	broadcasts *broadcast.Broadcaster
 	departures departures
-	idle       map[int]idleStream   // by slot
-	idleDue    time.Duration        // when to check whether the successors have changed
-	known      map[string]knowledge // by member
+	announced  announcements
+	idle       idleRing
 	goodbyes   map[string]goodbye
 	heldEvents map[string][]Event // of the members that are arriving
 	sweepAt    time.Duration
 
-	common        Part // the features of all other live members: see AllKnow
-	commonIsValid bool
-
-	rng          *rand.Rand
-	wire         Wire
-	memberlist   bool     // wire is memberlist's protocol
-	room         int      // see Room
-	briefAccount []byte   // the payload of most acks
-	firstPings   []uint32 // numbers of the pings since the last Ready that have named a life
-	valuesFirst  bool     // metadata came before broadcasts in the last packet
+	wire        Wire
+	memberlist  bool // wire is memberlist's protocol
+	room        int  // see Room
+	valuesFirst bool // metadata came before broadcasts in the last packet
 }
 
 // New makes a node that is no member yet.
@@ -114,13 +120,13 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Node{Quorum: machine, Values: s, cfg: cfg, voting: voters.New(cfg.Name)}, nil
+	return &Node{Quorum: machine, Values: s, cfg: cfg, Voting: voters.New(cfg.Name)}, nil
 }
 
 // Beside returns another node of ours, which runs on the other wire protocol at the same time. Both share
 // metadata and statuses, and so one lock. A peer is alive while it is alive on either protocol.
 func (n *Node) Beside(cfg Config) *Node {
-	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n, voting: voters.New(cfg.Name)}
+	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n, Voting: voters.New(cfg.Name)}
 	return n.beside
 }
 
@@ -150,20 +156,21 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	}
 	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
 	n.run = run{
-		open: true, core: core, values: values.New(cfg, n.Values),
+		open: true, core: core, coreInputs: core, values: values.New(cfg, n.Values),
+		announced: newAnnouncements(core.View(), n.cfg.parts(wire), n.cfg.Release),
 		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
-			HasSequences: func(name string) bool { return n.Knows(name, broadcastSequences) },
-			TakesCalls:   func(name string) bool { return n.Knows(name, repairsOverTCP) }, RoundTrip: core.RoundTrip}),
+			HasSequences: n.announced.having(broadcastSequences), TakesCalls: n.announced.having(repairsOverTCP), RoundTrip: core.RoundTrip}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
-			horizon: life.Boot, supports: func(name string) bool { return n.Knows(name, tellsDepartures) }},
-		idle: map[int]idleStream{}, idleDue: now + cfg.ProbeInterval, // peers first hear of us together with our metadata
-		known: map[string]knowledge{}, goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval,
-		rng: rng, wire: wire, memberlist: wire.Memberlist(), room: room,
+			horizon: life.Boot, announced: &n.announced},
+		idle: idleRing{view: core.View(), announced: &n.announced, rng: rng, interval: cfg.ProbeInterval, slots: map[int]idleStream{},
+			due: now + cfg.ProbeInterval}, // peers first hear of us together with our metadata
+		goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval, wire: wire, memberlist: wire.Memberlist(), room: room,
 	}
-	n.briefAccount = (&account{parts: n.parts()}).appendBrief(nil)
-	n.voting.Open(rng)
+	n.Voting.Open(rng)
 	self := core.View().Self()
-	if !n.memberlist {
+	if n.memberlist {
+		n.idle.sender = entries.Append(n.announced.capabilities, entries.Sender, []byte(n.cfg.Name))
+	} else {
 		n.applyValues(now, n.values.Begin(now, core.View(), &self, false))
 	}
 	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
@@ -219,9 +226,9 @@ func (n *Node) sweep(now time.Duration) {
 		n.events = append(n.events, Event{Kind: Published, Name: string(id)})
 	}
 	maps.DeleteFunc(n.goodbyes, func(_ string, g goodbye) bool { return now-g.since >= sweepInterval })
-	if len(n.known) >= view.Len() { // otherwise few of them are forgotten members, or none
-		maps.DeleteFunc(n.known, func(name string, _ knowledge) bool { return view.Get(name).State == member.Unknown })
-		n.voting.Forget(view)
+	if known := n.announced.known; len(known) >= view.Len() { // otherwise few of them are forgotten members, or none
+		maps.DeleteFunc(known, func(name string, _ knowledge) bool { return view.Get(name).State == member.Unknown })
+		n.Voting.Forget(view)
 	}
 	n.broadcasts.Forget(now, view)
 	n.departures.expire(now)
@@ -263,7 +270,12 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	r.Next = min(r.Next, n.endArrivals(now))
 	r.Next = min(r.Next, n.callVoters(now, r))
 	n.openIdle(now, r)
-	n.requestDepartures(r)
+	to, request := n.departures.takeRequest()
+	if request != nil {
+		dial := n.core.PushPull(to)
+		dial.First.State = request
+		r.Dials = append(r.Dials, dial)
+	}
 	for i := range r.Dials {
 		n.introduce(&r.Dials[i].First)
 		n.addHeads(now, r.Dials[i].First.Name, &r.Dials[i].First)
@@ -286,7 +298,7 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 		if !n.memberlist {
 			hurry = n.fillPacket(now, p) || hurry
 		} else if p.Probe.Kind == probe.Ack {
-			p.Extension = n.appendCapabilities(nil)
+			p.Extension = n.announced.capabilities
 		}
 		if n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
 			if kept < i { // swap, because a copy would share the memory of its claims, which the core reuses
@@ -295,7 +307,7 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 			kept++
 		}
 	}
-	r.Packets, n.firstPings = r.Packets[:kept], n.firstPings[:0]
+	r.Packets, n.announced.firstPings = r.Packets[:kept], n.announced.firstPings[:0]
 	if hurry {
 		r.Next = min(r.Next, n.core.Hurry(now))
 	}

@@ -7,29 +7,20 @@ import (
 
 	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/swim"
-	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // Receive handles a UDP packet.
 func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	if p.Probe.Kind == probe.Ping { // with the number of an idle connection, it says that its sender has outlived that connection
-		n.StreamEnded(now, p.Probe.Seq)
+		n.StreamEnded(now, p.Probe.Seq, false)
 		n.broadcasts.Contacted(now)
 	}
 	if n.memberlist {
 		n.receiveMemberlist(now, from, p)
 		return
 	}
-	told := parseAccount(p.Probe.Payload, from.Addr().Zone())
-	p.Probe.OtherAddrs = told.addrs
-	switch {
-	case p.Probe.Kind == probe.Ack && told.pingSeq != 0:
-		p.Probe.Ask, p.Probe.Life = told.pingSeq, told.pingLife
-		n.firstPings = append(n.firstPings, told.pingSeq)
-	case p.Probe.Kind == probe.Ping && p.Probe.Life != (member.Life{}):
-		n.firstPings = append(n.firstPings, p.Probe.Seq)
-	}
+	told := n.announced.unpack(&p.Probe, from.Addr().Zone())
 	n.core.Receive(now, from, p)
 	n.followCore(now)
 	for i := range p.Claims {
@@ -38,7 +29,10 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	n.departures.watch(now, p)
 	solicited := len(p.Probe.Payload) > 0 // the core clears the payload of an ack that answers no ping of ours
 	if told.isForwarded() {
-		n.learnFromRelay(now, told.target, solicited)
+		isNew := n.announced.learnFromRelay(told.target, solicited)
+		if isNew {
+			n.recountAt = now
+		}
 	} else if solicited {
 		n.learn(now, p.From, &told)
 	}
@@ -56,9 +50,9 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
 	view := n.core.View()
 	if p.Probe.Kind == probe.Ack {
-		n.addAccount(&p.Probe)
+		p.Probe.Payload = n.announced.payloadOf(&p.Probe, n.Voting.Version())
 	}
-	n.addGoodbyes(p)
+	addGoodbyes(p, n.goodbyes, n.wire)
 	added := n.values.PiggybackOnClaims(p)
 	n.valuesFirst = !n.valuesFirst // so that neither kind starves the other
 	if n.valuesFirst {

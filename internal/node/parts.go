@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -26,53 +28,28 @@ const (
 	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 )
 
-// tellsDepartures means that a member answers requests for departures: see departures.go. It came with the same version as
-// broadcastSequences, and shares that bit.
-const tellsDepartures = broadcastSequences
+// These features came with release 0.3, as broadcastSequences did, and share its bit.
+const (
+	tellsDepartures  = broadcastSequences // it answers requests for departures: see departures.go
+	detectsConflicts = broadcastSequences // it gives up its quorum for a rival voter list
+)
 
 // ours has the features of this version.
 const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastSequences | farStreams
 
-// parts returns the features that this node announces.
-func (n *Node) parts() Part {
-	if !n.keepsIdle() {
-		return n.cfg.Parts | ours&^(idleStreams|farStreams)
-	}
-	return n.cfg.Parts | ours
-}
+// announcements has what this node says about itself in its acks, and what the other members have said in theirs: see account.
+type announcements struct {
+	view    member.View
+	parts   Part
+	release string
 
-// Knows reports whether a member has announced a feature. It is false until the member has answered a ping, directly or not.
-func (n *Node) Knows(name string, part Part) bool {
-	return n.open && part&^n.announcedBy(name).parts == 0
-}
+	brief        []byte   // the payload of most acks
+	capabilities []byte   // the same as an entry, if this node keeps idle connections: see memberlist.go
+	firstPings   []uint32 // numbers of the pings since the last Ready whose acks get the full account
 
-// AllKnow reports whether every other live member has announced a feature. It scans the members only after they have changed.
-func (n *Node) AllKnow(part Part) bool {
-	if !n.commonIsValid && n.open {
-		n.common, n.commonIsValid = ^Part(0), true
-		for m := range n.core.View().All() {
-			if m.State.Live() && m.Name != n.cfg.Name {
-				n.common &= n.announcedBy(m.Name).parts
-			}
-		}
-	}
-	return n.open && part&^n.common == 0
-}
-
-// announcedBy returns what a member's current process has announced.
-func (n *Node) announcedBy(name string) knowledge {
-	if k, ok := n.known[name]; ok && k.life == n.core.View().Get(name).Stamp.Life {
-		return k
-	}
-	return knowledge{}
-}
-
-// Release returns the version of nekton that a member runs, or "" if it has announced none.
-func (n *Node) Release(name string) string {
-	if name == n.cfg.Name {
-		return n.cfg.Release
-	}
-	return n.announcedBy(name).release
+	known         map[string]knowledge // by member
+	common        Part                 // the features of all other live members
+	commonIsValid bool
 }
 
 // knowledge is what one process of a member has announced.
@@ -82,75 +59,144 @@ type knowledge struct {
 	release string
 }
 
-// learn notes what a member has said about itself.
-func (n *Node) learn(now time.Duration, name string, a *account) {
-	m := n.core.View().Get(name)
-	if m.State == member.Unknown || a.isFull && a.life != swim.Mark(name, m.Stamp.Life) { // another process has the name by now
-		return
+func newAnnouncements(view member.View, parts Part, release string) announcements {
+	a := announcements{view: view, parts: parts, release: release, known: map[string]knowledge{}}
+	a.brief = binary.AppendUvarint(nil, uint64(parts))
+	if parts&idleStreams != 0 {
+		a.capabilities = slices.Clip(entries.Append(nil, entries.Account, a.brief))
 	}
-	k := n.announcedBy(name)
-	n.commonIsValid = n.commonIsValid && k.parts == a.parts
-	k.life, k.parts = m.Stamp.Life, a.parts
-	if a.release != "" && a.release != k.release {
-		k.release = a.release
-		n.emit(now, Event{Kind: Published, Name: name})
+	return a
+}
+
+// own returns this node's full account, with the version of its voter list.
+func (a *announcements) own(list voters.Version) *account {
+	self := a.view.Self()
+	return &account{parts: a.parts, addrs: a.view.OtherAddrs(), release: a.release, isFull: true,
+		life: swim.Mark(self.Name, self.Stamp.Life), voters: list}
+}
+
+// appendOwn appends this node's account to the state of a frame.
+func (a *announcements) appendOwn(state []byte, list voters.Version) []byte {
+	return entries.Append(state, entries.Account, a.own(list).append(nil))
+}
+
+// unpack parses the account in a probe, and copies what the core needs into the probe's own fields.
+func (a *announcements) unpack(m *probe.Message, zone string) account {
+	told := parseAccount(m.Payload, zone)
+	m.OtherAddrs = told.addrs
+	switch {
+	case m.Kind == probe.Ack && told.pingSeq != 0:
+		m.Ask, m.Life = told.pingSeq, told.pingLife
+		a.firstPings = append(a.firstPings, told.pingSeq)
+	case m.Kind == probe.Ping && m.Life != (member.Life{}):
+		a.firstPings = append(a.firstPings, m.Seq)
 	}
-	n.known[name] = k
-	var announced *voters.Version
-	if a.isFull {
-		announced = &a.voters
+	return told
+}
+
+// payloadOf returns this node's account for an ack. A forwarded ack gets the addresses and features of the probed member instead.
+func (a *announcements) payloadOf(ack *probe.Message, list voters.Version) []byte {
+	switch {
+	case ack.Name == "":
+		forwarded := account{parts: a.parts, addrs: ack.OtherAddrs}
+		if k := a.of(ack.Target); k.parts != 0 {
+			forwarded.target = target{ack.Target, k.life, k.parts}
+		}
+		return forwarded.append(nil)
+	case slices.Contains(a.firstPings, ack.Seq):
+		own := a.own(list)
+		own.pingSeq, own.pingLife = ack.Ask, ack.Life
+		return own.append(nil)
 	}
-	n.voting.Learn(now, &m, a.parts&tellsVoters != 0, announced)
+	return a.brief
+}
+
+// of returns what a member's current process has announced.
+func (a *announcements) of(name string) knowledge {
+	if k, ok := a.known[name]; ok && k.life == a.view.Get(name).Stamp.Life {
+		return k
+	}
+	return knowledge{}
+}
+
+func (a *announcements) has(name string, part Part) bool { return part&^a.of(name).parts == 0 }
+
+// having is has for one feature, for the parts that depend on it.
+func (a *announcements) having(part Part) func(name string) bool {
+	return func(name string) bool { return a.has(name, part) }
+}
+
+// allHave reports whether every other live member has a feature. It scans the members only after they have changed.
+func (a *announcements) allHave(part Part) bool {
+	if !a.commonIsValid {
+		a.common, a.commonIsValid = ^Part(0), true
+		self := a.view.Self().Name
+		for m := range a.view.All() {
+			if m.State.Live() && m.Name != self {
+				a.common &= a.of(m.Name).parts
+			}
+		}
+	}
+	return part&^a.common == 0
+}
+
+// learn notes what a member has said about itself, unless another process has its name by now.
+func (a *announcements) learn(m *member.Member, told *account) (ok, isNewRelease bool) {
+	if m.State == member.Unknown || told.isFull && told.life != swim.Mark(m.Name, m.Stamp.Life) {
+		return false, false
+	}
+	before := a.of(m.Name)
+	k := knowledge{m.Stamp.Life, told.parts, cmp.Or(told.release, before.release)}
+	a.known[m.Name], a.commonIsValid = k, a.commonIsValid && k.parts == before.parts
+	return true, k.release != before.release
 }
 
 // learnFromRelay notes the features of a process that has answered a relay. If the ack is solicited, the process may still be a
 // candidate for admission. Otherwise another relay was faster, which may have been of a release that passes on no features.
-func (n *Node) learnFromRelay(now time.Duration, t target, solicited bool) {
-	order := t.life.Compare(n.core.View().Get(t.name).Stamp.Life)
-	if t.name != "" && n.known[t.name].life != t.life && (order == 0 || order > 0 && solicited) {
-		n.known[t.name], n.commonIsValid, n.recountAt = knowledge{life: t.life, parts: t.parts}, false, now
+func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
+	order := t.life.Compare(a.view.Get(t.name).Stamp.Life)
+	isNew = t.name != "" && a.known[t.name].life != t.life && (order == 0 || order > 0 && solicited)
+	if isNew {
+		a.known[t.name], a.commonIsValid = knowledge{life: t.life, parts: t.parts}, false
 	}
+	return isNew
 }
 
-// ownAccount returns this node's full account.
-func (n *Node) ownAccount() account {
-	view := n.core.View()
-	return account{parts: n.parts(), addrs: view.OtherAddrs(), release: n.cfg.Release, isFull: true,
-		life: swim.Mark(n.cfg.Name, view.Self().Stamp.Life), voters: n.voting.Version()}
-}
-
-// appendAccount appends this node's account to the state of a frame.
-func (n *Node) appendAccount(state []byte) []byte {
-	own := n.ownAccount()
-	return entries.Append(state, entries.Account, own.append(nil))
-}
-
-// addAccount adds this node's account to an ack. A forwarded ack gets the addresses and features of the probed member instead.
-func (n *Node) addAccount(ack *probe.Message) {
-	switch {
-	case ack.Name == "":
-		forwarded := account{parts: n.parts(), addrs: ack.OtherAddrs}
-		if k := n.announcedBy(ack.Target); k.parts != 0 {
-			forwarded.target = target{ack.Target, k.life, k.parts}
-		}
-		ack.Payload = forwarded.append(nil)
-	case slices.Contains(n.firstPings, ack.Seq):
-		own := n.ownAccount()
-		own.pingSeq, own.pingLife = ack.Ask, ack.Life
-		ack.Payload = own.append(nil)
-	default:
-		ack.Payload = n.briefAccount
-	}
-}
-
-// noteCapabilities records what a member announces in a state.
-func (n *Node) noteCapabilities(name string, state []byte) {
-	if !n.keepsIdle() {
-		return
-	}
-	if b, ok := entries.Find(state, entries.Account); ok && n.core.View().Get(name).State.Live() {
-		n.known[name] = knowledge{parts: parseAccount(b, "").parts}
+// learnCapabilities records what a member announces in a state on memberlist's wire protocol.
+func (a *announcements) learnCapabilities(name string, state []byte) {
+	if b, ok := entries.Find(state, entries.Account); ok && a.capabilities != nil && a.view.Get(name).State.Live() {
+		a.known[name] = knowledge{parts: parseAccount(b, "").parts}
 	} else {
-		delete(n.known, name)
+		delete(a.known, name)
+	}
+}
+
+// Knows reports whether a member has announced a feature. It is false until the member has answered a ping, directly or not.
+func (n *Node) Knows(name string, part Part) bool { return n.open && n.announced.has(name, part) }
+
+// AllKnow reports whether every other live member has announced a feature.
+func (n *Node) AllKnow(part Part) bool { return n.open && n.announced.allHave(part) }
+
+// Release returns the version of nekton that a member runs, or "" if it has announced none.
+func (n *Node) Release(name string) string {
+	if name == n.cfg.Name {
+		return n.cfg.Release
+	}
+	return n.announced.of(name).release
+}
+
+// learn passes on what a member has said about itself.
+func (n *Node) learn(now time.Duration, name string, told *account) {
+	m := n.core.View().Get(name)
+	ok, isNewRelease := n.announced.learn(&m, told)
+	if isNewRelease {
+		n.emit(now, Event{Kind: Published, Name: name})
+	}
+	var list *voters.Version
+	if told.isFull {
+		list = &told.voters
+	}
+	if ok {
+		n.Voting.Learn(now, &m, told.parts&tellsVoters != 0, list)
 	}
 }

@@ -67,8 +67,8 @@ func TestOnlyAListedLiveMemberChangesVoters(t *testing.T) {
 		sendPing(n, 0, test.from, proposal(promise, 1, 1))
 		ack := sendPing(n, 0, test.from, proposal(finish, 1, 2, "a"))
 		_, answered := entries.Find(ack, entries.Proposal)
-		if answered != test.follows || slices.Equal(n.VoterList(), []string{"a"}) != test.follows {
-			t.Errorf("%s: answered %v, voters %v", name, answered, n.VoterList())
+		if answered != test.follows || slices.Equal(n.Voting.List(), []string{"a"}) != test.follows {
+			t.Errorf("%s: answered %v, voters %v", name, answered, n.Voting.List())
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (n *Node) SetVoters(now time.Duration, voters map[types.NodeId]types.NodeUp
 
 // Vote gives this node a voter list, and announces it.
 func (n *Node) Vote(now time.Duration, names []string) {
-	n.voting.Set(now, n.peers(), names)
+	n.Voting.Set(now, n.peers(), names)
 	n.followVoting(now)
 }
 
@@ -37,33 +37,15 @@ func (n *Node) ChangeVoters(now time.Duration, names []string) *Change {
 	if !n.open || n.memberlist {
 		return &Change{Done: true, Err: errors.New("the node is not running, or uses memberlist's wire protocol")}
 	}
-	return n.voting.BeginChange(now, n.peers(), names)
+	return n.Voting.BeginChange(now, n.peers(), names)
 }
-
-// StopChange abandons a change.
-func (n *Node) StopChange(c *Change) { n.voting.StopChange(c) }
 
 // CheckVoters is voters.Check.
 func CheckVoters(names []string) error { return voters.Check(names) }
 
-// VoterList returns this node's voters.
-func (n *Node) VoterList() []string { return n.voting.List() }
-
-// ConflictingVoters is voters.Voting.Conflict.
-func (n *Node) ConflictingVoters() []string { return n.voting.Conflict() }
-
-// LosingVoters is voters.Voting.Loser.
-func (n *Node) LosingVoters() []string { return n.voting.Loser() }
-
-// IsOutranked is voters.Voting.IsOutranked. An event of kind Published follows each change of the result.
-func (n *Node) IsOutranked(name string) bool { return n.voting.IsOutranked(name) }
-
-// VotersStableFor is voters.Voting.StableFor.
-func (n *Node) VotersStableFor(now time.Duration) time.Duration { return n.voting.StableFor(now) }
-
-// OtherVoters is voters.Voting.OtherLists.
-func (n *Node) OtherVoters(now time.Duration) map[string][]string {
-	return n.voting.OtherLists(now, n.peers())
+// PollOtherVoters is voters.Voting.PollOtherLists.
+func (n *Node) PollOtherVoters(now time.Duration) map[string][]string {
+	return n.Voting.PollOtherLists(now, n.peers())
 }
 
 // peers shows the members. A node that is not open has none.
@@ -76,7 +58,7 @@ func (n *Node) peers() member.View {
 
 // followVoting passes changes of the voter lists on to the quorum machine.
 func (n *Node) followVoting(now time.Duration) {
-	out := n.voting.TakeOutcome()
+	out := n.Voting.TakeOutcome()
 	for _, list := range out.Lists {
 		updates := map[types.NodeId]types.NodeUpdate{}
 		for _, name := range list {
@@ -94,10 +76,10 @@ func (n *Node) followVoting(now time.Duration) {
 
 // callVoters adds the pings that package voters asks for. It returns when to call it again.
 func (n *Node) callVoters(now time.Duration, r *swim.Ready) (next time.Duration) {
-	calls, next := n.voting.Continue(now, n.core.View())
+	calls, next := n.Voting.Continue(now, n.core.View())
 	for _, c := range calls {
 		if c.Announce {
-			c.State = n.appendAccount(c.State)
+			c.State = n.announced.appendOwn(c.State, n.Voting.Version())
 		}
 		r.Dials = append(r.Dials, entries.Ping(n.core.View(), &c.To, c.Seq, c.State))
 	}
@@ -125,17 +107,13 @@ func (n *Node) updateQuorum(now time.Duration) (pinged bool) {
 	return pinged
 }
 
-// detectsConflicts means that a member gives up its quorum for a rival voter list. Commit 702c98e7 is the first release that does, and the
-// first that announces this bit.
-const detectsConflicts = broadcastSequences
-
 // countVotes tells the quorum machine which live voters do not count for this node, and whether another list has a quorum.
 func (n *Node) countVotes(now time.Duration) {
 	view := n.peers()
-	conflict, next := n.voting.CheckConflict(now, view, func(name string) bool { return n.Knows(name, detectsConflicts) })
+	conflict, next := n.Voting.CheckConflict(now, view, n.announced.having(detectsConflicts))
 	n.Quorum.HandleApart(now, func(id types.NodeId) bool {
 		m := view.Get(string(id))
-		until := min(n.reachableUntil(now, id), n.voting.DissentsAt(&m))
+		until := min(n.reachableUntil(now, id), n.Voting.DissentsAt(&m))
 		if now < until {
 			next = min(next, until)
 		}

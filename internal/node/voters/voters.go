@@ -247,9 +247,9 @@ func (v *Voting) isListCurrent(m *member.Member) bool {
 	return isVoter || v.version.Number == 1 || p.announcedAt >= v.stableSince+settleTime
 }
 
-// OtherLists returns the lists of the live members that dissent, by member, as far as they are known. Each call asks one of the members
-// whose list may be out of date.
-func (v *Voting) OtherLists(now time.Duration, view member.View) map[string][]string {
+// PollOtherLists asks one of the dissenting members whose list may be out of date, over TCP. It returns the lists of the other live
+// members that dissent, by member.
+func (v *Voting) PollOtherLists(now time.Duration, view member.View) map[string][]string {
 	lists := map[string][]string{}
 	var unverified []string
 	for m := range view.All() {
