@@ -241,7 +241,7 @@ func (b *board) table() []string {
 	for _, a := range b.actors {
 		head += fmt.Sprintf("%-3s", a.name)
 	}
-	lines := []string{b.ink(dim, head+" quorum      load")}
+	lines := []string{b.ink(dim, head+" quorum      load  runs")}
 	for _, a := range b.actors {
 		if a.end != "" {
 			lines = append(lines, b.ink(dim, fmt.Sprintf("%-4s %-4s %-7s%*s %s", a.name, a.zone, "", 3*len(b.actors), "", a.end)))
@@ -263,10 +263,23 @@ func (b *board) table() []string {
 			load = fmt.Sprint(value)
 		}
 		line += " " + b.ink(color, fmt.Sprintf("%-4s%d of %d", majority, len(alive), len(alive)+len(missing)))
-		lines = append(lines, line+fmt.Sprintf("  %4s", load))
+		lines = append(lines, line+strings.TrimRight(fmt.Sprintf("  %4s  %s", load, b.work(a)), " "))
 	}
 	return append(lines, b.ink(cyan, "■")+" self  "+b.ink(green, "●")+" alive  "+b.ink(yellow, "◐")+" suspect  "+
 		b.ink(red, "✕")+" failed  "+b.ink(cyan, "←")+" left  "+b.ink(dim, "·")+" unknown")
+}
+
+// work lists the jobs that a node runs.
+func (b *board) work(a *actor) string {
+	jobs := a.jobs()
+	var parts []string
+	if _, leads := jobs[leaderJob]; leads {
+		parts = append(parts, b.ink(bold, leaderJob))
+	}
+	if own := slices.DeleteFunc(shardJobs(), func(job string) bool { return jobs[job] == 0 }); len(own) > 0 {
+		parts = append(parts, "shards "+strings.Join(own, " "))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // mark is how one node sees another.

@@ -13,9 +13,9 @@ import (
 )
 
 const demoHelp = `Starts five nodes on loopback, two in each of two zones and a witness, and takes them through ten
-steps: they form a cluster, share metadata, detect a crash, lose a zone and with it quorum, recover,
-exchange messages, and leave. Each step is checked against the nodes' own views, and measured times
-are printed next to the ones that the protocol predicts (docs/protocol.md).
+steps: they form a cluster, share metadata and messages, elect a leader and assign shards, survive the
+leader's crash, lose a zone and with it quorum, recover, and leave. That takes about 30 seconds. Each
+step is checked against the nodes' own views, and measured times are printed next to the expected ones.
 
 On a terminal the output is a live table; otherwise it is a log. The exit status is 0 if all steps pass.
 `
@@ -36,7 +36,7 @@ func demo(ctx context.Context, c *command) error {
 	canPaint := runtime.GOOS != "windows" && os.Getenv("TERM") != "dumb"
 	if file, ok := c.out.(*os.File); ok && !*plain && canPaint && term.IsTerminal(int(file.Fd())) {
 		s.board.open(file)
-		s.pause = time.Second
+		s.pause = 800 * time.Millisecond
 	}
 	return s.tell()
 }
@@ -51,12 +51,19 @@ type story struct {
 	happened chan happening
 	acted    time.Time // when the story last did something to the cluster
 	routines int       // goroutines of the process before the first node
+
+	assignments map[string]assignment // by job, as last seen
+	home        string                // the zone of the first leader; the other zone is lost
 }
+
+// witness is the name and the zone of the node that only votes.
+const witness = "w"
 
 // An actor is a node, which may be started again and again.
 type actor struct {
 	name, zone string
 	node       *nekton.Node // of the latest start
+	worker     *worker      // nil if the application does not run
 	addr       string
 	end        string // why it does not run: it was killed, or left; empty if it runs
 }
@@ -71,9 +78,10 @@ type happening struct {
 func newStory(ctx context.Context, b *board, interval time.Duration) *story {
 	s := &story{
 		ctx: ctx, board: b, pause: 50 * time.Millisecond, happened: make(chan happening, 1000), routines: runtime.NumGoroutine(),
-		timing: nekton.Timing{ProbeInterval: interval, ProbeTimeout: interval / 2, GossipInterval: interval / 5, SuspicionMult: 4},
+		timing:      nekton.Timing{ProbeInterval: interval, ProbeTimeout: interval / 2, GossipInterval: interval / 5, SuspicionMult: 4},
+		assignments: map[string]assignment{},
 	}
-	for _, name := range []string{"a1", "a2", "b1", "b2", "w"} {
+	for _, name := range []string{"a1", "a2", "b1", "b2", witness} {
 		s.actors = append(s.actors, &actor{name: name, zone: name[:1], end: "not started"})
 	}
 	b.actors, b.steps, b.began = s.actors, steps(), time.Now()
@@ -140,6 +148,15 @@ func (s *story) did(format string, args ...any) {
 
 // until waits until something is seen, and says how long that took. seen returns what is missing.
 func (s *story) until(what string, theory span, seen func() (missing string)) error {
+	err := s.await(what, theory, seen)
+	if err == nil {
+		s.took(what, theory)
+	}
+	return err
+}
+
+// await is until without a measurement. It gives up only long after the expected time, because the machine may be busy.
+func (s *story) await(what string, theory span, seen func() (missing string)) error {
 	s.board.awaits, s.board.since = what+" (expected: "+theory.String()+")", s.acted
 	defer func() { s.board.awaits = "" }()
 	patience := 3*theory.high + 10*time.Second
@@ -150,7 +167,6 @@ func (s *story) until(what string, theory span, seen func() (missing string)) er
 	for {
 		missing := seen()
 		if missing == "" {
-			s.took(what, theory)
 			return nil
 		}
 		select {

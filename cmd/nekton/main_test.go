@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -123,8 +124,9 @@ func TestTheDemoIsSeen(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for seconds")
 	}
-	code, out, errs := runs(t, "demo", "-interval", "200ms")
-	if code != exitOK || !strings.Contains(out, "All 10 steps passed") || strings.Contains(out, "\x1b") {
+	code, out, errs := runs(t, "demo")
+	story := regexp.MustCompile(`(?s)is the leader, and each shard has one owner.* as the leader; [1-9]\d* shards moved.*All 10 steps passed`)
+	if code != exitOK || !story.MatchString(out) || strings.Contains(out, "\x1b") {
 		t.Errorf("exits with %d: %s\n%s", code, errs, out)
 	}
 }

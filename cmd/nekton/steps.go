@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
+	"maps"
 	"runtime"
 	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/transport"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
@@ -20,12 +22,12 @@ func steps() []step {
 	return []step{
 		{"form", "five nodes start, discover each other and gain quorum", true, (*story).form},
 		{"metadata", "each node publishes metadata, and gossip delivers it to all", false, (*story).publish},
-		{"crash", "a2 crashes, and the other nodes detect the failure", true, (*story).detect},
-		{"outage", "zone b crashes too, and the two survivors lose quorum", true, (*story).lose},
-		{"override", "zone b is removed from the voters, which restores quorum", true, (*story).giveUp},
-		{"restart", "the crashed nodes restart on new ports and rejoin", true, (*story).heal},
-		{"restore", "zone b is added back to the voters", false, (*story).takeBack},
 		{"messages", "a1 broadcasts a message, then sends a request to each node", false, (*story).talk},
+		{"elect", "the nodes elect a leader, and assign 12 shards", true, (*story).elect},
+		{"crash", "the leader crashes, and others take over its role and its shards", true, (*story).failOver},
+		{"outage", "the other zone crashes too, and the two survivors lose quorum", true, (*story).lose},
+		{"override", "that zone is removed from the voters, which restores quorum", true, (*story).giveUp},
+		{"restart", "the crashed nodes restart on new ports, rejoin and vote again", true, (*story).heal},
 		{"leave", "b2 leaves gracefully and is not reported as failed", true, (*story).leave},
 		{"shutdown", "all nodes leave without leaking goroutines or sockets", false, (*story).stop},
 	}
@@ -34,6 +36,9 @@ func steps() []step {
 func (s *story) form() (string, error) {
 	for _, a := range s.actors {
 		if err := s.start(a, names(s.actors)...); err != nil {
+			return "", err
+		}
+		if err := a.startWorker(s.ctx); err != nil {
 			return "", err
 		}
 		s.did("%s listens on %s", a.name, a.addr)
@@ -83,75 +88,6 @@ func (a *actor) reads(of *actor, key, want string) string {
 	return ""
 }
 
-func (s *story) detect() (string, error) {
-	victim := s.actors[1]
-	s.did("waiting one protocol period for the probe schedule to settle")
-	if err := s.rest(s.timing.ProbeInterval); err != nil {
-		return "", err
-	}
-	s.did("a2 is killed: its sockets close without a leave message")
-	s.kill(victim)
-	err := s.until("a peer suspects a2", s.suspicion(), func() string {
-		for _, a := range s.running() {
-			if m, ok := a.node.Member(victim.name); !ok || m.State == nekton.Suspect {
-				return ""
-			}
-		}
-		return "no node suspects a2"
-	})
-	if err != nil {
-		return "", err
-	}
-	return "all nodes detected the failure of a2", s.until("all nodes declare a2 failed", s.death(), s.gone(victim, nekton.Failed))
-}
-
-func (s *story) lose() (string, error) {
-	s.did("waiting one protocol period for a2's neighbors to connect to each other")
-	if err := s.rest(s.timing.ProbeInterval); err != nil {
-		return "", err
-	}
-	s.did("b1 and b2 are killed: 2 of 5 voters remain, and quorum needs 3")
-	s.kill(s.actors[2], s.actors[3])
-	return "a1 and w report that they have no quorum", s.until("no node has quorum", s.death(), s.each(func(a *actor) string {
-		if a.node.InMajority() {
-			return a.name + " still has quorum"
-		}
-		return ""
-	}))
-}
-
-func (s *story) giveUp() (string, error) {
-	s.did("an operator sets the voters to a1, a2 and w")
-	s.vote("a1", "a2", "w")
-	return "a1 and w have quorum with 2 of 3 voters", s.until("quorum is restored", atOnce, s.majority)
-}
-
-func (s *story) heal() (string, error) {
-	for _, a := range s.actors {
-		if a.end == "" {
-			continue
-		}
-		before := a.addr
-		if err := s.start(a, "a1", "a2", "w"); err != nil {
-			return "", err
-		}
-		s.did("%s restarts on %s (was %s)", a.name, a.addr, before)
-	}
-	return "three nodes rejoined, and peers learned their new addresses",
-		s.until("all nodes have the new addresses", s.spread("after the last join, "), s.together)
-}
-
-func (s *story) takeBack() (string, error) {
-	s.did("an operator sets the voters to all five nodes")
-	s.vote(names(s.actors)...)
-	return "5 of 5 voters are available", s.until("all nodes count five voters", atOnce, s.each(func(a *actor) string {
-		if alive, _ := a.node.Voters(); len(alive) != len(s.actors) {
-			return fmt.Sprintf("%s counts %v", a.name, alive)
-		}
-		return ""
-	}))
-}
-
 func (s *story) talk() (string, error) {
 	heard := make(chan string, len(s.actors))
 	for _, a := range s.actors {
@@ -186,6 +122,146 @@ func (s *story) talk() (string, error) {
 	return "all nodes received the broadcast and responded", nil
 }
 
+func (s *story) elect() (string, error) {
+	s.did("all but the witness w campaign for a lease (TTL %v), and ask for shards", leaderTTL)
+	s.did("voters keep nothing on disk, so they start with a quiet period of %v", lease.MaxTerm)
+	s.acted = s.board.began
+	if err := s.until("one node is the leader", election, s.assigned(leaderJob)); err != nil {
+		return "", err
+	}
+	leader := s.assignments[leaderJob]
+	s.board.say(time.Now(), "%s leads with fencing token %d", leader.owner.name, leader.token)
+	return leader.owner.name + " is the leader, and each shard has one owner",
+		s.until("each shard runs on one node", firstPlacement, s.assigned(shardJobs()...))
+}
+
+func (s *story) failOver() (string, error) {
+	if err := s.settle(s.board.began); err != nil {
+		return "", err
+	}
+	if err := s.await("all jobs run", shardFailover, s.assigned(append(shardJobs(), leaderJob)...)); err != nil { // they may have moved
+		return "", err
+	}
+	before := maps.Clone(s.assignments)
+	victim := before[leaderJob].owner
+	s.home = victim.zone
+	s.did("%s is killed: it neither leaves nor releases its leases", victim.name)
+	s.kill(victim)
+	if err := s.detect(victim); err != nil {
+		return "", err
+	}
+	if err := s.until("another node is the leader", leaderFailover, s.assigned(leaderJob)); err != nil {
+		return "", err
+	}
+	leader := s.assignments[leaderJob]
+	s.board.say(time.Now(), "%s leads with a higher fencing token, %d", leader.owner.name, leader.token)
+	if err := s.until("each shard runs on one node again", shardFailover, s.assigned(shardJobs()...)); err != nil {
+		return "", err
+	}
+	moved := 0
+	for _, job := range shardJobs() {
+		if from, to := before[job].owner, s.assignments[job].owner; from != to {
+			moved++
+			s.board.say(time.Now(), "shard %s moved from %s to %s, with a higher token", job, from.name, to.name)
+		}
+	}
+	return fmt.Sprintf("%s replaced %s as the leader; %d shards moved and %d stayed", leader.owner.name, victim.name, moved,
+		shardCount-moved), nil
+}
+
+// settle waits until one protocol period after a change of membership, by when the new neighbors have idle connections.
+func (s *story) settle(changed time.Time) error {
+	return s.rest(time.Until(changed.Add(s.timing.ProbeInterval)))
+}
+
+// detect waits until all nodes have detected a crash.
+func (s *story) detect(victim *actor) error {
+	err := s.until("a peer suspects "+victim.name, s.suspicion(), func() string {
+		for _, a := range s.running() {
+			if m, ok := a.node.Member(victim.name); !ok || m.State == nekton.Suspect {
+				return ""
+			}
+		}
+		return "no node suspects " + victim.name
+	})
+	if err != nil {
+		return err
+	}
+	return s.until("all nodes declare "+victim.name+" failed", s.death(), s.gone(victim, nekton.Failed))
+}
+
+// sides returns the actors of the zone that is lost, and all others.
+func (s *story) sides() (lost, kept []*actor) {
+	for _, a := range s.actors {
+		if a.zone == s.home || a.zone == witness {
+			kept = append(kept, a)
+		} else {
+			lost = append(lost, a)
+		}
+	}
+	return lost, kept
+}
+
+func (s *story) lose() (string, error) {
+	if err := s.settle(s.acted); err != nil {
+		return "", err
+	}
+	lost, _ := s.sides()
+	s.did("%s are killed: 2 of 5 voters remain, and quorum needs 3", strings.Join(names(lost), " and "))
+	s.kill(lost...)
+	err := s.until("no node has quorum", s.death(), s.each(func(a *actor) string {
+		if a.node.InMajority() {
+			return a.name + " still has quorum"
+		}
+		return ""
+	}))
+	if err != nil {
+		return "", err
+	}
+	return "without quorum, all work has stopped", s.until("no leader and no shard is running", stepDown, s.each(func(a *actor) string {
+		if jobs := a.jobs(); len(jobs) > 0 {
+			return fmt.Sprintf("%s still runs %d jobs", a.name, len(jobs))
+		}
+		return ""
+	}))
+}
+
+func (s *story) giveUp() (string, error) {
+	s.did("the demo ends that work here; it would resume %v after a change of voters", lease.MaxTerm)
+	for _, a := range s.running() {
+		a.stopWorker()
+	}
+	_, kept := s.sides()
+	s.did("an operator sets the voters to %s", strings.Join(names(kept), ", "))
+	s.vote(names(kept)...)
+	return strings.Join(names(s.running()), " and ") + " have quorum with 2 of 3 voters", s.until("quorum is restored", atOnce, s.majority)
+}
+
+func (s *story) heal() (string, error) {
+	_, kept := s.sides()
+	for _, a := range s.actors {
+		if a.end == "" {
+			continue
+		}
+		before := a.addr
+		if err := s.start(a, names(kept)...); err != nil {
+			return "", err
+		}
+		s.did("%s restarts on %s (was %s)", a.name, a.addr, before)
+	}
+	if err := s.until("all nodes have the new addresses", s.spread("after the last join, "), s.together); err != nil {
+		return "", err
+	}
+	s.did("an operator sets the voters to all five nodes")
+	s.vote(names(s.actors)...)
+	return "three nodes rejoined, and all five vote", s.until("all nodes count five voters", atOnce, s.each(func(a *actor) string {
+		if alive, _ := a.node.Voters(); len(alive) != len(s.actors) {
+			return fmt.Sprintf("%s counts %v", a.name, alive)
+		}
+		return ""
+	}))
+}
+
 func (s *story) leave() (string, error) {
 	leaver := s.actors[3]
 	s.did("b2 sends a leave message and shuts down")
@@ -209,15 +285,24 @@ func (s *story) stop() (string, error) {
 		}
 		return ""
 	})
-	for _, a := range s.actors {
-		streams, err1 := net.Listen("tcp", a.addr)
-		packets, err2 := net.ListenPacket("udp", a.addr)
-		if err = errors.Join(err, err1, err2); err != nil {
-			return "", err
-		}
-		err = errors.Join(streams.Close(), packets.Close())
+	if err != nil {
+		return "", err
 	}
-	return fmt.Sprintf("%d goroutines before, %d after; all ports are free", before, s.routines), err
+	return fmt.Sprintf("%d goroutines before, %d after; all ports are free", before, s.routines), s.await("all ports are free", atOnce, s.free)
+}
+
+// free checks that the ports of all nodes can be bound. Another program may have one for a moment.
+func (s *story) free() string {
+	for _, a := range s.actors {
+		socket, err := transport.Listen(s.ctx, nil, a.addr)
+		if err == nil {
+			err = socket.Close()
+		}
+		if err != nil {
+			return err.Error()
+		}
+	}
+	return ""
 }
 
 // running returns the actors whose nodes run.
@@ -242,6 +327,7 @@ func (s *story) kill(victims ...*actor) {
 	for _, a := range victims {
 		a.end = "killed"
 		a.node.Kill()
+		a.stopWorker()
 	}
 }
 
@@ -306,37 +392,4 @@ func (s *story) gone(of *actor, state nekton.State) func() string {
 		}
 		return fmt.Sprintf("%s does not see %s as %v", a.name, of.name, state)
 	})
-}
-
-// A span is what theory says about a duration, and why.
-type span struct {
-	low, high time.Duration
-	why       string
-}
-
-// atOnce is for steps that need only a few packets on this machine.
-var atOnce = span{high: 100 * time.Millisecond, why: "no protocol timer is involved"}
-
-// spread is how long a gossip update takes to reach all nodes. See docs/protocol.md.
-func (s *story) spread(before string) span {
-	hops := 0 // ⌈log₃ n⌉
-	for reached := 1; reached < len(s.actors); reached *= 3 {
-		hops++
-	}
-	pause := s.timing.GossipInterval * 3 / 2
-	return span{high: time.Duration(hops+1) * pause, why: fmt.Sprintf(
-		"%s%d gossip hops plus one spare round, at most %v each", before, hops, pause)}
-}
-
-// suspicion is how long it takes until a crashed process is suspected.
-func (s *story) suspicion() span {
-	return span{high: atOnce.high, why: "its neighbors see their idle TCP connections to it close"}
-}
-
-// death is how long it takes until all nodes have declared it failed.
-func (s *story) death() span {
-	whole := s.timing.ProbeInterval
-	short := whole / 10
-	return span{short, atOnce.high + short + whole, fmt.Sprintf(
-		"closed connections, then %v to refute because reconnects are refused; %v more if only one neighbor is left", short, whole)}
 }
