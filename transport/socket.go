@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"strconv"
@@ -17,6 +18,13 @@ const (
 
 	// portTries is how many ports are tried to find one that is free for both UDP and TCP.
 	portTries = 32
+
+	// systemTries is how many of them the OS chooses. The others are random, because Windows hands out consecutive TCP ports, and
+	// Hyper-V reserves blocks of about a hundred ports per protocol.
+	systemTries = 4
+
+	// firstDynamicPort begins the range of the random ports, which ends at 65535 (RFC 6335).
+	firstDynamicPort = 49152
 )
 
 // A Socket is a [Transport] that uses the operating system's UDP and TCP, both on one port.
@@ -67,11 +75,9 @@ func setBuffer(set func(bytes int) error) {
 
 // listenBoth binds TCP and UDP to the port of at, or to a free port if that is 0.
 func listenBoth(ctx context.Context, at netip.AddrPort) (net.Listener, *net.UDPConn, error) {
-	tries := 1
-	if at.Port() == 0 {
-		tries = portTries
+	tcp := func(port uint16) (net.Listener, error) {
+		return listenTCP(ctx, streamListener(), netip.AddrPortFrom(at.Addr(), port))
 	}
-	tcp := func() (net.Listener, error) { return listenTCP(ctx, streamListener(), at) }
 	udp := func(port uint16) (*net.UDPConn, error) {
 		same := netip.AddrPortFrom(at.Addr(), port)
 		var lc net.ListenConfig
@@ -81,16 +87,27 @@ func listenBoth(ctx context.Context, at netip.AddrPort) (net.Listener, *net.UDPC
 		}
 		return conn.(*net.UDPConn), nil
 	}
-	return onOnePort(tries, tcp, udp)
+	return onOnePort(at.Port(), tcp, udp)
 }
 
-// onOnePort binds TCP, and then UDP to the same port. If the UDP port is in use, it closes the listener and retries.
+// onOnePort binds TCP, and then UDP to the same port. If port is 0 and UDP fails, it closes the listener and tries another port.
 func onOnePort(
-	tries int, tcp func() (net.Listener, error), udp func(port uint16) (*net.UDPConn, error),
+	port uint16, tcp func(port uint16) (net.Listener, error), udp func(port uint16) (*net.UDPConn, error),
 ) (net.Listener, *net.UDPConn, error) {
+	tries := 1
+	if port == 0 {
+		tries = portTries
+	}
 	var problem error
-	for range tries {
-		listener, err := tcp()
+	for try := range tries {
+		isRandom := try >= systemTries
+		if isRandom {
+			port = uint16(firstDynamicPort + rand.IntN(1<<16-firstDynamicPort))
+		}
+		listener, err := tcp(port)
+		if err != nil && isRandom {
+			continue // that port is taken
+		}
 		if err != nil {
 			return nil, nil, err
 		}

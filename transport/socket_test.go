@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -119,33 +120,58 @@ func TestAnEphemeralPortIsTheSameForPacketsAndStreams(t *testing.T) {
 	}
 }
 
-func TestAnEphemeralPortThatIsTakenForPacketsIsTriedAgain(t *testing.T) {
-	for _, tt := range []struct{ tries, taken int }{{1, 0}, {3, 2}, {1, 1}, {3, 3}} {
-		var bound []net.Listener
-		tcp := func() (net.Listener, error) {
-			l, err := net.Listen("tcp4", "127.0.0.1:0")
-			bound = append(bound, l)
-			return l, err
-		}
-		errTaken := errors.New("taken")
-		udp := func(uint16) (*net.UDPConn, error) {
-			if len(bound) <= tt.taken {
-				return nil, errTaken
+// A fakeListener has a port, and counts itself in open until it is closed.
+type fakeListener struct {
+	net.Listener
+	port uint16
+	open *int
+}
+
+func (l fakeListener) Addr() net.Addr { return &net.TCPAddr{Port: int(l.port)} }
+func (l fakeListener) Close() error   { *l.open--; return nil }
+
+// The system hands out consecutive TCP ports from 50000, as Windows does.
+func TestPortZeroFindsAPortForBothProtocols(t *testing.T) {
+	errTCP, errUDP := errors.New("TCP port is taken"), errors.New("UDP port is taken")
+	for _, c := range []struct {
+		name          string
+		port          uint16
+		udpTakenBelow int // from 50000
+		tcpFails      func(try int) bool
+		want          error
+		least, most   int
+	}{
+		{name: "the first port is free", least: 1, most: 1},
+		{name: "two ports are taken", udpTakenBelow: 50002, least: 3, most: 3},
+		{name: "a block is reserved", udpTakenBelow: 50500, least: systemTries + 1, most: portTries},
+		{name: "random ports are taken for TCP", udpTakenBelow: 50500, least: 11, most: portTries,
+			tcpFails: func(try int) bool { return try > systemTries && try <= 10 }},
+		{name: "no port is found", udpTakenBelow: 50500, want: errUDP, least: portTries, most: portTries,
+			tcpFails: func(try int) bool { return try > systemTries }},
+		{name: "the address is unusable", want: errTCP, least: 1, most: 1, tcpFails: func(int) bool { return true }},
+		{name: "a given port is not replaced", port: 50000, udpTakenBelow: 50001, want: errUDP, least: 1, most: 1},
+	} {
+		tries, open := 0, 0
+		tcp := func(port uint16) (net.Listener, error) {
+			if tries++; c.tcpFails != nil && c.tcpFails(tries) {
+				return nil, errTCP
 			}
+			open++
+			return fakeListener{port: cmp.Or(port, uint16(49999+tries)), open: &open}, nil
+		}
+		var bound uint16
+		l, _, err := onOnePort(c.port, tcp, func(port uint16) (*net.UDPConn, error) {
+			if port >= 50000 && int(port) < c.udpTakenBelow {
+				return nil, errUDP
+			}
+			bound = port
 			return new(net.UDPConn), nil
+		})
+		if err == nil && AddrOf(l.Addr()).Port() == bound && bound >= firstDynamicPort {
+			l.Close()
 		}
-		got, _, err := onOnePort(tt.tries, tcp, udp)
-		if tt.taken < tt.tries {
-			if err != nil || got != bound[tt.taken] {
-				t.Errorf("%d taken, %d tries: got %v, %v", tt.taken, tt.tries, got, err)
-			}
-		} else if !errors.Is(err, errTaken) || len(bound) != tt.tries {
-			t.Errorf("%d taken, %d tries: got %v after %d", tt.taken, tt.tries, err, len(bound))
-		}
-		for i, l := range bound {
-			if closed := errors.Is(l.Close(), net.ErrClosed); closed == (l == got) {
-				t.Errorf("%d taken: port %d is left closed: %v", tt.taken, i, closed)
-			}
+		if !errors.Is(err, c.want) || tries < c.least || tries > c.most || open != 0 {
+			t.Errorf("%s: %v after %d tries, with UDP on port %d and %d other listeners open", c.name, err, tries, bound, open)
 		}
 	}
 }
