@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/inspect"
 )
 
 // runs runs the program within this process.
@@ -86,6 +88,18 @@ func TestTheVersionIsPrinted(t *testing.T) {
 	for _, flag := range []string{"version", "-v", "--version"} {
 		if code, out, _ := runs(t, flag); code != exitOK || !strings.HasPrefix(out, "nekton ") || !strings.Contains(out, runtime.Version()) {
 			t.Errorf("%s: exits with %d: %s", flag, code, out)
+		}
+	}
+}
+
+func TestAVersionThatIsNoReleaseGetsAName(t *testing.T) {
+	const pseudo = "v0.0.0-20260102030405-0123456789ab+dirty"
+	for version, want := range map[string]string{
+		"": inspect.SourceName + " (devel)", "(devel)": inspect.SourceName + " (devel)", pseudo: inspect.SourceName + " (" + pseudo + ")",
+		"v0.4.0": "v0.4.0",
+	} {
+		if got := named(version); got != want {
+			t.Errorf("%q is shown as %q, want %q", version, got, want)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func printMembers(out io.Writer, a *report.Answer) error {
 			rtt = report.Short(m.RoundTrip)
 		}
 		if m.Release != "" {
-			version = logs.Word(m.Release)
+			version = logs.Sentence(m.Release)
 		} else if m.Foreign {
 			version = "memberlist"
 		}

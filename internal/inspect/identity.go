@@ -5,29 +5,32 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"runtime/debug"
+	"strings"
 )
+
+// SourceName names this source tree, for builds in which Go records no release. The script .ci/release rewrites it.
+const SourceName = "0.4-dev"
+
+// Devel follows SourceName in the release of such a build.
+const Devel = " (devel)"
 
 // Release returns the version of this module in the running binary.
 func Release() string {
-	const module = "github.com/nekton-go/nekton"
 	info, _ := debug.ReadBuildInfo()
-	if info == nil {
-		return unknownRelease
-	}
-	for _, m := range append(info.Deps, &info.Main) {
-		if m.Path != module {
-			continue
-		}
-		if m.Replace != nil {
-			m = m.Replace
-		}
-		return cmp.Or(m.Version, unknownRelease)
-	}
-	return unknownRelease
+	return releaseIn(info)
 }
 
-// unknownRelease is the version that Go reports for a module built from a local directory.
-const unknownRelease = "(devel)"
+func releaseIn(info *debug.BuildInfo) string {
+	const module = "github.com/nekton-go/nekton"
+	if info != nil {
+		for _, m := range append(info.Deps, &info.Main) {
+			if version := cmp.Or(m.Replace, m).Version; m.Path == module && strings.HasPrefix(version, "v") {
+				return version
+			}
+		}
+	}
+	return SourceName + Devel
+}
 
 // Fingerprints identifies encryption keys without revealing them. Keys are random, so a short hash does not help to guess one.
 func Fingerprints(keys [][]byte) (words []string) {
