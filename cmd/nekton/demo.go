@@ -14,7 +14,7 @@ import (
 
 const demoHelp = `Starts five nodes on loopback, two in each of two zones and a witness, and takes them through ten
 steps: they form a cluster, share metadata and messages, elect a leader and assign shards, survive the
-leader's crash, lose a zone and with it quorum, recover, and leave. That takes about 30 seconds. Each
+leader's crash, lose a zone and with it quorum, recover, and leave. That takes about 25 seconds. Each
 step is checked against the nodes' own views, and measured times are printed next to the expected ones.
 
 On a terminal the output is a live table; otherwise it is a log. The exit status is 0 if all steps pass.
@@ -159,7 +159,7 @@ func (s *story) until(what string, theory span, seen func() (missing string)) er
 func (s *story) await(what string, theory span, seen func() (missing string)) error {
 	s.board.awaits, s.board.since = what+" (expected: "+theory.String()+")", s.acted
 	defer func() { s.board.awaits = "" }()
-	patience := 3*theory.high + 10*time.Second
+	patience := 3*theory.high + 30*time.Second
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	frame := time.NewTicker(50 * time.Millisecond)

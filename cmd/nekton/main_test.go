@@ -159,9 +159,9 @@ func TestADemoThatFailsSaysWhy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStory(t.Context(), &board{out: &text{}, suspects: map[[2]string]bool{}}, 100*time.Millisecond)
 		s.board.steps = []step{{"form", "", false, func(s *story) (string, error) {
-			return "", s.until("pigs fly", span{high: -3 * time.Second}, func() string { return "pigs walk" })
+			return "", s.until("pigs fly", span{high: time.Second}, func() string { return "pigs walk" })
 		}}}
-		if err := s.tell(); err == nil || err.Error() != "step 1 (form) failed: timed out after 1s waiting until pigs fly: pigs walk" {
+		if err := s.tell(); err == nil || err.Error() != "step 1 (form) failed: timed out after 33s waiting until pigs fly: pigs walk" {
 			t.Error(err)
 		}
 	})

@@ -123,7 +123,7 @@ func (s *story) talk() (string, error) {
 }
 
 func (s *story) elect() (string, error) {
-	s.did("all but the witness w campaign for a lease (TTL %v), and ask for shards", leaderTTL)
+	s.did("all but w, the witness, campaign (TTL %v) and ask for shards", leaderTTL)
 	s.did("voters keep nothing on disk, so they start with a quiet period of %v", lease.MaxTerm)
 	s.acted = s.board.began
 	if err := s.until("one node is the leader", election, s.assigned(leaderJob)); err != nil {
@@ -155,7 +155,7 @@ func (s *story) failOver() (string, error) {
 	}
 	leader := s.assignments[leaderJob]
 	s.board.say(time.Now(), "%s leads with a higher fencing token, %d", leader.owner.name, leader.token)
-	if err := s.until("each shard runs on one node again", shardFailover, s.assigned(shardJobs()...)); err != nil {
+	if err := s.until("each shard runs again", shardFailover, s.assigned(shardJobs()...)); err != nil {
 		return "", err
 	}
 	moved := 0
