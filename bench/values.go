@@ -58,10 +58,10 @@ func (f *freshness) isComplete() bool {
 	return f.pending == 0
 }
 
-// changeValues lets each member change a value once a second, at a random phase. It measures for span after a warm-up, and keeps up
+// changeValues lets each member change a value once per period, at a random phase. It measures for span after a warm-up, and keeps up
 // the load until those changes have arrived everywhere. The usage is per node and second.
-func changeValues(t *testing.T, start kind, members int, span time.Duration) (delays []float64, u usage) {
-	const warmUp = time.Second
+func changeValues(t *testing.T, start kind, members int, period, span time.Duration) (delays []float64, u usage) {
+	warmUp := period // so that every member has a value
 	c := newCluster(t, start, members)
 	defer c.stop()
 	time.Sleep(20 * time.Second) // until the joins have been gossiped
@@ -71,7 +71,7 @@ func changeValues(t *testing.T, start kind, members int, span time.Duration) (de
 	for i, m := range c.all {
 		m.watch(f.watcher())
 		writers.Go(func() {
-			for wait := rand.N(time.Second); ; wait = time.Second {
+			for wait := rand.N(period); ; wait = period {
 				select {
 				case <-time.After(wait):
 					f.publish(m, name(i), members)
@@ -94,7 +94,7 @@ func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
 	var delays [2][]float64
 	var usages [2]usage
 	for i, start := range kinds {
-		b.virtual(func(t *testing.T) { delays[i], usages[i] = changeValues(t, start, members, span) })
+		b.virtual(func(t *testing.T) { delays[i], usages[i] = changeValues(t, start, members, time.Second, span) })
 	}
 	what := fmt.Sprintf("Metadata, %d members, each 1 change/s: ", members)
 	b.percentiles(what+"delay", func(i int) []float64 { return delays[i] })
@@ -103,6 +103,18 @@ func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
 	b.figure(what+"CPU time per node per second", duration, func(i int) float64 { return usages[i].cpu })
 	if withDials {
 		b.figure(what+"TCP connections per node per second", plain, func(i int) float64 { return usages[i].dials })
+	}
+}
+
+// changeRows prints what one change costs each member, including the idle traffic.
+func (b *bench) changeRows() {
+	for _, period := range []time.Duration{time.Second, 10 * time.Second} {
+		var delays []float64
+		var u usage
+		b.virtual(func(t *testing.T) { delays, u = changeValues(t, kinds[1], b.size.large, period, period/2) })
+		perChange := u.bytes * period.Seconds() / float64(b.size.large)
+		b.alone(fmt.Sprintf("Metadata, %d members, each 1 change in %v: bytes per member and change; delay, p50 / p99", b.size.large, period),
+			bytes(perChange)+"; "+p50p99(delays))
 	}
 }
 

@@ -30,11 +30,12 @@ func NewQueue[T comparable](mult, nodes int) *Queue[T] {
 	return &Queue[T]{mult: mult, fanout: nodes, entries: map[T]*entry[T]{}}
 }
 
-// Copies returns the retransmit limit among n members: λ ⌈log10(n + 1)⌉ (SWIM §4.1). Deviation: it covers at least two gossip rounds,
-// so that no member of a small group misses an update.
-func (q *Queue[T]) Copies(n int) int {
-	return max(q.mult*int(math.Ceil(math.Log10(float64(n+1)))), 2*q.fanout)
-}
+// Copies returns the retransmit limit among n members, λ log n (SWIM §4.1). Deviations: the logarithm is decimal, as in Lifeguard, and the
+// limit covers at least two gossip rounds, so that no member of a small group misses an update.
+func (q *Queue[T]) Copies(n int) int { return max(q.mult*digits(n), 2*q.fanout) }
+
+// digits returns ⌈log10(n + 1)⌉.
+func digits(n int) int { return int(math.Ceil(math.Log10(float64(n + 1)))) }
 
 // Add queues an item, or restarts its count. An urgent item is sent the full number of times, however many duplicates arrive.
 func (q *Queue[T]) Add(item T, urgent bool) {
@@ -82,7 +83,7 @@ func (q *Queue[T]) countSent(taken []*entry[T], n int) {
 	limit, remaining := q.Copies(n), taken[:0]
 	for _, e := range taken {
 		e.sent++
-		if e.sent+e.duplicates.credit(e.sent, q.fanout) >= limit {
+		if q.isSpent(e, limit) {
 			delete(q.entries, e.item)
 		} else {
 			remaining = append(remaining, e)
@@ -95,6 +96,11 @@ func (q *Queue[T]) countSent(taken []*entry[T], n int) {
 	if len(q.entries) == 0 {
 		q.Clear()
 	}
+}
+
+// isSpent reports whether an entry has reached the retransmit limit.
+func (q *Queue[T]) isSpent(e *entry[T], limit int) bool {
+	return e.sent+e.duplicates.credit(e.sent, q.fanout) >= limit
 }
 
 // Len returns the number of queued items.

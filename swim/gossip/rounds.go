@@ -87,12 +87,14 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
-	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && view.Suspects() < 2 {
+	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && isGraphUsable(view) {
 		targets = r.successors(view)
 	}
 	r.fresh, r.churn, r.leftOver, r.last = false, false, false, now
 	return targets, true
 }
+
+func isGraphUsable(view member.View) bool { return view.Suspects() < 2 }
 
 // successors returns this node's alive successors in a graph on the shared ring of n members: position i sends to the positions k·i to
 // k·i + k - 1, modulo n, where k is the fanout. Its diameter is ⌈log_k n⌉ (Imase and Itoh 1981; for n = k^m it is the de Bruijn graph).

@@ -129,7 +129,10 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
 		r.out.Churn = r.out.Churn || forward && !isFirst
 	} else if err == nil {
-		r.queue.Heard(m.Name) // a duplicate: the sender spreads it too
+		dropped := r.queue.HeardOften(now, m.Name, view) // a duplicate: the sender spreads it too
+		if dropped {
+			r.store.Retire(merged.ID)
+		}
 	}
 }
 

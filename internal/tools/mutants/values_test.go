@@ -18,7 +18,7 @@ var valuesMutants = []mutant{
 	{"steady change triggers push-pulls", "perftest.TestChurnCausesFewPushPulls", "swim/repair/churn.go",
 		"r.churn.recent = true", "r.churn.recent = false"},
 	{"duplicates of a change do not count", "internal/node/values.TestDuplicatesEndTheGossipOfAChange", "internal/node/values/values.go",
-		"r.queue.Heard(m.Name)", "_ = m"},
+		"r.queue.HeardOften(now, m.Name, view)", "false"},
 	{"a value may take any memory", "internal/codec.TestAValueTakesLimitedMemory", "internal/codec/weigh.go",
 		"s.value(t); s.left < 0", "s.value(t); false"},
 	{"dropped members stay in the set of incomplete replicas", ".TestEverNewNamesLevelOff", "store/store.go",

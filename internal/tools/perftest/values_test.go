@@ -1,6 +1,7 @@
 package perftest
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,35 @@ func TestValuesStayFreshUnderLoad(t *testing.T) {
 		t.Logf("%d nodes: %d packets per node and second, %d connections", tt.nodes, packets, sent.streams)
 		if stale > 0 || packets > tt.packets || sent.streams > tt.nodes/8 {
 			t.Errorf("copies were stale %d times; that or the traffic is more than %+v", stale, tt)
+		}
+	}
+}
+
+// A change of 20 bytes takes 50 with its header, and a packet about as many. Each member sends a change about four times. At 300 changes
+// a second they share packets, and at 30 each has the three packets of a round to itself.
+func TestAChangeCostsFewBytes(t *testing.T) {
+	t.Parallel()
+	nodes := seeds(110, 300) // the retransmit limit is the same
+	c, changes := start(t, nodes, setting{}), 0
+	change := func(count, perSecond int) {
+		for range count {
+			c.publish(changes%nodes, "key", fmt.Sprintf("%020d", changes))
+			c.run(time.Second / time.Duration(perSecond))
+			changes++
+		}
+	}
+	c.run(10 * time.Second)
+	change(nodes, 300)
+	c.run(2 * time.Second)
+	for _, tt := range []struct{ perSecond, bytes int }{{30, 420}, {300, 300}} {
+		const count = 100
+		change(count/4, tt.perSecond)
+		before := c.sim.Traffic
+		change(count, tt.perSecond)
+		after := c.sim.Traffic
+		bytes := after.PacketBytes - before.PacketBytes + headers*(after.Packets-before.Packets) + after.StreamBytes - before.StreamBytes
+		if t.Logf("%d changes a second: %d bytes per member and change", tt.perSecond, bytes/count/nodes); bytes/count/nodes > tt.bytes {
+			t.Errorf("the bound is %d", tt.bytes)
 		}
 	}
 }
