@@ -186,8 +186,8 @@ func (n *Node) whileMember(parent context.Context, name string) (context.Context
 func (c *cluster) goneFor(name string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r := c.members[name]; r != nil && !living(*r.Member) {
-		return time.Since(r.Since)
+	if m := c.goneByName[name]; m != nil {
+		return time.Since(m.Since)
 	}
 	return 0
 }

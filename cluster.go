@@ -1,6 +1,7 @@
 package nekton
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"sync"
@@ -22,13 +23,13 @@ type cluster struct {
 	// It is taken after the engine's lock, and before mu.
 	applying sync.Mutex
 
-	mu       sync.Mutex // guards what follows
-	members  map[string]*row
-	departed []*row // the rows of members that failed or left, by Since
-	maxGone  int    // the limit of departed; the protocol remembers as many
-	loops    map[*loop]struct{}
-	ended    bool
-	stats    Stats // only Joined, Failed and Left
+	mu         sync.Mutex         // guards what follows
+	departed   []*Member          // the members that failed or left, by Since
+	goneByName map[string]*Member // the same members
+	maxGone    int                // the limit of departed; the protocol remembers as many
+	loops      map[*loop]struct{}
+	ended      bool
+	stats      Stats // only Joined, Failed and Left
 }
 
 // A snapshot is an immutable list of the live members.
@@ -38,63 +39,58 @@ type snapshot struct {
 	hashed  *hashedNames // shared with later snapshots until a member joins or goes
 }
 
-// A row is a member, with counts of its joins and updates.
-type row struct {
-	*Member         // immutable
-	joined, updated int
-	last            *Member // as it was when it last failed or left
+func newCluster(maxGone int) *cluster {
+	return &cluster{goneByName: map[string]*Member{}, loops: map[*loop]struct{}{}, maxGone: maxGone}
+}
+
+// find returns a live or departed member, which is immutable. Its state is zero if there is none. It is called with the lock held.
+func (c *cluster) find(name string) *Member {
+	if m := cmp.Or(c.list().Get(name), c.goneByName[name]); m != nil {
+		return m
+	}
+	return &Member{}
 }
 
 // set records a member's current state, and notifies the event loops if it has changed.
 func (c *cluster) set(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.members[m.Name]
-	if r == nil {
-		r = &row{Member: &Member{}}
-		c.members[m.Name] = r
-	}
-	same := isSame(&m, r.Member)
-	if m.State == r.State {
-		m.Since = r.Since
-		if r.Why != nil && len(r.Why.Accusers) >= len(m.Why.Accusers) {
-			m.Why = r.Why // keeps this node's health score from the time of the failed probe
-		} else if same && m.Why != nil {
-			c.replace(r, m) // another confirmation causes no event
+	was := c.find(m.Name)
+	if m.State == was.State {
+		m.Since = was.Since
+		if was.Why != nil && len(was.Why.Accusers) >= len(m.Why.Accusers) {
+			m.Why = was.Why // keeps this node's health score from the time of the failed probe
 		}
 	}
-	if same {
-		if m.Instance != r.Instance || m.failures != r.failures || hintsDiffer(m.values, r.values) {
-			c.replace(r, m) // these changes cause no event
+	if isSame(&m, was) {
+		if m.Why != was.Why || m.Instance != was.Instance || m.failures != was.failures || hintsDiffer(m.values, was.values) {
+			c.replace(was, &m) // these changes cause no event
 		}
 		return
 	}
-	switch was := living(*r.Member); {
-	case !was && living(m):
-		r.joined++
+	c.replace(was, &m)
+	c.announce(was, &m)
+}
+
+// announce counts a change of a member, and notifies the event loops. It is called with the lock held.
+func (c *cluster) announce(was, m *Member) {
+	switch wasLive := living(*was); {
+	case !wasLive && living(*m):
 		c.stats.Joined++
-	case was && m.State == Failed:
+	case wasLive && m.State == Failed:
 		c.stats.Failed++
-	case was && m.State == Left:
+	case wasLive && m.State == Left:
 		c.stats.Left++
 	}
-	r.updated++
-	if c.replace(r, m); !living(m) {
-		r.last = r.Member
-	}
-	c.tell(m.Name)
+	c.tell(was, m)
 }
 
 // setMissed records a departure that this node did not see itself. It causes no event and is not counted.
 func (c *cluster) setMissed(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch r := c.members[m.Name]; {
-	case r == nil:
-		c.members[m.Name] = &row{Member: &Member{}}
-		c.replace(c.members[m.Name], m)
-	case !living(*r.Member):
-		c.replace(r, m)
+	if was := c.find(m.Name); !living(*was) {
+		c.replace(was, &m)
 	}
 }
 
@@ -108,19 +104,19 @@ func isSame(a, b *Member) bool {
 	return a.Addr == b.Addr && a.State == b.State && a.Release == b.Release
 }
 
-// replace changes the member of a row. It is called with the lock held.
-func (c *cluster) replace(r *row, m Member) {
+// replace lists m instead of was. It is called with the lock held.
+func (c *cluster) replace(was, m *Member) {
 	live := *c.snapshot()
-	if was := living(*r.Member); was && !living(m) {
+	if wasLive := living(*was); wasLive && !living(*m) {
 		live.members, live.count, live.hashed = live.members.Without(m.Name), live.count-1, new(hashedNames)
-	} else if !was && living(m) {
+	} else if !wasLive && living(*m) {
 		live.count, live.hashed = live.count+1, new(hashedNames)
 	}
-	c.removeDeparted(r)
-	if r.Member = &m; living(m) {
-		live.members = live.members.With(m.Name, &m)
+	c.removeDeparted(was)
+	if living(*m) {
+		live.members = live.members.With(m.Name, m)
 	} else {
-		c.addDeparted(r)
+		c.addDeparted(m)
 	}
 	c.living.Store(&live)
 }
@@ -129,20 +125,16 @@ func (c *cluster) replace(r *row, m Member) {
 func (c *cluster) restarted(name string, left bool, failures *inspect.Failures) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r := c.members[name]; r != nil && living(*r.Member) {
-		last, now := *r.Member, *r.Member
-		r.last, last.failures, now.Since = &last, failures, time.Now()
-		if last.State, last.Since = Failed, now.Since; left {
+	if was := c.list().Get(name); was != nil {
+		last, now := *was, *was
+		now.Since = time.Now()
+		last.State, last.Since, last.failures = Failed, now.Since, failures
+		if left {
 			last.State = Left
-			c.stats.Left++
-		} else {
-			c.stats.Failed++
 		}
-		c.stats.Joined++
-		r.joined++
-		r.updated++
-		c.replace(r, now)
-		c.tell(name)
+		c.replace(was, &now)
+		c.announce(was, &last)
+		c.announce(&last, &now)
 	}
 }
 
@@ -151,7 +143,7 @@ func (c *cluster) setMajority(is bool) {
 	if c.majority.Swap(is) != is {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.tell("")
+		c.tell(&Member{}, &Member{})
 	}
 }
 
@@ -159,8 +151,8 @@ func (c *cluster) setMajority(is bool) {
 func (c *cluster) failedLately(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.members[name]
-	return r != nil && r.State == Failed && time.Since(r.Since) < restartTime
+	m := c.goneByName[name]
+	return m != nil && m.State == Failed && time.Since(m.Since) < restartTime
 }
 
 func living(m Member) bool { return m.State == Alive || m.State == Suspect }
@@ -189,8 +181,8 @@ func (c *cluster) gone() []Member {
 	defer c.mu.Unlock()
 	c.forgetLocked()
 	gone := make([]Member, 0, len(c.departed)) // in JSON, nil would be null
-	for _, r := range slices.Backward(c.departed) {
-		gone = append(gone, *r.Member)
+	for _, m := range slices.Backward(c.departed) {
+		gone = append(gone, *m)
 	}
 	return gone
 }
@@ -207,24 +199,25 @@ func (c *cluster) forget() (remaining int) {
 // forgetLocked drops the oldest departures beyond maxGone and rememberGone.
 func (c *cluster) forgetLocked() {
 	for len(c.departed) > c.maxGone || len(c.departed) > 0 && time.Since(c.departed[0].Since) > rememberGone {
-		delete(c.members, c.departed[0].Name)
+		delete(c.goneByName, c.departed[0].Name)
 		c.departed[0], c.departed = nil, c.departed[1:]
 	}
 }
 
-// addDeparted lists the row of a member that has failed or left. It is called with the lock held.
-func (c *cluster) addDeparted(r *row) {
-	c.departed = slices.Insert(c.departed, c.departedBy(r.Since), r)
+// addDeparted lists a member that has failed or left. It is called with the lock held.
+func (c *cluster) addDeparted(m *Member) {
+	c.departed, c.goneByName[m.Name] = slices.Insert(c.departed, c.departedBy(m.Since), m), m
 	c.forgetLocked()
 }
 
-// removeDeparted takes a row off that list, if it is on it. It is called with the lock held.
-func (c *cluster) removeDeparted(r *row) {
-	if r.State != Failed && r.State != Left {
+// removeDeparted takes a member off that list, if it is on it. It is called with the lock held.
+func (c *cluster) removeDeparted(m *Member) {
+	if c.goneByName[m.Name] != m {
 		return
 	}
-	for i := c.departedBy(r.Since) - 1; i >= 0; i-- {
-		if c.departed[i] == r {
+	delete(c.goneByName, m.Name)
+	for i := c.departedBy(m.Since) - 1; i >= 0; i-- {
+		if c.departed[i] == m {
 			c.departed = slices.Delete(c.departed, i, i+1)
 			return
 		}

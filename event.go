@@ -142,26 +142,31 @@ func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]
 	}
 }
 
-// A loop is one iteration over Node.Events. It keeps the state that it has delivered, and the names of the members that have
-// changed since. So at most two events are pending per member: Gone, and then Joined.
+// A loop is one iteration over Node.Events. It keeps only the members that have changed since it last reported them, and it has
+// reported all others as they are. So at most two events are pending per member: Gone, and then Joined.
 type loop struct {
-	waiting []string // "" stands for a change of quorum
-	waits   map[string]bool
-	told    map[string]delivered
+	backlog
 	inMajor bool
 	wake    chan struct{} // capacity 1
 }
 
-// delivered is the state of a live member that a loop has last reported.
-type delivered struct {
-	row
-	current *row // outlives the row's entry in cluster.members, so that the loop can still report Gone
+// A backlog is what a loop has yet to report. The zero value is empty.
+type backlog struct {
+	waiting []string // the names in order; "" stands for a change of quorum
+	changes map[string]change
+	pruned  int // the length of waiting after the last call of prune
 }
 
-// tell marks a member as changed in all loops, and wakes them. It is called with the lock held.
-func (c *cluster) tell(name string) {
+// A change is what a loop needs besides the current state of a member.
+type change struct {
+	told *Member // as it was last reported; nil unless it was live
+	gone *Member // if it has failed or left since then, as it was at that time
+}
+
+// tell notes in all loops that a member has changed from was to m, and wakes them. It is called with the lock held.
+func (c *cluster) tell(was, m *Member) {
 	for l := range c.loops {
-		l.add(name)
+		l.add(was, m)
 		c.prune(l)
 		select {
 		case l.wake <- struct{}{}:
@@ -170,31 +175,45 @@ func (c *cluster) tell(name string) {
 	}
 }
 
-// prune bounds the backlog of a stalled loop. It drops the members that joined, went and were forgotten without an event.
+// prune bounds the backlog of a stalled loop. It drops the members that joined and went without an event.
 func (c *cluster) prune(l *loop) {
-	if len(l.waiting) <= 2*(len(c.members)+len(l.told)) {
+	if len(l.waiting) <= 2*max(l.pruned, c.snapshot().count) {
 		return
 	}
 	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
-		if _, known := l.told[name]; known || name == "" || c.members[name] != nil {
+		if name == "" || l.changes[name].told != nil || c.list().Get(name) != nil {
 			return false
 		}
-		delete(l.waits, name)
+		delete(l.changes, name)
 		return true
 	})
+	l.pruned = len(l.waiting)
 }
 
-func (l *loop) add(name string) {
-	if !l.waits[name] {
-		l.waits[name] = true
-		l.waiting = append(l.waiting, name)
+func (b *backlog) add(was, m *Member) {
+	if b.changes == nil {
+		b.changes = map[string]change{}
 	}
+	pending, waits := b.changes[m.Name]
+	if !waits {
+		b.waiting = append(b.waiting, m.Name)
+	}
+	if !waits && living(*was) {
+		pending.told = was
+	}
+	if pending.told != nil && !living(*m) {
+		pending.gone = m
+	}
+	b.changes[m.Name] = pending
 }
 
 // done takes the first name off the list.
-func (l *loop) done() {
-	delete(l.waits, l.waiting[0])
-	l.waiting = l.waiting[1:]
+func (b *backlog) done() {
+	delete(b.changes, b.waiting[0])
+	b.waiting = b.waiting[1:]
+	if len(b.waiting) == 0 {
+		*b = backlog{} // a map never shrinks, and this one starts with all members
+	}
 }
 
 // events implements Node.Events.
@@ -224,15 +243,16 @@ func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
 func (c *cluster) enter() *loop {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := &loop{waits: map[string]bool{}, told: map[string]delivered{}, wake: make(chan struct{}, 1)}
+	l := &loop{wake: make(chan struct{}, 1)}
 	if c.ended {
 		close(l.wake)
 		return l
 	}
+	var none Member
 	for m := range c.list().All() {
-		l.add(m.Name)
+		l.add(&none, m)
 	}
-	l.add("")
+	l.add(&none, &none)
 	c.loops[l] = struct{}{}
 	return l
 }
@@ -263,42 +283,34 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 	defer c.mu.Unlock()
 	for len(l.waiting) > 0 {
 		name := l.waiting[0]
-		if name == "" {
-			l.done()
-			if now := c.majority.Load(); now != l.inMajor {
-				l.inMajor = now
-				kind := MajorityLost
-				if now {
-					kind = MajorityGained
-				}
-				e = Event{Kind: kind, Member: Member{Name: self, State: Left}, Time: time.Now()}
-				if r := c.members[self]; r != nil { // a closed node is forgotten like any other
-					e.Member = *r.Member
-				}
-				return e, true
-			}
-			continue
+		pending := l.changes[name]
+		if pending.gone != nil {
+			l.changes[name] = change{} // it may have rejoined
+			return Event{Kind: Gone, Member: *pending.gone, Time: pending.gone.Since}, true
 		}
-		told, known := l.told[name] // has only live members
-		r := c.members[name]
-		switch {
-		case known && (told.joined != told.current.joined || !living(*told.current.Member)): // it failed or left, and may have rejoined
-			delete(l.told, name)
-			return Event{Kind: Gone, Member: *told.current.last, Time: told.current.last.Since}, true
-		case r == nil || told.updated == r.updated:
-			l.done()
-		case living(*r.Member):
-			l.told[name] = delivered{*r, r}
-			if !known {
-				return Event{Kind: Joined, Member: *r.Member, Time: time.Now()}, true
-			}
-			if isSame(told.Member, r.Member) { // for example, it was Suspect in between
-				continue
-			}
-			return Event{Kind: Updated, Member: *r.Member, Time: time.Now(), Was: *told.Member}, true
-		default:
-			l.done() // it joined and went between two events, or Gone was delivered already
+		l.done()
+		switch m := c.list().Get(name); {
+		case name == "" && l.inMajor != c.majority.Load():
+			l.inMajor = !l.inMajor
+			return c.quorumEvent(l.inMajor, self), true
+		case m == nil: // it joined and went between two events, or Gone was delivered already
+		case pending.told == nil:
+			return Event{Kind: Joined, Member: *m, Time: time.Now()}, true
+		case !isSame(pending.told, m): // not if it was only Suspect in between, for example
+			return Event{Kind: Updated, Member: *m, Time: time.Now(), Was: *pending.told}, true
 		}
 	}
 	return Event{}, false
+}
+
+// quorumEvent is called with the lock held.
+func (c *cluster) quorumEvent(gained bool, self string) Event {
+	e := Event{Kind: MajorityLost, Member: *c.find(self), Time: time.Now()}
+	if gained {
+		e.Kind = MajorityGained
+	}
+	if e.Member.State == 0 { // a closed node is forgotten like any other
+		e.Member = Member{Name: self, State: Left}
+	}
+	return e
 }

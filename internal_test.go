@@ -13,7 +13,7 @@ import (
 
 // A node forgets members that are gone, in its loops over events and in its table, even if nothing else happens.
 func TestWhoIsGoneIsForgotten(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
+	c := newCluster(100)
 	l := c.enter()
 	var events []string
 	for i := range 10 {
@@ -29,23 +29,23 @@ func TestWhoIsGoneIsForgotten(t *testing.T) {
 	if len(events) != 20 || events[0] != "m0 joined" || events[19] != "m9 gone: failed" {
 		t.Errorf("it tells %q", events)
 	}
-	if len(l.told) > 0 {
-		t.Errorf("the loop remembers %d members", len(l.told))
+	if len(l.changes) > 0 {
+		t.Errorf("the loop remembers %d members", len(l.changes))
 	}
-	if c.forget(); len(c.members) > 0 {
-		t.Errorf("a day later, %d are remembered", len(c.members))
+	if c.forget(); len(c.goneByName) > 0 {
+		t.Errorf("a day later, %d are remembered", len(c.goneByName))
 	}
 	for i := range c.maxGone + 10 {
 		c.set(Member{Name: fmt.Sprint("x", i), State: Left, Since: time.Now()})
 	}
-	if len(c.members) != c.maxGone || c.members["x9"] != nil || c.gone()[0].Name != "x109" {
-		t.Errorf("%d are remembered, want the latest %d", len(c.members), c.maxGone)
+	if len(c.goneByName) != c.maxGone || c.goneByName["x9"] != nil || c.gone()[0].Name != "x109" {
+		t.Errorf("%d are remembered, want the latest %d", len(c.goneByName), c.maxGone)
 	}
 }
 
 // The body of a loop may take longer than members that are gone are remembered.
 func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
+	c := newCluster(100)
 	l := c.enter()
 	c.set(Member{Name: "m", State: Alive})
 	first, _ := c.next(l, "")
@@ -63,7 +63,7 @@ func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
 
 // A member was suspect while the body of a loop was busy, and is alive again.
 func TestAnUpdateHasNews(t *testing.T) {
-	c := cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: 100}
+	c := newCluster(100)
 	l := c.enter()
 	c.set(Member{Name: "m", State: Alive})
 	c.next(l, "")

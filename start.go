@@ -43,7 +43,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	}
 	n := &Node{
 		name: c.Name, config: c,
-		cluster: cluster{members: map[string]*row{}, loops: map[*loop]struct{}{}, maxGone: protocol.MaxMembers},
+		cluster: newCluster(protocol.MaxMembers),
 
 		application: capacity{slots.New(applicationShared, applicationLimit), inbox.NewTopics[call](maxWaitingBytes)},
 		internal:    capacity{slots.New(internalShared, internalLimit), inbox.NewTopics[call](maxWaitingBytes / 4)},

@@ -29,7 +29,7 @@ type cost struct{ ping, gossip, pushPull, heap, set float64 }
 func (b *bench) costRows() {
 	table := b.size.table
 	costs := [2]cost{costOfMemberlist(table), costOfNekton(table)}
-	b.figure(fmt.Sprintf("Heap per known member, %d members", table), bytes, func(i int) float64 { return costs[i].heap })
+	b.figure(fmt.Sprintf("Heap per known member, %d members, one Events loop", table), bytes, func(i int) float64 { return costs[i].heap })
 	b.figure("CPU time per ping, no sockets", duration, func(i int) float64 { return costs[i].ping })
 	b.figure("CPU time per ping with 20 known updates, no sockets", duration, func(i int) float64 { return costs[i].gossip })
 	b.figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", table), duration,

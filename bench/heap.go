@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -27,7 +28,7 @@ type many struct {
 	rows    []repair.Row
 }
 
-// amidMany runs f with a whole node that knows so many members, or nearly. before is the size of the heap without that node.
+// amidMany runs f with a whole node that knows so many members, or nearly, and has one Events loop. before is the heap without that node.
 func amidMany(members int, f func(n *nekton.Node, before float64)) {
 	var network nektontest.Network
 	m := &many{wire: wirev2.New("")}
@@ -58,6 +59,10 @@ func amidMany(members int, f func(n *nekton.Node, before float64)) {
 		panic(err)
 	}
 	defer n.Kill()
+	go func() {
+		for range n.Events(context.Background()) { // until the node is killed
+		}
+	}()
 	known := 0
 	for began := time.Now(); known < members*9/10; time.Sleep(100 * time.Millisecond) { // some answers get lost
 		if known = len(n.Members()); time.Since(began) > 5*time.Minute {

@@ -24,6 +24,6 @@ var valuesMutants = []mutant{
 	{"dropped members stay in the set of incomplete replicas", ".TestEverNewNamesLevelOff", "store/store.go",
 		"		delete(s.records, id)\n		delete(s.lacking, id)\n", "		delete(s.records, id)\n"},
 	{"departed members are not bounded", ".TestEverNewNamesLevelOff", "cluster.go",
-		"(r.Since), r)\n	c.forgetLocked()", "(r.Since), r)\n	c.maxGone++"},
+		"m), m\n	c.forgetLocked()", "m), m\n	c.maxGone++"},
 	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "event.go", "		c.prune(l)\n", ""},
 }
