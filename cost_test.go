@@ -161,6 +161,34 @@ func BenchmarkSet(b *testing.B) {
 	}
 }
 
+// These members have no round-trip time yet, which takes about 25 bytes more. A loop that has caught up keeps nothing.
+func TestAKnownMemberTakesLittleMemory(t *testing.T) {
+	const members = 2000
+	synctest.Test(t, func(t *testing.T) {
+		heap := func() int {
+			synctest.Wait()
+			runtime.GC()
+			runtime.GC() // for pools
+			var m runtime.MemStats
+			runtime.ReadMemStats(&m)
+			return int(m.HeapAlloc)
+		}
+		n := startOn(t, new(nektontest.Network), "a", nil)
+		for range 3 {
+			go func() {
+				for range n.Events(t.Context()) {
+				}
+			}()
+		}
+		before := heap()
+		n.Meet(members)
+		each := (heap() - before) / members
+		if t.Logf("%d bytes per member", each); each > 530 {
+			t.Error("the bound is 530")
+		}
+	})
+}
+
 // Members come and go under new names and addresses, as the pods of a Deployment do. Once the bound on remembered members is
 // reached, no collection in any layer of a node grows, and a name costs no more work. The test calls neither Gone nor Stats.
 func TestEverNewNamesLevelOff(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ type many struct {
 	rows    []repair.Row
 }
 
-// amidMany runs f with a whole node that knows so many members, or nearly, and has one Events loop. before is the heap without that node.
+// amidMany runs f with a whole node that knows so many members, or nearly, and has one Events loop. before is the heap before it joined.
 func amidMany(members int, f func(n *nekton.Node, before float64)) {
 	var network nektontest.Network
 	m := &many{wire: wirev2.New("")}
@@ -51,9 +52,11 @@ func amidMany(members int, f func(n *nekton.Node, before float64)) {
 	defer m.streams.Close()
 	defer m.packets.Close()
 
-	before := heap()
+	empty := make(chan float64, 1)
+	join := sync.OnceValue(func() []string { empty <- heap(); return []string{at.String()} })
 	n, err := nekton.Start(nekton.Config{
-		Name: "one", Listen: ":7946", Network: network.Host("one"), Join: []string{at.String()}, Logger: slog.New(slog.DiscardHandler),
+		Name: "one", Listen: ":7946", Network: network.Host("one"), Logger: slog.New(slog.DiscardHandler),
+		Discover: func(context.Context) ([]string, error) { return join(), nil },
 	})
 	if err != nil {
 		panic(err)
@@ -70,7 +73,7 @@ func amidMany(members int, f func(n *nekton.Node, before float64)) {
 		}
 	}
 	time.Sleep(5 * time.Second) // until the news has been told
-	f(n, before)
+	f(n, <-empty)
 	runtime.KeepAlive(m.rows)
 }
 

@@ -48,7 +48,7 @@ func (t *Table) Spoke(name string, from netip.AddrPort) {
 }
 
 // forgetSource removes the address in use from a member's other addresses.
-func (t *Table) forgetSource(m *Member) {
+func (t *Table) forgetSource(m *entry) {
 	if known, ok := t.addrs.other[m.Name]; ok {
 		known.sources = slices.DeleteFunc(known.sources, func(at netip.AddrPort) bool { return at.Addr() == m.Addr.Addr() })
 		t.addrs.other[m.Name] = known
@@ -103,7 +103,7 @@ func (v View) Addrs(m Member) []netip.AddrPort {
 }
 
 // locate returns an alive update with the address to use. A listed instance stays where it has responded, whatever it advertises.
-func (t *Table) locate(m *Member, c Claim, trust Trust) Claim {
+func (t *Table) locate(m *entry, c Claim, trust Trust) Claim {
 	switch {
 	case trust == Own || c.Stamp.Life == (Life{}):
 	case m.State.Live() && m.Stamp.Life == c.Stamp.Life:
@@ -127,7 +127,7 @@ func (t *Table) Found(c Claim) Change {
 	t.newcomers.byAddr = nil
 	t.retimeAll()
 	t.forgetSource(m)
-	return Change{Member: *m, Was: m.State, Former: former}
+	return Change{Member: m.member(), Was: m.State, Former: former}
 }
 
 // Host sets the addresses of this node's host, if the node listens on all of them.

@@ -13,7 +13,7 @@ import (
 // a member is listed at an address only after it has responded there.
 
 // admit applies an alive update that supersedes the entry m, or asks for the probe that must come first.
-func (t *Table) admit(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	c = t.locate(m, c, trust)
 	listed := m.State.Live() && c.Stamp.Life == m.Stamp.Life
 	switch {
@@ -27,11 +27,11 @@ func (t *Table) admit(now time.Duration, m *Member, c Claim, trust Trust) Change
 	case !m.State.Live() && len(t.ring) >= t.cfg.MaxMembers:
 		return Change{Full: true}
 	case trust == Own:
-		return t.setState(now, t.entry(c.Name), c)
+		return t.setState(now, t.entryOf(c.Name), c)
 	case listed && m.State == Alive && c.Addr != m.Addr:
-		return Change{Member: *m, Check: true} // it claims a new address: does it still respond at the old one?
+		return Change{Member: m.member(), Check: true} // it claims a new address: does it still respond at the old one?
 	}
-	return Change{Member: Member{Claim: c, Suspicion: m.Suspicion}, Meet: true}
+	return Change{Member: Member{Claim: c, Suspicion: m.suspicion()}, Meet: true}
 }
 
 // Met applies the result of the probe that Change.Meet has asked for: whether the instance has responded.

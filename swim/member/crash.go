@@ -19,8 +19,8 @@ const (
 )
 
 // shortenForCrash returns the deadline of a suspect whose timeout ends at end.
-func (t *Table) shortenForCrash(m *Member, end time.Duration) time.Duration {
-	switch s := &m.Suspicion; {
+func (t *Table) shortenForCrash(m *entry, end time.Duration) time.Duration {
+	switch s := m.Suspicion; {
 	case t.hasCrashed(m):
 		return min(end, max(s.Start, s.Refused)+t.cfg.ProbeInterval/crashTimeoutDivisor)
 	case t.isTakenOver(m):
@@ -31,20 +31,20 @@ func (t *Table) shortenForCrash(m *Member, end time.Duration) time.Duration {
 
 // hasCrashed reports whether a suspect's process has exited. A firewall refuses connections too, so a refusal is not enough: the suspect
 // must also have closed its idle connection, or another member must have waited for a refutation and declared it dead.
-func (t *Table) hasCrashed(m *Member) bool {
-	s := &m.Suspicion
+func (t *Table) hasCrashed(m *entry) bool {
+	s := m.suspicion()
 	return t.cfg.BelieveRefusals && s.Refused > 0 && (s.Crashed || s.Declared)
 }
 
 // isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
-func (t *Table) isTakenOver(m *Member) bool {
+func (t *Table) isTakenOver(m *entry) bool {
 	return t.cfg.BelieveRefusals && t.newcomers.latest > m.Heard && t.latestArrivalAt(m.Addr) > m.Heard
 }
 
 // nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption only this node's
 // own refusal counts, and a lost segment can delay it.
-func (t *Table) nextRedial(m *Member, end time.Duration) time.Duration {
-	s := &m.Suspicion
+func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
+	s := m.Suspicion
 	last := max(s.Start, s.Silent, s.Asked)
 	next := last + max(t.cfg.ProbeInterval/crashTimeoutDivisor, last-s.Start)
 	if m.Refused && s.Refused == 0 && t.cfg.BelieveRefusals && !t.Encrypted && next < end {
@@ -54,14 +54,14 @@ func (t *Table) nextRedial(m *Member, end time.Duration) time.Duration {
 }
 
 // noteRefusal handles the first update of a suspicion. If another accuser was refused, this node tries to connect too.
-func (t *Table) noteRefusal(now time.Duration, m *Member, c Claim, change *Change) {
+func (t *Table) noteRefusal(now time.Duration, m *entry, c Claim, change *Change) {
 	t.countRefusal(now, m, c)
 	change.Check = c.Refused && c.From != t.self.Name
 }
 
 // confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.
-func (t *Table) confirmRefusal(now time.Duration, m *Member, c Claim, change *Change) {
-	if s := &m.Suspicion; c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {
+func (t *Table) confirmRefusal(now time.Duration, m *entry, c Claim, change *Change) {
+	if s := m.Suspicion; c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
 	}
 	counted := t.countRefusal(now, m, c)
@@ -77,8 +77,8 @@ func (t *Table) needsRefusals(s *Suspicion) bool {
 }
 
 // countRefusal counts an accuser's refusal toward refusalQuorum, and reports whether it is new.
-func (t *Table) countRefusal(now time.Duration, m *Member, c Claim) bool {
-	s := &m.Suspicion
+func (t *Table) countRefusal(now time.Duration, m *entry, c Claim) bool {
+	s := m.Suspicion
 	i := slices.Index(s.Accusers, c.From)
 	if !c.Refused || !t.needsRefusals(s) || i < 0 || s.Refusals>>i&1 == 1 {
 		return false
@@ -91,7 +91,7 @@ func (t *Table) countRefusal(now time.Duration, m *Member, c Claim) bool {
 }
 
 // withOwnRefusal returns a suspect's entry as an update that says whether it has refused this node.
-func (m *Member) withOwnRefusal() Claim {
+func (m *entry) withOwnRefusal() Claim {
 	c := m.Claim
 	c.Refused = m.Suspicion.Refused > 0
 	return c
@@ -123,8 +123,8 @@ func (t *Table) NoGossip(name string) {
 
 // Pinged records a ping from a member. It has not crashed, so if it is suspect, the usual timeout applies.
 func (t *Table) Pinged(name string) {
-	if len(t.suspects) > 0 && t.members[name] != nil {
-		t.members[name].Suspicion.Crashed = false
-		t.retime(t.members[name])
+	if m := t.members[name]; m != nil && m.State == Suspect {
+		m.Suspicion.Crashed = false
+		t.retime(m)
 	}
 }

@@ -13,7 +13,9 @@ type fingerprint struct {
 const Buckets = 64
 
 // Bucket returns the number of the member's bucket.
-func (m *Member) Bucket() int { return int(m.Place % Buckets) }
+func (m *Member) Bucket() int { return bucketOf(m.Place) }
+
+func bucketOf(place uint64) int { return int(place % Buckets) }
 
 // Fingerprint returns the fingerprint of the list, which is never 0.
 func (v View) Fingerprint() uint64 { return max(v.t.fingerprint.total, 1) }
@@ -30,19 +32,19 @@ func (t *Table) Publish(name string, values uint64) {
 }
 
 // rehashEntry updates the fingerprint after setState. A new instance starts without metadata.
-func (t *Table) rehashEntry(m, was *Member) {
+func (t *Table) rehashEntry(m, was *entry) {
 	if m.Stamp.Life != was.Stamp.Life {
 		m.Values = 0
 	}
 	t.updateFingerprint(m)
 }
 
-func (t *Table) updateFingerprint(m *Member) {
+func (t *Table) updateFingerprint(m *entry) {
 	var sum uint64
 	if m.State.Live() {
 		sum = Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, uint64(m.Stamp.Incarnation), m.Values)
 	}
 	t.fingerprint.total += sum - m.Sum
-	t.fingerprint.buckets[m.Bucket()] += sum - m.Sum
+	t.fingerprint.buckets[bucketOf(m.Place)] += sum - m.Sum
 	m.Sum = sum
 }

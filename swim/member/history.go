@@ -5,10 +5,10 @@ type history struct {
 	deaths map[string]Suspicion
 }
 
-func (t *Table) recordHistory(m, was *Member) {
+func (t *Table) recordHistory(m, was *entry) {
 	t.history.forget(m.Name)
 	if m.State == Dead {
-		why := was.Suspicion
+		why := was.suspicion()
 		why.CutOff = t.CutOff
 		t.history.deaths[m.Name] = why
 	}

@@ -33,7 +33,7 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 		alive.State, alive.From, alive.Refused = Alive, "", false
 		switch {
 		case stands && m.State == Suspect: // it may not know of the suspicion, and its accusers may be gone
-			changes = append(changes, Change{Member: *m, Was: Suspect, Check: true})
+			changes = append(changes, Change{Member: m.member(), Was: Suspect, Check: true})
 		case stands:
 		case m.State == Suspect:
 			refused := m.Suspicion.Refused > 0
@@ -41,7 +41,7 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 			change.News = false
 			changes = append(changes, change)
 			if refused {
-				changes = append(changes, Change{Member: *m, Was: Alive, Check: true})
+				changes = append(changes, Change{Member: m.member(), Was: Alive, Check: true})
 			}
 		default:
 			m.From = "" // marks the death as withheld
@@ -58,5 +58,5 @@ func (t *Table) releaseWithheldDeath(c Claim) Change {
 		return Change{}
 	}
 	m.From = t.self.Name
-	return Change{Member: *m, Was: Dead, News: true}
+	return Change{Member: m.member(), Was: Dead, News: true}
 }

@@ -37,13 +37,13 @@ func (a Life) Near(b Life) bool {
 
 // applyToUnknownLife records the leave of an instance that is not listed: the leave may have overtaken the join, and members that do
 // list the instance need it. Accusations of such an instance are ignored, since it may be invented. m is nil for an unknown name.
-func (t *Table) applyToUnknownLife(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) applyToUnknownLife(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	isLatest := m == nil || !m.State.Live() && c.Stamp.Life.Compare(m.Stamp.Life) > 0
 	if c.State != Left || trust != Gossip || !isLatest || !t.isUsable(&c, Gossip) || len(t.tombstones) >= t.cfg.MaxMembers {
 		return Change{}
 	}
 	if m == nil {
-		m = t.entry(c.Name)
+		m = t.entryOf(c.Name)
 		m.Addr = c.Addr
 	}
 	return t.setState(now, m, c)
@@ -92,5 +92,5 @@ func (t *Table) outlive(life Life) Change {
 	}
 	t.self.Stamp.Life = Life{life.Generation, life.Boot + 1 + t.self.Stamp.Boot%spread}
 	t.updateFingerprint(t.self)
-	return Change{Member: *t.self, Was: Alive, Restarted: true, News: true}
+	return Change{Member: t.self.member(), Was: Alive, Restarted: true, News: true}
 }

@@ -83,6 +83,28 @@ type Member struct {
 	Filtered bool
 }
 
+// An entry is a Member as the list stores it. Few members have a suspicion, which would take a quarter of the memory.
+type entry struct {
+	Claim
+	Since, Came, Heard time.Duration
+	Values, Place, Sum uint64
+	Suspicion          *Suspicion // nil unless it is suspect or disputed
+}
+
+func (m *entry) member() Member {
+	return Member{
+		Claim: m.Claim, Since: m.Since, Came: m.Came, Heard: m.Heard, Suspicion: m.suspicion(), Values: m.Values, Place: m.Place, Sum: m.Sum,
+	}
+}
+
+// suspicion returns a copy of the suspicion, or the zero value.
+func (m *entry) suspicion() (s Suspicion) {
+	if m.Suspicion != nil {
+		s = *m.Suspicion
+	}
+	return s
+}
+
 // A Suspicion is the state of a suspect's timer.
 type Suspicion struct {
 	Start    time.Duration

@@ -10,7 +10,7 @@ import (
 // its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
 	latest   time.Duration               // when a member was last added
-	earliest []*Member                   // a cache: the first K of the alive members, in the order of Came; nil: not computed
+	earliest []*entry                    // a cache: the first K of the alive members, in the order of Came; nil: not computed
 	byAddr   map[netip.AddrPort]arrivals // a cache of the alive members, kept only while there are suspects; nil: not computed
 }
 
@@ -20,7 +20,7 @@ type arrivals struct {
 	latest time.Duration
 }
 
-func (t *Table) noteArrival(now time.Duration, m, was *Member) {
+func (t *Table) noteArrival(now time.Duration, m, was *entry) {
 	if m.State.Live() && (!was.State.Live() || m.Stamp.Life != was.Stamp.Life) {
 		m.Came, m.Heard = now, now
 		if m != t.self {
@@ -31,7 +31,7 @@ func (t *Table) noteArrival(now time.Duration, m, was *Member) {
 }
 
 // updateCaches follows a change of state. It seldom drops a cache, since filling it again takes a pass over all members.
-func (t *Table) updateCaches(m, was *Member) {
+func (t *Table) updateCaches(m, was *entry) {
 	n := &t.newcomers
 	if slices.Contains(n.earliest, m) {
 		n.earliest = nil
@@ -49,7 +49,7 @@ func (t *Table) updateCaches(m, was *Member) {
 	}
 }
 
-func (t *Table) addToEarliest(o *Member) {
+func (t *Table) addToEarliest(o *entry) {
 	if o != t.self && o.State == Alive {
 		n := &t.newcomers
 		n.earliest = slices.Insert(n.earliest, n.countBefore(o.Came+1), o)[:min(len(n.earliest)+1, t.cfg.Confirmations)]
@@ -64,7 +64,7 @@ func (n *newcomers) countBefore(at time.Duration) (count int) {
 	return count
 }
 
-func (n *newcomers) addToAddr(m *Member) {
+func (n *newcomers) addToAddr(m *entry) {
 	if m.State == Alive {
 		at := n.byAddr[m.Addr]
 		n.byAddr[m.Addr] = arrivals{at.count + 1, max(at.latest, m.Came)}
@@ -80,7 +80,7 @@ func (t *Table) Heard(now time.Duration, name string) {
 }
 
 // expectedConfirmations returns how many confirmations of a suspicion can arrive, where Lifeguard expects k.
-func (t *Table) expectedConfirmations(m *Member, k int) int {
+func (t *Table) expectedConfirmations(m *entry, k int) int {
 	if t.cfg.Rules != Nekton {
 		return k
 	}
@@ -89,7 +89,7 @@ func (t *Table) expectedConfirmations(m *Member, k int) int {
 	}
 	n := &t.newcomers
 	if n.earliest == nil {
-		n.earliest = make([]*Member, 0, t.cfg.Confirmations+1)
+		n.earliest = make([]*entry, 0, t.cfg.Confirmations+1)
 		for _, o := range t.ring {
 			t.addToEarliest(o)
 		}
@@ -114,7 +114,7 @@ func (v View) Before(came time.Duration) View {
 	if v.t.newcomers.latest <= came {
 		return v
 	}
-	t := &Table{self: v.t.self, ring: make([]*Member, 0, v.Live()), places: make([]uint64, 0, v.Live())}
+	t := &Table{self: v.t.self, ring: make([]*entry, 0, v.Live()), places: make([]uint64, 0, v.Live())}
 	for i, m := range v.t.ring {
 		if m == t.self || m.Came <= came {
 			t.ring, t.places = append(t.ring, m), append(t.places, v.t.places[i])
@@ -125,5 +125,5 @@ func (v View) Before(came time.Duration) View {
 
 // HasNewcomers reports whether another live member was added after a time.
 func (v View) HasNewcomers(since time.Duration) bool {
-	return v.t.newcomers.latest > since && slices.ContainsFunc(v.t.ring, func(m *Member) bool { return m != v.t.self && m.Came > since })
+	return v.t.newcomers.latest > since && slices.ContainsFunc(v.t.ring, func(m *entry) bool { return m != v.t.self && m.Came > since })
 }

@@ -55,9 +55,9 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
 }
 
 // applyAlive applies an alive update: a join, a restart or a refutation. m is nil for an unknown member.
-func (t *Table) applyAlive(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) applyAlive(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	if m == nil {
-		m = &Member{Claim: Claim{Name: c.Name}}
+		m = &entry{Claim: Claim{Name: c.Name}}
 	}
 	order := c.Stamp.Life.Compare(m.Stamp.Life)
 	switch {
@@ -72,7 +72,7 @@ func (t *Table) applyAlive(now time.Duration, m *Member, c Claim, trust Trust) C
 }
 
 // applyFailure applies a suspect, dead or left update about the listed instance of a member.
-func (t *Table) applyFailure(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) applyFailure(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	// Deviation: an accuser cannot raise the incarnation. A leave can, if an instance ID shows that it is the member's own.
 	if c.State != Left || c.Stamp.Life == (Life{}) {
 		c.Stamp.Incarnation = min(c.Stamp.Incarnation, m.Stamp.Incarnation)
@@ -126,4 +126,6 @@ func (t *Table) refute(c Claim) Change {
 }
 
 // announce returns the change that disseminates this node's entry. was is the state in which the sender holds this node.
-func (t *Table) announce(was State) Change { return Change{Member: *t.self, Was: was, News: true} }
+func (t *Table) announce(was State) Change {
+	return Change{Member: t.self.member(), Was: was, News: true}
+}

@@ -10,16 +10,16 @@ import "time"
 //
 // A dead entry of a push-pull may be the view from the other side of a partition, where half of all members are dead. So an alive member
 // is only disputed: this node probes it, and tells it to refute. Where members may not be nekton's, an ordinary suspicion starts.
-func (t *Table) verifyDeath(now time.Duration, m *Member, c Claim, trust Trust) (change Change) {
+func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) (change Change) {
 	switch current := supersedes(Dead, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation); {
 	case !current && m.State == Suspect && t.cfg.Rules == Nekton:
 		return t.confirm(now, m, c, trust) // the sender has missed a refutation, so it can confirm in no other way
 	case !current:
 		return Change{}
 	case trust == Exchange && m.State == Alive && t.cfg.Rules == Nekton && m.Stamp.Life != Life{}:
-		m.Suspicion.Disputed = true
-		return Change{Member: *m, Was: Alive, Check: true}
-	case trust == Exchange && !(c.Refused && m.Suspicion.Refused > 0): // unless this node has missed the gossip about a crash
+		m.Suspicion = &Suspicion{Disputed: true}
+		return Change{Member: m.member(), Was: Alive, Check: true}
+	case trust == Exchange && !(c.Refused && m.suspicion().Refused > 0): // unless this node has missed the gossip about a crash
 		c.State = Suspect
 		return t.applyFailure(now, m, c, trust)
 	case m.State == Alive:
@@ -35,20 +35,20 @@ func (t *Table) verifyDeath(now time.Duration, m *Member, c Claim, trust Trust) 
 }
 
 // noteOwnAccusation records that this node's own probe of a suspect has failed.
-func (t *Table) noteOwnAccusation(now time.Duration, m *Member, trust Trust) {
+func (t *Table) noteOwnAccusation(now time.Duration, m *entry, trust Trust) {
 	if trust == Own && m.Suspicion.Silent == 0 && t.cfg.Rules == Nekton {
 		m.Suspicion.Silent, m.Suspicion.Health = now, int8(t.Health)
 	}
 }
 
 // acceptsRefutation reports whether a gossiped alive update is accepted without a probe. An accuser needs an ack of its own.
-func acceptsRefutation(m *Member, c *Claim) bool {
-	return c.Stamp.Incarnation > m.Stamp.Incarnation && m.Suspicion.Silent == 0
+func acceptsRefutation(m *entry, c *Claim) bool {
+	return c.Stamp.Incarnation > m.Stamp.Incarnation && m.suspicion().Silent == 0
 }
 
 // nextRecheck returns when to probe a suspect again whose timeout ends at end. The result is Never, or not later than end.
-func (t *Table) nextRecheck(m *Member, end time.Duration) time.Duration {
-	s, period := &m.Suspicion, t.cfg.ProbeInterval
+func (t *Table) nextRecheck(m *entry, end time.Duration) time.Duration {
+	s, period := m.Suspicion, t.cfg.ProbeInterval
 	if period <= 0 || t.cfg.Rules != Nekton {
 		return Never
 	}
@@ -74,8 +74,8 @@ func (t *Table) nextRecheck(m *Member, end time.Duration) time.Duration {
 }
 
 // maybeRecheck asks for another probe of a suspect if one is due. The suspect is then not declared dead yet.
-func (t *Table) maybeRecheck(now time.Duration, m *Member, end time.Duration) (Change, bool) {
-	s := &m.Suspicion
+func (t *Table) maybeRecheck(now time.Duration, m *entry, end time.Duration) (Change, bool) {
+	s := m.Suspicion
 	switch {
 	case now < t.nextRecheck(m, end) || now >= end && s.Asked > 0:
 		return Change{}, false
@@ -84,12 +84,12 @@ func (t *Table) maybeRecheck(now time.Duration, m *Member, end time.Duration) (C
 	default:
 		s.Asked = now
 	}
-	return Change{Member: *m, Was: Suspect, Check: true}, true
+	return Change{Member: m.member(), Was: Suspect, Check: true}, true
 }
 
 // adjustForRecheck returns the deadline of a suspect whose timeout ends at end.
-func (t *Table) adjustForRecheck(m *Member, end time.Duration) time.Duration {
-	switch s := &m.Suspicion; {
+func (t *Table) adjustForRecheck(m *entry, end time.Duration) time.Duration {
+	switch s := m.Suspicion; {
 	case s.Declared && s.Silent > 0 && t.cfg.BelieveDeaths:
 		return s.Start // this node's probe agrees with the dead update
 	case s.Asked > 0 && !t.hasCrashed(m):

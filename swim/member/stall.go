@@ -6,7 +6,7 @@ import "time"
 func (t *Table) Forgive(now, stall time.Duration) {
 	t.retimeAll()
 	for _, m := range t.suspects {
-		s := &m.Suspicion
+		s := m.Suspicion
 		s.Start = min(s.Start+stall, now)
 		for _, at := range []*time.Duration{&s.Refused, &s.Silent, &s.Asked} {
 			if *at > 0 {

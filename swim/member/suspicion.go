@@ -41,7 +41,7 @@ func (cfg Config) SuspicionTimeout(n, c, k int) time.Duration {
 }
 
 // suspect starts the suspicion of an alive member (SWIM §4.2).
-func (t *Table) suspect(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) suspect(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := t.setState(now, m, c)
 	t.noteRefusal(now, m, c, &change)
 	t.noteOwnAccusation(now, m, trust)
@@ -49,14 +49,14 @@ func (t *Table) suspect(now time.Duration, m *Member, c Claim, trust Trust) Chan
 }
 
 // confirm counts another accuser of a suspect. Only the first k confirmations are counted and disseminated (Lifeguard §IV-B).
-func (t *Table) confirm(now time.Duration, m *Member, c Claim, trust Trust) Change {
+func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := Change{Was: Suspect}
-	if s := &m.Suspicion; len(s.Accusers) <= t.cfg.Confirmations && t.isNewAccuser(s, c.From) {
+	if s := m.Suspicion; len(s.Accusers) <= t.cfg.Confirmations && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
 		m.From, change.News = c.From, true // the next update names this accuser; the earlier ones have been sent
 	}
 	t.confirmRefusal(now, m, c, &change)
-	change.Member = *m
+	change.Member = m.member()
 	t.noteOwnAccusation(now, m, trust)
 	return change
 }
@@ -77,8 +77,8 @@ func (s *Suspicion) addAccuser(name string) {
 
 // deadline returns when a suspect is dead unless it refutes. Under the papers' rules it is SuspicionTimeout after the start of the
 // suspicion. Nekton's rules adjust it as the comments below say, and move the start by the length of any local stall (stall.go).
-func (t *Table) deadline(m *Member) time.Duration {
-	n, s := len(t.ring), &m.Suspicion
+func (t *Table) deadline(m *entry) time.Duration {
+	n, s := len(t.ring), m.Suspicion
 	k := min(t.cfg.Confirmations, n-2) // all but the suspect and the first accuser can confirm
 	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
 	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, or receives no UDP and was refused.

@@ -34,12 +34,12 @@ type Table struct {
 	Through time.Duration
 
 	cfg        Config
-	self       *Member
-	members    map[string]*Member
-	ring       []*Member // the live members, sorted by Place: the same order at all nodes
-	places     []uint64  // the Place of each of them, for binary search
-	suspects   []*Member
-	tombstones []*Member // dead and left members, oldest first; they keep old updates from adding a member again
+	self       *entry
+	members    map[string]*entry
+	ring       []*entry // the live members, sorted by Place: the same order at all nodes
+	places     []uint64 // the Place of each of them, for binary search
+	suspects   []*entry
+	tombstones []*entry // dead and left members, oldest first; they keep old updates from adding a member again
 
 	addrs       addrs
 	fingerprint fingerprint
@@ -51,31 +51,31 @@ type Table struct {
 
 // New returns a list with one member, self.
 func New(cfg Config, self Claim) *Table {
-	t := &Table{cfg: cfg, members: map[string]*Member{}, lives: lives{self.Stamp.Boot}}
+	t := &Table{cfg: cfg, members: map[string]*entry{}, lives: lives{self.Stamp.Boot}}
 	t.addrs.other, t.history.deaths = map[string]otherAddrs{}, map[string]Suspicion{}
-	t.self = t.entry(self.Name)
+	t.self = t.entryOf(self.Name)
 	self.State, self.Stamp.Incarnation = Alive, max(1, self.Stamp.Incarnation)
 	t.setState(0, t.self, self)
 	return t
 }
 
-// entry returns the entry of a member. It creates a missing one, for which the caller must call setState.
-func (t *Table) entry(name string) *Member {
+// entryOf returns the entry of a member. It creates a missing one, for which the caller must call setState.
+func (t *Table) entryOf(name string) *entry {
 	if t.members[name] == nil {
-		t.members[name] = &Member{Claim: Claim{Name: name}, Place: Hash(name)}
+		t.members[name] = &entry{Claim: Claim{Name: name}, Place: Hash(name)}
 	}
 	return t.members[name]
 }
 
 // setState replaces an entry with an update. No other function changes the state of a member.
-func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
+func (t *Table) setState(now time.Duration, m *entry, c Claim) Change {
 	was := *m
 	if c.State != Alive {
 		c = c.describedBy(&was.Claim) // only a member's own updates change its address and metadata
 	}
-	m.Claim, m.Since, m.Suspicion = c, now, Suspicion{}
+	m.Claim, m.Since, m.Suspicion = c, now, nil
 	if c.State == Suspect {
-		m.Suspicion = Suspicion{Start: now, Accusers: []string{c.From}}
+		m.Suspicion = &Suspicion{Start: now, Accusers: []string{c.From}}
 	}
 	t.relist(m, was.State)
 	t.retimeAll()
@@ -85,7 +85,7 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 	t.rehashEntry(m, &was)
 	t.forgetSource(m)
 
-	change := Change{Member: *m, Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, c.Meta)}
+	change := Change{Member: m.member(), Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, c.Meta)}
 	change.Restarted = was.State != Unknown && c.Stamp.Life != was.Stamp.Life
 	if change.Restarted {
 		change.Predecessor = was.Stamp.Life
@@ -97,7 +97,7 @@ func (t *Table) setState(now time.Duration, m *Member, c Claim) Change {
 }
 
 // relist moves a member from the lists of its previous state to those of its current one.
-func (t *Table) relist(m *Member, was State) {
+func (t *Table) relist(m *entry, was State) {
 	switch was {
 	case Suspect:
 		t.suspects = remove(t.suspects, m)
@@ -118,7 +118,7 @@ func (t *Table) relist(m *Member, was State) {
 	}
 }
 
-func remove(list []*Member, m *Member) []*Member {
+func remove(list []*entry, m *entry) []*entry {
 	if i := slices.Index(list, m); i >= 0 {
 		return slices.Delete(list, i, i+1)
 	}
@@ -126,7 +126,7 @@ func remove(list []*Member, m *Member) []*Member {
 }
 
 // position returns the index that a member has on the ring, or would have. Members with the same Place are ordered by name.
-func (t *Table) position(m *Member) int {
+func (t *Table) position(m *entry) int {
 	i, _ := slices.BinarySearch(t.places, m.Place)
 	for i < len(t.ring) && t.places[i] == m.Place && t.ring[i].Name < m.Name {
 		i++

@@ -297,7 +297,7 @@ func TestListsFollowTheStates(t *testing.T) {
 			t.Fatalf("%d, %d, %d in the lists; %d live, %d suspect, %d gone", len(tab.ring), len(tab.suspects), len(tab.tombstones), live,
 				suspects, buried)
 		}
-		if !slices.IsSorted(tab.places) || !slices.EqualFunc(tab.ring, tab.places, func(m *Member, at uint64) bool { return m.Place == at }) {
+		if !slices.IsSorted(tab.places) || !slices.EqualFunc(tab.ring, tab.places, func(m *entry, at uint64) bool { return m.Place == at }) {
 			t.Fatal("the ring is not sorted")
 		}
 	}

@@ -10,7 +10,7 @@ import (
 type timers struct {
 	isValid   bool
 	due       time.Duration // the earliest timer
-	first     *Member       // whose it is
+	first     *entry        // whose it is
 	cutOff    bool          // the Table's exported fields, as they were when the cache was filled
 	encrypted bool
 
@@ -19,7 +19,7 @@ type timers struct {
 }
 
 // timerOf returns when Expire has work to do for a suspect.
-func (t *Table) timerOf(m *Member) time.Duration {
+func (t *Table) timerOf(m *entry) time.Duration {
 	end := t.deadline(m)
 	return min(end, t.nextRecheck(m, end))
 }
@@ -37,7 +37,7 @@ func (t *Table) nextTimer() time.Duration {
 }
 
 // suspectsToCheck returns no suspect if no timer is due, and otherwise all. The caller may change them.
-func (t *Table) suspectsToCheck(now time.Duration) []*Member {
+func (t *Table) suspectsToCheck(now time.Duration) []*entry {
 	due := t.nextTimer()
 	if now < due {
 		return nil
@@ -47,7 +47,7 @@ func (t *Table) suspectsToCheck(now time.Duration) []*Member {
 }
 
 // retime must follow each change that can move the timer of one member.
-func (t *Table) retime(m *Member) {
+func (t *Table) retime(m *entry) {
 	c := &t.timers
 	if !c.isValid || m.State != Suspect {
 		return

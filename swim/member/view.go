@@ -16,12 +16,12 @@ type View struct{ t *Table }
 func (t *Table) View() View { return View{t} }
 
 // Self returns this node's entry.
-func (v View) Self() Member { return *v.t.self }
+func (v View) Self() Member { return v.t.self.member() }
 
 // Get returns the entry of a member. Its state is Unknown if there is none.
 func (v View) Get(name string) Member {
 	if m := v.t.members[name]; m != nil {
-		return *m
+		return m.member()
 	}
 	return Member{}
 }
@@ -51,8 +51,8 @@ func (v View) Holds(c *Claim) bool {
 
 // Whose returns the name of the latest live member at an address, or else of the latest one that was there. It is empty if there is none.
 func (v View) Whose(addr netip.AddrPort) string {
-	last := &Member{}
-	for _, list := range [2][]*Member{v.t.ring, v.t.tombstones} {
+	last := &entry{}
+	for _, list := range [2][]*entry{v.t.ring, v.t.tombstones} {
 		for _, m := range list {
 			if m.Addr == addr && (!last.State.Live() || m.State.Live() && m.Came >= last.Came) {
 				last = m
@@ -64,7 +64,7 @@ func (v View) Whose(addr netip.AddrPort) string {
 
 // LivesOn reports whether a live member is on a host. It is false for an invalid address.
 func (v View) LivesOn(host netip.Addr) bool {
-	return host.IsValid() && slices.ContainsFunc(v.t.ring, func(m *Member) bool { return m.Addr.Addr() == host || m.Says().Addr() == host })
+	return host.IsValid() && slices.ContainsFunc(v.t.ring, func(m *entry) bool { return m.Addr.Addr() == host || m.Says().Addr() == host })
 }
 
 // Len returns the number of entries, including tombstones.
@@ -90,22 +90,22 @@ func (v View) Position() int { return v.t.position(v.t.self) }
 // At returns the member that is a number of places after this node on the ring.
 func (v View) At(places int) Member {
 	n := len(v.t.ring)
-	return *v.t.ring[((v.Position()+places)%n+n)%n]
+	return v.t.ring[((v.Position()+places)%n+n)%n].member()
 }
 
 // All yields the live members in ring order, and then the tombstones, oldest first.
-func (v View) All() iter.Seq[Member] { return v.filter(func(*Member) bool { return true }) }
+func (v View) All() iter.Seq[Member] { return v.filter(func(*entry) bool { return true }) }
 
 // In yields the members of some buckets, in the same order.
 func (v View) In(buckets []uint8) iter.Seq[Member] {
-	return v.filter(func(m *Member) bool { return bytes.IndexByte(buckets, uint8(m.Bucket())) >= 0 })
+	return v.filter(func(m *entry) bool { return bytes.IndexByte(buckets, uint8(bucketOf(m.Place))) >= 0 })
 }
 
-func (v View) filter(ok func(*Member) bool) iter.Seq[Member] {
+func (v View) filter(ok func(*entry) bool) iter.Seq[Member] {
 	return func(yield func(Member) bool) {
-		for _, list := range [][]*Member{v.t.ring, v.t.tombstones} {
+		for _, list := range [][]*entry{v.t.ring, v.t.tombstones} {
 			for _, m := range list {
-				if ok(m) && !yield(*m) {
+				if ok(m) && !yield(m.member()) {
 					return
 				}
 			}
@@ -124,8 +124,8 @@ func (v View) Pick(rng *rand.Rand, k int, ok func(Member) bool) (picked []Member
 		step = 1 + rng.IntN(n)
 	}
 	for i := 0; i < n && len(picked) < k; i++ {
-		if m := v.t.ring[(first+i*step)%n]; m != v.t.self && ok(*m) {
-			picked = append(slices.Grow(picked, min(k, n)-len(picked)), *m)
+		if m := v.t.ring[(first+i*step)%n]; m != v.t.self && ok(m.member()) {
+			picked = append(slices.Grow(picked, min(k, n)-len(picked)), m.member())
 		}
 	}
 	return picked

@@ -37,7 +37,7 @@ type Prober struct {
 
 // New returns a prober.
 func New(cfg Config, rng *rand.Rand) *Prober {
-	p := &Prober{cfg: cfg, rng: rng, health: health{enabled: cfg.Rules != member.PlainSWIM}, timing: timing{byName: map[string]roundTrip{}}}
+	p := &Prober{cfg: cfg, rng: rng, health: health{enabled: cfg.Rules != member.PlainSWIM}, timing: timing{byHash: map[uint64]roundTrip{}}}
 	p.roundRobin.due = member.Never
 	if cfg.Rules != member.Nekton && cfg.ProbeInterval > 0 {
 		p.roundRobin = roundRobin{seed: rng.Uint64(), due: time.Duration(rng.Int64N(int64(cfg.ProbeInterval)))} // periods are not aligned

@@ -61,7 +61,7 @@ func (p *Prober) reportsSuccess(v *Verdict) bool {
 // Ask probes a member out of turn.
 func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 	out := p.out.reset()
-	switch _, measured := p.timing.byName[m.Name]; {
+	switch _, measured := p.timing.byHash[member.Hash(m.Name)]; {
 	case why == Doubt && m.Refused: // the only question is whether it refuses this node too
 		out.Dials = append(out.Dials, Dial{To: Peer{m.Name, m.Addr}, Seq: p.rng.Uint32()})
 	case why.IsStranger() && len(m.Suspicion.Accusers) == 0: // a suspect that refutes has no time to queue

@@ -4,13 +4,15 @@ import (
 	"bytes"
 	"math/bits"
 	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 // Extension: adaptive timeouts. Measured round trips decide when an ack is overdue, so retries come early on a fast network. Where all
 // responses are slow, a probe takes longer instead of adding packets to a network that is already congested.
 type timing struct {
-	byName  map[string]roundTrip
-	typical time.Duration // the smoothed round-trip time over all members: of scheduled probes, and see window.go
+	byHash  map[uint64]roundTrip // by the hash of the name, which takes half the memory
+	typical time.Duration        // the smoothed round-trip time over all members: of scheduled probes, and see window.go
 	timed   timedPing
 
 	admissions    int // in the current series (window.go)
@@ -28,18 +30,19 @@ type timedPing struct {
 	sent time.Duration
 }
 
-// roundTrip is TCP's estimator (RFC 6298).
-type roundTrip struct{ smoothed, variation time.Duration }
+// roundTrip is TCP's estimator (RFC 6298), in nanoseconds.
+type roundTrip struct{ smoothed, variation float32 }
 
-func (t *timing) sample(name string, rtt time.Duration) {
-	r := t.byName[name]
+func (t *timing) sample(name string, took time.Duration) {
+	key, rtt := member.Hash(name), float32(took)
+	r := t.byHash[key]
 	if r.smoothed == 0 {
 		r = roundTrip{rtt, rtt / 2}
 	} else {
-		r.variation += ((r.smoothed - rtt).Abs() - r.variation) / 4
+		r.variation += (max(r.smoothed-rtt, rtt-r.smoothed) - r.variation) / 4
 		r.smoothed += (rtt - r.smoothed) / 8
 	}
-	t.byName[name] = r
+	t.byHash[key] = r
 }
 
 // shortestStage returns the minimum duration of each stage of a probe.
@@ -50,8 +53,8 @@ func (t *timing) shortestStage() time.Duration { return 3 * t.typical }
 func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
 	timeout := q.deadline - q.start
 	wait := (timeout + 2) / 3
-	if r := p.timing.byName[q.target.Name]; r.smoothed != 0 {
-		wait = max(r.smoothed+4*r.variation, timeout/5)
+	if r := p.timing.byHash[member.Hash(q.target.Name)]; r.smoothed != 0 {
+		wait = max(time.Duration(r.smoothed+4*r.variation), timeout/5)
 	}
 	if q.why.affectsMembership() {
 		return max(min(q.deadline, now+wait), now+p.timing.shortestStage())
@@ -94,14 +97,16 @@ func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message
 
 // Forget drops the measurements of a member.
 func (p *Prober) Forget(name string) {
-	delete(p.timing.byName, name)
+	delete(p.timing.byHash, member.Hash(name))
 	if p.timing.timed.name == name {
 		p.timing.timed = timedPing{}
 	}
 }
 
 // RoundTrip returns the smoothed round-trip time to a member, or zero if it has never been measured.
-func (p *Prober) RoundTrip(name string) time.Duration { return p.timing.byName[name].smoothed }
+func (p *Prober) RoundTrip(name string) time.Duration {
+	return time.Duration(p.timing.byHash[member.Hash(name)].smoothed)
+}
 
 // Answers returns how many first pings were acked, and the sum of their round-trip times.
 func (p *Prober) Answers() (count int, took time.Duration) { return p.timing.acks, p.timing.total }
