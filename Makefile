@@ -23,11 +23,11 @@ lab: ## build the lab as a static site in the directory LAB
 picture: ## update the screenshot docs/lab.png, with Chromium
 	go -C internal/tools/lab/browser run . -out ../../../../docs/lab.png
 
-test: ## run all tests
-	go test ./cmd/... ./... ./memberlist/... ./metrics/...
+test: ## run all tests, also those that the README's short command leaves out
+	go test -tags examples ./cmd/... ./... ./memberlist/... ./metrics/...
 
 race: ## run all tests under the race detector
-	go test -race ./... ./cmd/... ./memberlist/... ./metrics/...
+	go test -race -tags examples ./... ./cmd/... ./memberlist/... ./metrics/...
 
 random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
@@ -64,8 +64,8 @@ papers-quick: ## run those experiments in tiny clusters, as a smoke test
 
 lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"
-	go vet work
-	go run honnef.co/go/tools/cmd/staticcheck@v0.6.1 work
+	go vet -tags examples work
+	go run honnef.co/go/tools/cmd/staticcheck@v0.6.1 -tags examples work
 
 pins: ## make the nested modules require the current commit, and commit that
 	.ci/pins

@@ -138,6 +138,9 @@ func TestWhoIsNoMemberCanAskANode(t *testing.T) {
 
 // A key for readers can only ask.
 func TestAReadOnlyKeyCannotJoin(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	keys := [][]byte{[]byte("0123456789abcdef")}
 	a, at := startAt(t, Config{Name: "a", Keys: keys})
 	b, _ := startAt(t, Config{Name: "b", Keys: ReaderKeys(keys...), Join: []string{at}})

@@ -25,6 +25,7 @@ type bounds struct {
 }
 
 func TestExhaustivelyOneHolderAndIncreasingTokens(t *testing.T) {
+	skipIfShort(t)
 	all := []bounds{
 		{lists: "a ab b", ticks: 2, restarts: 1},
 		{lists: "a ab b", ticks: 2, acquisitions: 2, skew: 1},
@@ -62,6 +63,7 @@ func TestExhaustivelyTokensFallIfAClockIsTooFarAhead(t *testing.T) {
 
 // Two voters grant the lease to a candidate, restart, and renew for the holder. The third then grants the delayed round 2.
 func TestExhaustivelyTwoHoldersIfEveryRenewalOfARestartedVoterCounts(t *testing.T) {
+	skipIfShort(t)
 	_, violation := explore(bounds{lists: "abc", ticks: 3, restarts: 2, countsAll: true})
 	if t.Log(violation); !strings.Contains(violation, "two holders") || strings.Count(violation, "restarts") != 2 {
 		t.Error("want two holders after two restarts")

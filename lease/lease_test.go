@@ -32,6 +32,7 @@ func hours() uint64 {
 // There is one holder at a time, with growing numbers, whatever fails. The clocks run 1 % apart and show other times, and the terms
 // are other ones after a restart, as during a rollout.
 func TestOneHolderThroughRandomFaults(t *testing.T) {
+	skipIfShort(t)
 	const s = time.Second
 	machines := map[string]machine{
 		"a": {clock{0.995, aheadBy(s)}, []time.Duration{5 * s, 4 * s}},
@@ -192,6 +193,7 @@ func (o *operator) work(at *worker, name string) {
 }
 
 func TestOneHolderWhileVotersChange(t *testing.T) {
+	skipIfShort(t)
 	for seed := range hours() / 2 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -403,4 +405,11 @@ func TestHoldSaysThatTheLeaseWasLost(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 }

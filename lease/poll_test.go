@@ -15,6 +15,7 @@ import (
 
 // The holder c fails, and a and b are the quorum that is left. Twenty candidates on v and w could get a's vote, but never b's.
 func TestCandidatesThatCannotWinDoNotDelayATakeover(t *testing.T) {
+	skipIfShort(t)
 	const ttl = 5 * time.Second
 	cut := func(e *election, name string) { e.Cut(nektontest.Link{From: name, To: "b"}) }
 	powerLoss := func(e *election) { e.Split([]string{"c"}) }
@@ -74,6 +75,7 @@ func TestACandidateThatLosesItsQuorumGivesItsGrantsBack(t *testing.T) {
 
 // Three regions, the shortest TTL, and voters that compete with each other. Collisions are a matter of chance, so the median counts.
 func TestElectionsWorkWithATTLOfOneSecondAndRoundTripsOf80ms(t *testing.T) {
+	skipIfShort(t)
 	var gaps []time.Duration
 	for range 9 {
 		elect(t, "a b c", "a b c w", func(e *election) {

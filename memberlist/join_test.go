@@ -82,6 +82,7 @@ func (b busy) WriteTo(p []byte, addr string) (time.Time, error) {
 
 // Many nodes that join together hear of each other late, and repair their tables. That needs no state of the program.
 func TestManyThatJoinSendTheirStateOnce(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n = 24
 		w, p := new(wire), &asked{program: newProgram("")}
@@ -224,6 +225,7 @@ func (large) MergeRemoteState([]byte, bool) {}
 
 // When many nodes join at once, memory that none of them needs any more costs more than the joins.
 func TestJoinsKeepNoMemory(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n = 24
 		w, p, nodes := new(wire), large{newProgram(""), make([]byte, 1<<20)}, []*Memberlist(nil)

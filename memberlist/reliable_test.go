@@ -48,6 +48,7 @@ func (s *slow) NotifyMsg([]byte) {
 
 // Nodes may share a Keyring, and demand encryption or not.
 func TestAKeyringHasNoPolicy(t *testing.T) {
+	skipIfShort(t)
 	w := new(wire)
 	ring, err := NewKeyring(nil, bytes.Repeat([]byte("k"), 32))
 	if err != nil {
@@ -122,6 +123,7 @@ func (r *rtts) NotifyPingComplete(*Node, time.Duration, []byte) { r.seen.Add(1) 
 
 // A node that the program pings need not be a member, so nothing but its name is known.
 func TestThePingDelegateHearsOfMembersOnly(t *testing.T) {
+	skipIfShort(t)
 	w, r := new(wire), new(rtts)
 	a, b := w.start(t, "a", func(c *Config) { c.Ping = r }), w.start(t, "b", nil)
 	if _, err := a.Ping("b", &net.UDPAddr{IP: b.LocalNode().Addr, Port: int(b.LocalNode().Port)}); err != nil {

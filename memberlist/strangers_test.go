@@ -15,6 +15,7 @@ import (
 // Without a key, everybody can send a few bytes that claim to be compressed. They must not take memory for what they
 // announce, nor much for what they expand to, even if the sender does not read the answer.
 func TestStrangersTakeNoMemoryByCompression(t *testing.T) {
+	skipIfShort(t)
 	lie := append(binary.AppendUvarint(nil, 40<<20-1), 0xfc, 1, 2, 3)
 	snappy := append(append([]byte{9, 0x82, 0xa4}, "Algo\x01\xa3Buf"...), append([]byte{0xa0 + byte(len(lie))}, lie...)...)
 	const size = 18 << 20
@@ -51,6 +52,7 @@ func TestStrangersTakeNoMemoryByCompression(t *testing.T) {
 
 // A delegate may take its time. Meanwhile others cannot fill the memory with packets.
 func TestMessagesThatWaitTakeLimitedMemory(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		w, p := new(wire), newProgram("")
 		p.wait = make(chan struct{})

@@ -128,3 +128,10 @@ type message string
 func (m message) Invalidates(old Broadcast) bool { return false }
 func (m message) Message() []byte                { return []byte(m) }
 func (m message) Finished()                      {}
+
+// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+}

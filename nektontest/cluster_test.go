@@ -116,6 +116,9 @@ func (r *recorder) Fatalf(format string, args ...any) {
 }
 
 func TestNektonAgreesAfterRandomFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c", "d", "e")
 		c.Crash("e") // and never comes back

@@ -225,3 +225,10 @@ func (w *world) coordinator() string {
 	hint, _ := w.anyApp().LeaseHint(Config{}.key("coordinator"))
 	return hint.Holder
 }
+
+// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestARollingRestartMovesNothingAndStopsNoOtherKey(t *testing.T) {
+	skipIfShort(t)
 	for _, apart := range []time.Duration{2 * time.Second, 15 * time.Second} {
 		t.Run(apart.String(), func(t *testing.T) {
 			play(t, setup{members: 5}, func(w *world) {
@@ -30,6 +31,7 @@ func TestARollingRestartMovesNothingAndStopsNoOtherKey(t *testing.T) {
 }
 
 func TestAFaultyMemberLosesItsKeysOnceAndGetsThemBack(t *testing.T) {
+	skipIfShort(t)
 	link := nektontest.Link{To: "d"}
 	for _, c := range []struct {
 		name, reason string
@@ -118,6 +120,7 @@ func TestAProbationEndsOnAllVoters(t *testing.T) {
 }
 
 func TestAFaultThatMostMembersShareExcludesNone(t *testing.T) {
+	skipIfShort(t)
 	for name, fault := range map[string]func(w *world){
 		"failing Checks": func(w *world) {
 			for _, name := range []string{"a", "b", "d", "e"} {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestOneOwnerThroughRandomFaults(t *testing.T) {
+	skipIfShort(t)
 	seeds := 3
 	if os.Getenv("NEKTON_LONG") != "" {
 		seeds = 150
@@ -64,6 +65,7 @@ func TestACensusFindsAMemberThatItsVoterDoesNotKnow(t *testing.T) {
 
 // Any voter may issue a roster at any time, from any view, and publish it late.
 func TestRivalIssuersCannotOverlapCalls(t *testing.T) {
+	skipIfShort(t)
 	play(t, setup{members: 5}, func(w *world) {
 		all := w.group("a").view.Load().Members
 		for round := range 20 {
@@ -82,6 +84,7 @@ func TestRivalIssuersCannotOverlapCalls(t *testing.T) {
 }
 
 func TestASlowCallDelaysOnlyItsOwnKey(t *testing.T) {
+	skipIfShort(t)
 	for name, leave := range map[string]func(g *Group){
 		"Drain": func(g *Group) { _ = g.Drain(context.Background()) },
 		"Close": (*Group).Close,

@@ -44,6 +44,7 @@ func (w witness) Ready(now time.Duration) Ready {
 // One packet without a key, under the address of a member, does no lasting harm: a moment later all
 // hold each other alive and are in quorum, crashes are noticed, and restarted members come back.
 func TestOnePacketDoesNoLastingHarm(t *testing.T) {
+	skipIfShort(t)
 	at := netip.MustParseAddrPort("10.66.0.1:7946")
 	about := func(n Node, name string, change func(*member.Claim)) member.Claim {
 		m, _ := n.Member(name)
@@ -235,6 +236,7 @@ func TestOnlyAnswersAreSignsOfLife(t *testing.T) {
 // A member is cut off, declared dead, asked again, and then it dies while its answers are lost. An attacker who sends old
 // packets again does not revive it. An answer that was lost, and comes only now, still counts if its question is open.
 func TestReplaysReviveNobody(t *testing.T) {
+	skipIfShort(t)
 	for seed := range 400 {
 		c := New(LAN())
 		_ = c.Do("seed %d", seed)
@@ -255,6 +257,7 @@ func TestReplaysReviveNobody(t *testing.T) {
 // An attacker that claims that crashed members are alive, each time at a higher incarnation, does
 // not revive them either.
 func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
+	skipIfShort(t)
 	for _, wire := range []string{"off", "on"} {
 		for what, then := range map[string]string{"kill n1": "expect n0 hold n1 gone", "split n0 from others": "expect n0 out of quorum"} {
 			c := New(LAN())
@@ -299,6 +302,7 @@ func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
 // is without a majority for long. No member needs more memory with time. NEKTON_LONG=1 lets it go on for
 // an hour.
 func TestAnAttackThatGoesOn(t *testing.T) {
+	skipIfShort(t)
 	lasts := time.Minute
 	if os.Getenv("NEKTON_LONG") != "" {
 		lasts = time.Hour
@@ -356,6 +360,7 @@ func TestAnAttackThatGoesOn(t *testing.T) {
 
 // However large a frame is, a node is soon done with it, because it answers nobody meanwhile.
 func TestALargeFrameLocksNobodyOut(t *testing.T) {
+	skipIfShort(t)
 	f := swim.Frame{Kind: swim.FrameOpen}
 	for i := range 100_000 {
 		f.Rows = append(f.Rows, repair.Row{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: netip.MustParseAddrPort("10.66.0.1:7946"),

@@ -9,6 +9,9 @@ import (
 // A run of many seeds: NEKTON_SEEDS="1 100000" go test -run Random ./sim.
 func seeds(t *testing.T) (from, count uint64) {
 	from, count = 1, 300
+	if testing.Short() {
+		count = 10
+	}
 	if s := os.Getenv("NEKTON_SEEDS"); s != "" {
 		if _, err := fmt.Sscan(s, &from, &count); err != nil {
 			t.Fatal(err)

@@ -110,6 +110,7 @@ func TestARunEndsWhenItIsToldTo(t *testing.T) {
 }
 
 func TestOneSeedIsOneRun(t *testing.T) {
+	skipIfShort(t)
 	tell := func(seed uint64) string {
 		var out strings.Builder
 		c := New(LAN())
@@ -316,6 +317,7 @@ func TestEveryLawCanBeBroken(t *testing.T) {
 
 // A lost node keeps its vote while its siblings are asked, and no longer if one of them moves meanwhile.
 func TestTheLostHaveNoVoteThoughTheirSiblingMoves(t *testing.T) {
+	skipIfShort(t)
 	for after := 5 * time.Second; after < 15*time.Second; after += 100 * time.Millisecond {
 		c := New(LAN())
 		script := fmt.Sprintf("set Domains on\nstart a/n0,a/n1,b/n1..b/n4\nvoters all\nwait 5s\npoweroff b/n1..b/n4\nwait %v\nmove "+
@@ -361,6 +363,7 @@ func TestANewNameAtAnOldAddressHidesNoDeath(t *testing.T) {
 // Two voters of six can reach the others, and not the other way round. They ping each other, so only tables tell them, which
 // seldom travel on memberlist's wire.
 func TestTwoBehindAFirewallGiveUpTheMajority(t *testing.T) {
+	skipIfShort(t)
 	for seed := range 12 {
 		c := New(LAN())
 		script := fmt.Sprintf("seed %d\nset Memberlist on\nset PushPullInterval 30s\nstart n0..n5\nvoters all\nwait 5s\n"+

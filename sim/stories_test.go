@@ -36,6 +36,7 @@ func play(t *testing.T, then func(t *testing.T, file, story, came string)) {
 }
 
 func TestStoriesEndAsTheySay(t *testing.T) {
+	skipIfShort(t)
 	play(t, func(t *testing.T, file, story, came string) {
 		t.Run("trace", func(t *testing.T) {
 			switch {

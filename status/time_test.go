@@ -27,6 +27,9 @@ func TestThePageOutlivesTheNodeThatWasAsked(t *testing.T) {
 }
 
 func TestAllPagesTogetherAskOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		var names []string
 		for i := range 1000 {

@@ -54,6 +54,9 @@ func get[T any](b []byte) error { _, err := Decode[T](b); return err }
 
 // A member that publishes 1 MiB must not cost its readers much more, whatever they read it into.
 func TestAValueTakesLimitedMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const most = maxValue - 16
 	for _, c := range []struct {
 		what  string
@@ -88,6 +91,9 @@ func TestAValueTakesLimitedMemory(t *testing.T) {
 
 // Typical values can be decoded up to the size limit.
 func TestUsualValuesAreNotTooLarge(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	jobs, table := []job{}, map[string]string{}
 	for i := range 3000 {
 		name := fmt.Sprint("name ", i)

@@ -75,6 +75,9 @@ func anyValue(r *rand.Rand, depth int) any {
 }
 
 func TestWhateverGobWritesMeansTheSameAfterTheCheck(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	registerChecked()
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 2000 {
@@ -123,6 +126,9 @@ func TestAFieldThatIsNotKnownHereHarmsNoOther(t *testing.T) {
 
 // Empty texts take a byte each on the wire, and sixteen in memory.
 func TestWhatTakesTooMuchMemoryIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	many := make([]string, MaxValueMemory/16)
 	state, err := EncodeState(types.NodeInfoMap{"a": {Value: types.StoreMap{"k": many}}})
 	if err != nil {

@@ -1,15 +1,17 @@
-//go:build go1.25 && c6911a8
+//go:build go1.25 && !fc4bf6f
 
 package chaos
 
 import (
+	"os"
+
 	"github.com/nekton-go/nekton"
 	"released.invalid/nekton/lease"
 )
 
 func oldRelease() *release {
 	return &release{
-		commit: "c6911a8",
+		commit: os.Getenv("RELEASE"),
 		lacks:  lackedByAll(),
 		start: func(c nekton.Config, topics handlers) (node, leases, error) {
 			n, err := startOld(c, topics)

@@ -263,6 +263,7 @@ func TestEventsHaveTheAddressesThatOthersUse(t *testing.T) {
 
 // No healthy node is lost because an address moves to another host, or because a host gets another one.
 func TestNobodyIsLostWhenAddressesMove(t *testing.T) {
+	skipIfShort(t)
 	for name, test := range map[string]func(s *site){
 		"a floating address moves to another member": func(s *site) {
 			s.plug("a lan 10.99.0.1", "b lan 10.99.0.2", "c lan 10.99.0.3", "a lan 10.99.0.100")
@@ -375,6 +376,7 @@ func TestNobodyIsLostWhenAddressesMove(t *testing.T) {
 
 // A host gets another address, and its last one refuses streams from then on, as where a process has died. It lives.
 func TestWhoseOldAddressRefusesLives(t *testing.T) {
+	skipIfShort(t)
 	for try := range 20 {
 		virtual(t, 0, nil, func(c *cluster) {
 			s := newSite(c)
@@ -398,6 +400,7 @@ func TestWhoseOldAddressRefusesLives(t *testing.T) {
 // The same on random networks. A host joins through any that runs, at any address at which it reaches that one. Then it
 // is as quiet as on one network, and addresses change.
 func TestHostsOnRandomNetworks(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(30) {
 		virtual(t, 0, nil, func(c *cluster) {
 			s, rng := newSite(c), rand.New(rand.NewPCG(seed, 0))

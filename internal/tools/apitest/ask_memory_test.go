@@ -13,6 +13,7 @@ import (
 )
 
 func TestWaitingRequestsDoNotCopyTheirBody(t *testing.T) {
+	skipIfShort(t)
 	virtual(t, 2, nil, func(c *cluster) {
 		const waiting, size = 500, 64 << 10
 		body, release := bytes.Repeat([]byte("x"), size), make(chan struct{})

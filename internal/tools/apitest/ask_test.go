@@ -50,6 +50,7 @@ func (l *late) Write(b []byte) (int, error) {
 
 // 64 questions of the largest size are answered at once, also if the processors are busy.
 func TestManyLargeQuestionsAtOnceAreAnswered(t *testing.T) {
+	skipIfShort(t)
 	var now atomic.Bool
 	change := func(c *nekton.Config) {
 		if c.Name == "n1" {

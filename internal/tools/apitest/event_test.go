@@ -114,6 +114,7 @@ func TestCountersAgreeWithTheList(t *testing.T) {
 // A deployment restarts one node after the other. Whoever hears of the next process before the goodbye of the last one still
 // reports that the member has left. One that has crashed has failed, however soon it is back.
 func TestARestartTellsHowTheLastProcessEnded(t *testing.T) {
+	skipIfShort(t)
 	for _, want := range []nekton.State{nekton.Left, nekton.Failed} {
 		virtual(t, 32, nil, func(c *cluster) {
 			time.Sleep(5 * time.Second)

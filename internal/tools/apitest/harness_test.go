@@ -382,3 +382,10 @@ func (s socket) SetDeadline(time.Time) error { return errors.ErrUnsupported }
 func (s socket) SetReadDeadline(time.Time) error { return errors.ErrUnsupported }
 
 func (s socket) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }
+
+// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+}

@@ -210,6 +210,7 @@ func (c *recordedConn) ReadFrom(b []byte) (int, net.Addr, error) {
 // A node that is cut off loses its majority and stays out of it, though an attacker sends it old
 // packets again, with a key and without.
 func TestOldPacketsKeepNobodyInTheMajority(t *testing.T) {
+	skipIfShort(t)
 	for _, keys := range [][][]byte{nil, {old}} {
 		var victim *recorder
 		virtual(t, 5, func(c *nekton.Config) {

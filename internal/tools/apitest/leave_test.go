@@ -35,6 +35,7 @@ func closeAll(c *cluster, nodes []*nekton.Node, spread time.Duration) (slowest t
 }
 
 func TestAScaleDownIsSeenAsLeavesWithTheLastBroadcasts(t *testing.T) {
+	skipIfShort(t)
 	const ms = time.Millisecond
 	for _, test := range []struct {
 		name            string

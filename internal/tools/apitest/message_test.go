@@ -26,6 +26,7 @@ import (
 // A broadcast reaches all of 64 nodes within two seconds, though a fifth of the packets is lost, and
 // each handles it once. Nobody is declared dead meanwhile, and values arrive within the same time.
 func TestABroadcastReachesAll(t *testing.T) {
+	skipIfShort(t)
 	virtual(t, 64, nil, func(c *cluster) {
 		type arrival struct{ node, message string }
 		var mu sync.Mutex
@@ -525,6 +526,7 @@ func TestCloseBeginsNoFurtherMessage(t *testing.T) {
 
 // While a handler is busy, others cannot fill the memory with messages for it.
 func TestMessagesThatWaitTakeLimitedMemory(t *testing.T) {
+	skipIfShort(t)
 	virtual(t, 2, nil, func(c *cluster) {
 		busy := make(chan struct{})
 		c.nodes[0].Handle("topic", func(nekton.Message) ([]byte, error) { <-busy; return nil, nil })

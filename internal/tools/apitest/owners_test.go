@@ -142,6 +142,7 @@ func TestANodeChoosesTheSameOwnersAsTheFunction(t *testing.T) {
 
 // While their lists differ, members may choose other owners. docs/sharding.md has the figures, which -v prints.
 func TestOwnersDifferForSeconds(t *testing.T) {
+	skipIfShort(t)
 	type cluster = *nektontest.Cluster[*nekton.Node]
 	for _, change := range []struct {
 		what    string

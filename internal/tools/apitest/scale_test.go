@@ -77,6 +77,7 @@ func (c *sharedCore) host(config *nekton.Config) {
 
 // The admissions alone are seconds of work for the core, which is many times the probe timeout.
 func TestAMassStartOnABusyCoreSlowsDown(t *testing.T) {
+	skipIfShort(t)
 	const nodes = 64
 	virtual(t, 0, nil, func(c *cluster) {
 		core := &sharedCore{perPacket: 250 * time.Microsecond, busy: make(chan struct{}, 1)}

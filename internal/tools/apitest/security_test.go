@@ -30,6 +30,7 @@ import (
 
 // A node can join while other hosts open connections all the time, and send nothing or too much.
 func TestAJoinerGetsInBesideAFlood(t *testing.T) {
+	skipIfShort(t)
 	for _, keys := range [][][]byte{nil, {old}} {
 		for _, flood := range []struct {
 			hosts int
@@ -108,6 +109,7 @@ func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 // The values of dead members are forgotten soon. So a host cannot fill the memory of all others by
 // changing its name.
 func TestTheDeadDoNotFillTheMemory(t *testing.T) {
+	skipIfShort(t)
 	virtual(t, 3, nil, func(c *cluster) {
 		heap := func() uint64 {
 			var m runtime.MemStats

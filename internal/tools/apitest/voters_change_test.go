@@ -46,6 +46,7 @@ func (c *cluster) dropInboundTCP(name string) (heal func()) {
 
 // The change has six steps. Each run interrupts it a little later, until it completes in time.
 func TestAnInterruptedChangeOfVotersCanBeRetriedAtOnce(t *testing.T) {
+	skipIfShort(t)
 	const goal = "n3 n4 n5"
 	interruptedAt, isComplete := map[string]bool{}, false
 	for timeout := time.Duration(0); !isComplete && !t.Failed(); timeout += 35 * time.Millisecond {

@@ -185,6 +185,7 @@ func TestAStrayVoterListStopsOnlyItself(t *testing.T) {
 }
 
 func TestAHolderKeepsItsLeaseWhileAStrayIsInACrashLoop(t *testing.T) {
+	skipIfShort(t)
 	for _, loop := range [][2]time.Duration{{time.Second, 0}, {5 * time.Second, time.Second}, {2 * time.Second, 10 * time.Second}} {
 		campaigning(t, 5*time.Second, func(c *campaign) {
 			c.crashLoop(loop[0], loop[1])
@@ -275,6 +276,7 @@ func TestALoserThatCannotOpenConnectionsStops(t *testing.T) {
 }
 
 func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
+	skipIfShort(t)
 	const five = "a b c d e"
 	for _, order := range []string{"c b a", "a b c", "b a c"} {
 		for _, pause := range []time.Duration{2 * time.Second, 12 * time.Second, 30 * time.Second} {
@@ -300,6 +302,7 @@ func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
 
 // The holder is a, or w, which is no voter. The other voters restart one after the other, all within their quiet periods.
 func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
+	skipIfShort(t)
 	const s = time.Second
 	for _, times := range [][3]time.Duration{{3 * s, s, s}, {5 * s, s, s}, {5 * s, 3 * s, 2 * s}} {
 		ttl, down, up := times[0], times[1], times[2]

@@ -230,6 +230,7 @@ func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
 
 // Broadcasts that find no room are counted, and the log says so for each topic.
 func TestLostMessagesAreLogged(t *testing.T) {
+	skipIfShort(t)
 	virtual(t, 2, nil, func(c *cluster) {
 		for _, topic := range []string{"slow", "slower"} {
 			c.nodes[1].Handle(topic, func(nekton.Message) ([]byte, error) { time.Sleep(time.Second); return nil, nil })
@@ -253,6 +254,7 @@ func TestLostMessagesAreLogged(t *testing.T) {
 
 // 17,000 processes are said to be members, and all answer. A node lists no more of them than it can, and says so once.
 func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
+	skipIfShort(t)
 	const most = 16384
 	virtual(t, 1, nil, func(c *cluster) {
 		host := c.Host("crowd")

@@ -31,6 +31,9 @@ func featureFlag(name, usage string) *featureList {
 }
 
 func TestGuaranteesHold(t *testing.T) {
+	if testing.Short() {
+		*seedCount = 1
+	}
 	if total := runSeeds(t, nil); total.seeds >= enoughSeeds && len(*forced)+len(*excluded) == 0 {
 		for _, name := range invariants() {
 			if total.checked[name] == 0 {

@@ -43,6 +43,9 @@ func (c *keyCall) String() string { return fmt.Sprintf("%s with token %d", c.pro
 
 // A few seeds have both the workload and the faults that move keys, whatever the others draw.
 func TestShardGuarantees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
 	with, without := featureList{sharding, latency, partitions, crashes}, append(workloads(), staleConfigs)
 	for seed := range uint64(3) {

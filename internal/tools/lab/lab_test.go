@@ -40,6 +40,9 @@ func happens(t *testing.T, s *Simulator, lines []string, until, piece time.Durat
 }
 
 func TestPiecesAreTheWhole(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	whole := happens(t, new(Simulator), crash, 15*time.Second, time.Hour)
 	for _, piece := range []time.Duration{time.Millisecond / 3, 17 * time.Millisecond, time.Second} {
 		if got := happens(t, new(Simulator), crash, 15*time.Second, piece); !slices.Equal(got, whole) {
