@@ -39,7 +39,7 @@ import (
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
 	defer n.asks.count(topic, time.Now(), &err)
 	if err = checkSize(topic, body, MaxMessage); err == nil {
-		err = n.closed()
+		err = n.CloseCause()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("nekton: ask %q: %w", name, err)
@@ -126,7 +126,7 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 		case <-ctx.Done():
 			return reply{}, whyUnsent(ctx, err)
 		case <-n.ctx.Done():
-			return reply{}, n.closed()
+			return reply{}, n.CloseCause()
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (n *Node) Report() report.Answer { return n.report(report.Question{}) }
 // left.
 func (n *Node) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
 	if address == "" {
-		if err := n.closed(); err != nil {
+		if err := n.CloseCause(); err != nil {
 			return report.Answer{}, fmt.Errorf("nekton: inspect: %w", err)
 		}
 		return query(cmp.Or(q.Of, n.name), q, func(q report.Question) (report.Answer, error) { return n.inspector.Answer(ctx, q) })

@@ -57,7 +57,7 @@ func (n *Node) publishLeases(names ...string) {
 	n.leases.publishing.Lock()
 	defer n.leases.publishing.Unlock()
 	lacking, isMixed := n.memberWithout(node.HidesLeaseHints)
-	if n.closed() != nil { // a closed node knows no member's features
+	if n.CloseCause() != nil { // a closed node knows no member's features
 		return
 	}
 	if isMixed != n.leases.isMixed {
@@ -100,7 +100,7 @@ func (n *Node) publishLease(a announcement, isAnnounced bool) {
 		}
 		return values.Set(time.Now(), key, b)
 	})
-	if message := "cannot announce a lease, so no node shows its holder"; err != nil && n.closed() == nil && n.pace.Due(message) {
+	if message := "cannot announce a lease, so no node shows its holder"; err != nil && n.CloseCause() == nil && n.pace.Due(message) {
 		n.log(slog.LevelWarn, message, "lease", a.Lease, "error", err)
 	}
 }

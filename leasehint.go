@@ -57,7 +57,7 @@ func (n *Node) WatchLease(ctx context.Context, name string) iter.Seq[LeaseHint] 
 		var last *LeaseHint
 		for {
 			hint, changed := n.hints.lookUp(name)
-			if ctx.Err() != nil || n.closed() != nil {
+			if ctx.Err() != nil || n.CloseCause() != nil {
 				return
 			}
 			if (last == nil || hint != *last) && !yield(hint) {

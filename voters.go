@@ -80,10 +80,10 @@ func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 		}
 	})
 	if err != nil && change.Unanswered != nil {
-		return fmt.Errorf("nekton: %w: %w: %w", ErrVoters, cmp.Or(n.closed(), withEnd(ctx, err)), change.Unanswered)
+		return fmt.Errorf("nekton: %w: %w: %w", ErrVoters, cmp.Or(n.CloseCause(), withEnd(ctx, err)), change.Unanswered)
 	}
 	if err != nil {
-		return fmt.Errorf("nekton: %w: %w", ErrVoters, cmp.Or(n.closed(), withEnd(ctx, err)))
+		return fmt.Errorf("nekton: %w: %w", ErrVoters, cmp.Or(n.CloseCause(), withEnd(ctx, err)))
 	}
 	return nil
 }

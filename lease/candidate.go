@@ -33,7 +33,7 @@ func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*
 		if err == nil {
 			return c, nil
 		}
-		if closed := l.closed(); closed != nil || errors.Is(err, errNoVoters) {
+		if closed := l.node.CloseCause(); closed != nil || errors.Is(err, errNoVoters) {
 			return nil, cmp.Or(closed, err)
 		}
 		if ctx.Err() == nil && stall.note(l.clock().steady, err) {

@@ -58,7 +58,7 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 		voters, unhealthy := c.node.VoterList(), c.checkHealth()
 		illFor := illness.note(c.clock().steady, unhealthy)
 		switch {
-		case c.closed() != nil:
+		case c.node.CloseCause() != nil:
 			stop(fmt.Errorf("%w: the node is closed", ErrLost))
 		case voters.Conflict != nil:
 			stop(fmt.Errorf("%w: %w", ErrLost, conflictError(voters)))

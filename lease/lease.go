@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"time"
 
@@ -139,12 +138,4 @@ func (l *Leases) checkQuorum(voters nekton.VoterList) error {
 	}
 	_, missing := l.node.Voters()
 	return fmt.Errorf("no quorum: of the voters %q, %q are down, cannot reach this node, or have another voter list", voters.Names, missing)
-}
-
-// closed returns the reason why the node is closed, or nil. No member has an empty name, so the request is never sent.
-func (l *Leases) closed() error {
-	if _, err := l.node.Ask(context.Background(), "", topic, nil); errors.Is(err, net.ErrClosed) {
-		return errors.Unwrap(err)
-	}
-	return nil
 }

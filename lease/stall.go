@@ -34,19 +34,24 @@ func (s *stall) note(now time.Duration, err error) bool {
 
 // warnOfStall logs why a lease cannot be acquired.
 func (l *Leases) warnOfStall(name string, err error) {
-	now := l.clock().steady
-	l.mu.Lock()
-	due := now >= l.warnAt
-	if due {
-		l.warnAt = now + warnInterval
-	}
-	l.mu.Unlock()
 	switch {
-	case !due:
+	case !l.takeTurn(&l.warnAt):
 	case errors.Is(err, ErrUnhealthy):
 		l.node.Logger().Warn("nekton: not standing for a lease until this node's Check passes", "lease", name, "error", err)
 	default:
 		l.node.Logger().Warn("nekton: cannot acquire a lease, retrying; a quorum of voters must be reachable and have called lease.New",
 			"lease", name, "error", err)
 	}
+}
+
+// takeTurn reports whether a warning is due, given the earliest time for it. If so, it postpones the next one.
+func (l *Leases) takeTurn(earliest *time.Duration) bool {
+	now := l.clock().steady
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now < *earliest {
+		return false
+	}
+	*earliest = now + warnInterval
+	return true
 }

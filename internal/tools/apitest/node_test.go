@@ -143,7 +143,7 @@ func TestANewerProcessTakesOverADuplicateName(t *testing.T) {
 		_, pinged := c.nodes[1].Ping(c.Context(), "n0", "")
 		for what, err := range map[string]error{
 			"Set": c.nodes[1].Set("key", 1), "Ask": asked, "Ping": pinged, "WaitJoined": c.nodes[1].WaitJoined(c.Context()),
-			"Close": c.nodes[1].Close(),
+			"CloseCause": c.nodes[1].CloseCause(), "Close": c.nodes[1].Close(),
 		} {
 			if !errors.Is(err, nekton.ErrReplaced) || !errors.Is(err, net.ErrClosed) {
 				c.Errorf("%s of the former process: %v", what, err)
