@@ -2,6 +2,7 @@ package nekton
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,10 +39,7 @@ import (
 // A request copies its body only when its turn comes, so any number of calls may share one. Do not change it until Ask has returned.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {
 	defer n.asks.count(topic, time.Now(), &err)
-	if err = checkSize(topic, body, MaxMessage); err == nil {
-		err = n.CloseCause()
-	}
-	if err != nil {
+	if err := cmp.Or(checkSize(topic, body, MaxMessage), n.CloseCause()); err != nil {
 		return nil, fmt.Errorf("nekton: ask %q: %w", name, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
@@ -74,7 +72,7 @@ func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, erro
 		return reply{}, context.Cause(ctx)
 	}
 	if to.Member == n.name {
-		r, err := n.wait(ctx, n.name, packChecked(to.Topic, body))
+		r, err := n.wait(ctx, n.name, pack(to.Topic, body))
 		return r, maybeHandled(err)
 	}
 	if _, live := n.Member(to.Member); !live && !n.cluster.failedLately(to.Member) {
@@ -87,7 +85,7 @@ func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, erro
 		return reply{}, whyUnsent(ctx, ErrBusy)
 	}
 	defer limiter.Release(to)
-	return n.send(ctx, to.Member, packChecked(to.Topic, body)) // only now, since any number of waiting requests may share one body
+	return n.send(ctx, to.Member, pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 
 // send sends a request, and repeats it while it is certain that the member has not handled it.

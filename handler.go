@@ -61,9 +61,7 @@ func (h Handler) validate() error {
 // validateHandlers returns the problems of Config.Handlers.
 func (c *Config) validateHandlers() (errs []error) {
 	for _, topic := range slices.Sorted(maps.Keys(c.Handlers)) {
-		_, err := pack(topic, nil, MaxMessage)
-		err = cmp.Or(err, c.Handlers[topic].validate())
-		if err != nil {
+		if err := cmp.Or(checkSize(topic, nil, MaxMessage), c.Handlers[topic].validate()); err != nil {
 			errs = append(errs, fmt.Errorf("Handlers[%.256q]: %w", topic, err))
 		}
 	}
@@ -77,15 +75,15 @@ func (n *Node) register(topic string, h Handler) {
 	if n.ctx.Err() != nil {
 		return
 	}
-	calls := n.capacityFor(topic).calls.Read(topic)
+	next := n.capacityFor(topic).calls.Read(n.ctx, topic)
 	for range max(1, h.Concurrency) {
-		n.spawn(func() { n.runHandler(calls, h.Func) })
+		n.spawn(func() { runHandler(next, h.Func) })
 	}
 }
 
 // runHandler calls f for queued messages, until the handler is replaced or the node is closed.
-func (n *Node) runHandler(calls *inbox.Reader[call], f func(Message) ([]byte, error)) {
-	for c, ok := calls.Next(n.ctx); ok; c, ok = calls.Next(n.ctx) {
+func runHandler(next func() (call, bool), f func(Message) ([]byte, error)) {
+	for c, ok := next(); ok; c, ok = next() {
 		answer, err := f(c.message)
 		if c.answer == nil {
 			continue

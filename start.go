@@ -45,8 +45,8 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		name: c.Name, config: c,
 		cluster: newCluster(protocol.MaxMembers),
 
-		application: capacity{slots.New(applicationShared, applicationLimit), inbox.NewTopics[call](maxWaitingBytes)},
-		internal:    capacity{slots.New(internalShared, internalLimit), inbox.NewTopics[call](maxWaitingBytes / 4)},
+		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
+		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()

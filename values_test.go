@@ -92,15 +92,13 @@ func TestTheLimitsStandOnThePage(t *testing.T) {
 
 // A program can read whatever other members publish or send without a panic.
 func FuzzWhatMembersSend(f *testing.F) {
-	text, _ := pack("topic", []byte("body"), 10)
-	f.Add(text)
+	f.Add(pack("topic", []byte("body")))
 	f.Add([]byte("\x82\xa1a\x93\x01\xc0\xcb\x3f\xf0\x00\x00\x00\x00\x00\x00\xa1b\x81\x01\xc4\x01x")) // a map, with a list and another map
 	f.Add([]byte("\x81\x91\x01\xcb\x7f\xf8\x00\x00\x00\x00\x00\x01"))                                // a map of a list to NaN
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if m, ok := unpack("a", b); ok {
-			again, err := pack(m.Topic, m.Body, len(b))
-			if err != nil || string(again) != string(b) {
-				t.Errorf("%q became %q, %v", b, again, err)
+			if again := pack(m.Topic, m.Body); string(again) != string(b) {
+				t.Errorf("%q became %q", b, again)
 			}
 		}
 		m := Member{Name: "a", values: published(map[string][]byte{"key": b})}

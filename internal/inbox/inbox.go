@@ -1,81 +1,144 @@
-// Package inbox queues the broadcasts and requests of one topic until its handler takes them.
+// Package inbox queues the broadcasts and requests of each topic until its handler takes them.
 //
 // Broadcasts come in lumps: after a partition, repair brings all that the members retain at once. So their queue is limited by bytes,
 // and holds twice as much as that. Requests are limited by number, and none waits behind more than MaxWaiting broadcasts.
 package inbox
 
+import (
+	"context"
+	"errors"
+	"sync"
+)
+
 const (
-	// MaxWaiting is how many requests may wait in a queue, and how many broadcasts may do so whatever other queues hold.
+	// MaxWaiting is how many requests may wait for a topic, and how many broadcasts may do so whatever other topics hold.
 	MaxWaiting = 1000
-	// MaxBacklog is how many bytes of broadcasts may wait in a queue.
+	// MaxBacklog is how many bytes of broadcasts may wait for a topic.
 	MaxBacklog = 32 << 20
-	// MaxBacklogs is the same for all queues of a Budget together.
+	// MaxBacklogs is the same for all topics together.
 	MaxBacklogs = 4 * MaxBacklog
 
 	overhead = 100 // bytes that a broadcast counts besides its size
 )
 
-// A Budget is the memory that the broadcasts of several queues share. The zero value is unused.
-type Budget struct{ used int }
+// The reasons why a message is not queued.
+var (
+	ErrNoReader = errors.New("the topic has no reader")
+	ErrFull     = errors.New("the queue is full")
+)
 
-// A Queue holds messages of type T in order of arrival. Neither it nor its Budget is safe for concurrent use.
-type Queue[T any] struct {
-	budget     *Budget
-	bytes      int    // of its broadcasts
-	taken      uint64 // broadcasts so far
-	broadcasts []broadcast[T]
-	requests   []request[T]
+// An Inbox has a queue of messages for each topic that has a reader. It is safe for concurrent use.
+type Inbox[T any] struct {
+	mu          sync.Mutex // guards what follows, and the queues
+	queues      map[string]*queue[T]
+	backlogs    int // bytes of broadcasts
+	requestRoom int // bytes that further requests may take
 }
 
-type broadcast[T any] struct {
+type queue[T any] struct {
+	broadcasts, requests []entry[T]
+	backlog              int           // bytes of broadcasts
+	taken                uint64        // broadcasts so far
+	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another
+}
+
+type entry[T any] struct {
 	message T
 	bytes   int
+	turn    uint64 // a request is next when so many broadcasts have been taken
 }
 
-type request[T any] struct {
-	message T
-	turn    uint64 // it is next when so many broadcasts have been taken
+// New returns an Inbox whose waiting requests may take maxRequestBytes together.
+func New[T any](maxRequestBytes int) *Inbox[T] {
+	return &Inbox[T]{queues: map[string]*queue[T]{}, requestRoom: maxRequestBytes}
 }
 
-// New returns an empty queue.
-func New[T any](budget *Budget) *Queue[T] { return &Queue[T]{budget: budget} }
-
-// AddBroadcast queues a broadcast of size bytes, and reports whether there was room. A queue grows only while it is smaller than what
-// is left of the budget, so stalled topics always leave some to the others.
-func (q *Queue[T]) AddBroadcast(message T, size int) (ok bool) {
-	size += overhead
-	if len(q.broadcasts) >= MaxWaiting && q.bytes+size > min(MaxBacklog, MaxBacklogs-q.budget.used) {
-		return false
+// AddBroadcast queues a broadcast of size bytes. A queue grows only while it is smaller than what is left of MaxBacklogs, so stalled
+// topics always leave some to the others. The error is ErrNoReader or ErrFull.
+func (in *Inbox[T]) AddBroadcast(topic string, message T, size int) error {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	q, size := in.queues[topic], size+overhead
+	if q == nil {
+		return ErrNoReader
 	}
-	q.broadcasts = append(q.broadcasts, broadcast[T]{message, size})
-	q.bytes, q.budget.used = q.bytes+size, q.budget.used+size
-	return true
-}
-
-// AddRequest queues a request, and reports whether there was room.
-func (q *Queue[T]) AddRequest(message T) (ok bool) {
-	if len(q.requests) >= MaxWaiting {
-		return false
+	if len(q.broadcasts) >= MaxWaiting && q.backlog+size > min(MaxBacklog, MaxBacklogs-in.backlogs) {
+		return ErrFull
 	}
-	q.requests = append(q.requests, request[T]{message, q.taken + uint64(min(len(q.broadcasts), MaxWaiting))})
-	return true
+	q.broadcasts = append(q.broadcasts, entry[T]{message, size, 0})
+	q.backlog, in.backlogs = q.backlog+size, in.backlogs+size
+	q.wakeLocked()
+	return nil
 }
 
-// Take removes and returns the next message. ok is false if there is none.
-func (q *Queue[T]) Take() (message T, ok bool) {
+// AddRequest queues a request of size bytes. The error is ErrNoReader or ErrFull.
+func (in *Inbox[T]) AddRequest(topic string, message T, size int) error {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	q := in.queues[topic]
+	if q == nil {
+		return ErrNoReader
+	}
+	if len(q.requests) >= MaxWaiting || size > in.requestRoom {
+		return ErrFull
+	}
+	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting))})
+	in.requestRoom -= size
+	q.wakeLocked()
+	return nil
+}
+
+// Read returns the reader of a topic: a function that waits for the next message, and that any number of goroutines may share. Its ok is
+// false once ctx has ended, or a later call of Read has taken over the topic with its queued messages.
+func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (message T, ok bool)) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	q, wake := in.queues[topic], make(chan struct{}, 1)
+	if q == nil {
+		q = new(queue[T])
+	} else {
+		close(q.wake)
+	}
+	in.queues[topic], q.wake = q, wake
+	return func() (message T, ok bool) {
+		for isCurrent := true; isCurrent && ctx.Err() == nil; {
+			if message, ok = in.take(q, wake); ok {
+				break
+			}
+			select {
+			case _, isCurrent = <-wake:
+			case <-ctx.Done():
+			}
+		}
+		return message, ok
+	}
+}
+
+// take removes the next message of a queue, if there is one and wake belongs to its current reader.
+func (in *Inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	var e entry[T]
 	switch {
+	case q.wake != wake || len(q.requests)+len(q.broadcasts) == 0:
+		return message, false
 	case len(q.requests) > 0 && q.requests[0].turn <= q.taken:
-		return takeFirst(&q.requests).message, true
-	case len(q.broadcasts) > 0:
-		b := takeFirst(&q.broadcasts)
-		q.taken, q.bytes, q.budget.used = q.taken+1, q.bytes-b.bytes, q.budget.used-b.bytes
-		return b.message, true
+		e = takeFirst(&q.requests)
+		in.requestRoom += e.bytes
+	default:
+		e = takeFirst(&q.broadcasts)
+		q.taken, q.backlog, in.backlogs = q.taken+1, q.backlog-e.bytes, in.backlogs-e.bytes
 	}
-	return message, false
+	q.wakeLocked()
+	return e.message, true
 }
 
-// Len returns how many messages are waiting.
-func (q *Queue[T]) Len() int { return len(q.broadcasts) + len(q.requests) }
+// wakeLocked wakes one goroutine of the reader if a message is waiting. That one wakes the next.
+func (q *queue[T]) wakeLocked() {
+	if len(q.requests)+len(q.broadcasts) > 0 && len(q.wake) == 0 {
+		q.wake <- struct{}{}
+	}
+}
 
 // takeFirst removes the first element of a list, and frees the memory of a list that becomes empty.
 func takeFirst[E any](list *[]E) E {

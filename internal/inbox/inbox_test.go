@@ -1,68 +1,94 @@
 package inbox
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 )
 
-// fill adds broadcasts of a kilobyte until the queue is full, and returns their number.
-func fill(q *Queue[int]) (count int) {
-	for q.AddBroadcast(count, 1024-overhead) {
+// fill gives a topic a reader, adds broadcasts of a kilobyte until its queue is full, and returns their number.
+func fill(in *Inbox[int], topic string) (count int) {
+	in.Read(context.Background(), topic)
+	for in.AddBroadcast(topic, count, 1024-overhead) == nil {
 		count++
 	}
 	return count
 }
 
-func drain(q *Queue[int]) (messages []int) {
-	for m, ok := q.Take(); ok; m, ok = q.Take() {
+// take returns the next count messages of a topic, which must be there.
+func take(in *Inbox[int], topic string, count int) (messages []int) {
+	next := in.Read(context.Background(), topic)
+	for range count {
+		m, _ := next()
 		messages = append(messages, m)
 	}
 	return messages
 }
 
 func TestMessagesAreTakenInOrderOfArrival(t *testing.T) {
-	q := New[int](new(Budget))
-	q.AddRequest(1)
-	q.AddBroadcast(2, 0)
-	q.AddBroadcast(3, 0)
-	q.AddRequest(4)
-	q.AddBroadcast(5, 0)
-	if got := drain(q); !slices.Equal(got, []int{1, 2, 3, 4, 5}) || q.Len() != 0 {
+	in := New[int](0)
+	in.Read(context.Background(), "t")
+	for i, add := range []func(string, int, int) error{in.AddRequest, in.AddBroadcast, in.AddBroadcast, in.AddRequest, in.AddBroadcast} {
+		if err := add("t", i, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := take(in, "t", 5); !slices.Equal(got, []int{0, 1, 2, 3, 4}) {
 		t.Errorf("taken: %v", got)
 	}
 }
 
 func TestARequestOvertakesABacklog(t *testing.T) {
-	q := New[int](new(Budget))
-	fill(q)
+	in := New[int](0)
+	fill(in, "t")
 	for range MaxWaiting {
-		if ok := q.AddRequest(-1); !ok {
+		if in.AddRequest("t", -1, 0) != nil {
 			t.Fatal("broadcasts have taken the room of a request")
 		}
 	}
-	if ok := q.AddRequest(-1); ok {
+	if in.AddRequest("t", -1, 0) != ErrFull {
 		t.Error("requests have no limit")
 	}
-	if first := slices.Index(drain(q), -1); first != MaxWaiting {
+	if first := slices.Index(take(in, "t", 2*MaxWaiting), -1); first != MaxWaiting {
 		t.Errorf("the first request has waited for %d broadcasts", first)
 	}
 }
 
-func TestStalledQueuesLeaveRoomToOthers(t *testing.T) {
-	budget := new(Budget)
-	var queues []*Queue[int]
+func TestStalledTopicsLeaveRoomToOthers(t *testing.T) {
+	in := New[int](0)
 	var counts []int
-	for range 10 {
-		q := New[int](budget)
-		queues, counts = append(queues, q), append(counts, fill(q))
+	for topic := range 10 {
+		counts = append(counts, fill(in, fmt.Sprint(topic)))
 	}
 	if want := []int{32768, 32768, 32768, 16384, 8192, 4096, 2048, 1024, 1000, 1000}; !slices.Equal(counts, want) {
 		t.Errorf("the queues hold %v broadcasts, want %v", counts, want)
 	}
-	for _, q := range queues {
-		drain(q)
+	for topic, count := range counts {
+		take(in, fmt.Sprint(topic), count)
 	}
-	if count := fill(queues[9]); count != 32768 {
+	if count := fill(in, "9"); count != 32768 {
 		t.Errorf("after all have been handled, a queue holds %d", count)
+	}
+}
+
+func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
+	in := New[int](10)
+	if err := in.AddRequest("t", 0, 1); err != ErrNoReader {
+		t.Errorf("without a reader: %v", err)
+	}
+	previous := in.Read(context.Background(), "t")
+	if first, second := in.AddRequest("t", 1, 6), in.AddRequest("t", 2, 6); first != nil || second != ErrFull {
+		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
+	}
+	current := in.Read(context.Background(), "t")
+	if m, ok := previous(); ok {
+		t.Errorf("the previous reader got %d", m)
+	}
+	if m, ok := current(); m != 1 || !ok {
+		t.Errorf("the new reader got %d, %v", m, ok)
+	}
+	if err := in.AddRequest("t", 3, 10); err != nil {
+		t.Errorf("a request that was taken still counts: %v", err)
 	}
 }
