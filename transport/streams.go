@@ -130,33 +130,18 @@ func (s *Streams) Serve(handle Handler) {
 // Open waits for an outbound slot, dials the address, and runs handle in the calling goroutine. It returns handle's
 // error, or the reason why no connection was made. The connection is closed when ctx is done or Close is called.
 func (s *Streams) Open(ctx context.Context, to netip.AddrPort, handle Handler) error {
-	if !s.join() {
-		return net.ErrClosed
-	}
-	defer s.group.Done()
-	return s.open(ctx, to, handle)
+	return s.open(ctx, to, true, handle)
 }
 
 // OpenExempt is like [Streams.Open], but takes no outbound slot. Use it for connections that stay open, so that they cannot block
 // others. The caller must limit their number itself.
 func (s *Streams) OpenExempt(ctx context.Context, to netip.AddrPort, handle Handler) error {
-	if !s.join() {
-		return net.ErrClosed
-	}
-	defer s.group.Done()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.life, cancel)()
-	err := s.run(ctx, to, handle)
-	if err != nil && s.life.Err() != nil {
-		return net.ErrClosed
-	}
-	return err
+	return s.open(ctx, to, false, handle)
 }
 
 // Go runs [Streams.Open] in a new goroutine, and passes its error to done.
 func (s *Streams) Go(to netip.AddrPort, handle Handler, done func(error)) {
-	if !s.Run(func() { done(s.open(context.Background(), to, handle)) }) {
+	if !s.Run(func() { done(s.Open(context.Background(), to, handle)) }) {
 		done(net.ErrClosed)
 	}
 }
@@ -173,15 +158,21 @@ func (s *Streams) Run(f func()) bool {
 	return true
 }
 
-func (s *Streams) open(ctx context.Context, to netip.AddrPort, handle Handler) error {
+func (s *Streams) open(ctx context.Context, to netip.AddrPort, takesSlot bool, handle Handler) error {
+	if !s.join() {
+		return net.ErrClosed
+	}
+	defer s.group.Done()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(s.life, func() { cancel(net.ErrClosed) })()
-	err := s.turns.Acquire(ctx, 1)
-	if err == nil {
+	if takesSlot {
+		if s.turns.Acquire(ctx, 1) != nil {
+			return context.Cause(ctx)
+		}
 		defer s.turns.Release(1)
-		err = s.run(ctx, to, handle)
 	}
+	err := s.run(ctx, to, handle)
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -26,19 +26,19 @@ const responseSlack = 10 * time.Millisecond
 
 // A peer is what the pool knows about an endpoint while it has connections to it.
 type peer struct {
-	conns      int         // open, or being dialed
-	pending    []*keptConn // those on which a response is outstanding
-	broken     time.Time   // when one of those last ended
+	conns      []*keptConn // open, or being dialed
+	broken     time.Time   // when one last ended while its response was pending
 	falseAlarm time.Time   // when a discredited connection last answered a ping
 }
 
 // An exchange is the timing of a connection's latest request.
 type exchange struct {
-	began    time.Time // when its caller began to look for a connection
-	written  time.Time
-	due      time.Time // from then on the response is overdue
-	answered time.Time // when the latest response arrived, which may be that to the request before
-	isPing   bool
+	began     time.Time // when its caller began to look for a connection
+	written   time.Time
+	due       time.Time // from then on the response is overdue
+	answered  time.Time // when the latest response arrived, which may be that to the request before
+	isPing    bool
+	isPending bool // the response is outstanding
 
 	roundTrip time.Duration // the fastest exchange on the connection
 }
@@ -48,8 +48,8 @@ func (x *exchange) responseTimeout() time.Duration { return 2*x.roundTrip + resp
 // trustedAfter returns the time after which a connection must have received a response, or else is discredited.
 func (p *peer) trustedAfter(now time.Time) time.Time {
 	after := p.broken
-	for _, c := range p.pending {
-		if !now.Before(c.due) && c.began.After(after) {
+	for _, c := range p.conns {
+		if c.isPending && !now.Before(c.due) && c.began.After(after) {
 			after = c.began
 		}
 	}
@@ -59,18 +59,9 @@ func (p *peer) trustedAfter(now time.Time) time.Time {
 // expectsFalseAlarm reports whether a ping was answered lately, and none has been missed since.
 func (p *peer) expectsFalseAlarm(now time.Time) bool {
 	isMissed := func(c *keptConn) bool {
-		return c.isPing && !c.written.Before(p.falseAlarm) && now.Sub(c.written) >= c.responseTimeout()
+		return c.isPending && c.isPing && !c.written.Before(p.falseAlarm) && now.Sub(c.written) >= c.responseTimeout()
 	}
-	return now.Sub(p.falseAlarm) < maxIdleTime && !slices.ContainsFunc(p.pending, isMissed)
-}
-
-// settle notes that no response is outstanding on a connection, and reports whether one was.
-func (p *peer) settle(c *keptConn) bool {
-	i := slices.Index(p.pending, c)
-	if i >= 0 {
-		p.pending = slices.Delete(p.pending, i, i+1)
-	}
-	return i >= 0
+	return now.Sub(p.falseAlarm) < maxIdleTime && !slices.ContainsFunc(p.conns, isMissed)
 }
 
 // takeWorking returns an idle connection that is not discredited, or has just answered a ping. Without one the caller has to dial.
@@ -121,9 +112,8 @@ func (p *pool) noteHello(c *keptConn, took time.Duration) {
 func (p *pool) noteRequest(c *keptConn, began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.began, c.written = began, time.Now()
+	c.began, c.written, c.isPending = began, time.Now(), true
 	c.due = c.written.Add(c.responseTimeout())
-	c.peer.pending = append(c.peer.pending, c)
 }
 
 // noteTimeout makes a response overdue, because its caller's deadline has passed.
@@ -136,8 +126,7 @@ func (p *pool) noteTimeout(c *keptConn) {
 func (p *pool) noteResponse(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.peer.settle(c)
-	c.answered = time.Now()
+	c.answered, c.isPending = time.Now(), false
 	c.roundTrip = min(c.roundTrip, c.answered.Sub(c.written))
 	if c.isPing {
 		c.isPing, c.peer.falseAlarm = false, c.answered
@@ -148,7 +137,7 @@ func (p *pool) noteResponse(c *keptConn) {
 func (p *pool) noteEnd(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.peer.settle(c) {
-		c.peer.broken = time.Now()
+	if c.isPending {
+		c.isPending, c.peer.broken = false, time.Now()
 	}
 }

@@ -29,6 +29,11 @@ func (e *Engine) output() *output {
 func (e *Engine) Do(f func(now time.Duration, n *node.Node)) {
 	out := e.output()
 	defer e.outputs.Put(out)
+	e.cycle(out, f)
+}
+
+// cycle is Do with the caller's buffers.
+func (e *Engine) cycle(out *output, f func(now time.Duration, n *node.Node)) {
 	e.mu.Lock()
 	now := time.Since(e.began)
 	f(now, e.node)
@@ -37,8 +42,12 @@ func (e *Engine) Do(f func(now time.Duration, n *node.Node)) {
 		e.collect(now, out)
 	}
 	e.mu.Unlock()
-	if !closed {
-		e.sendOutput(out)
+	if closed {
+		return
+	}
+	e.sendWithMessages(out)
+	for i := range out.ready.Dials {
+		e.dial(out.ready.Dials[i])
 	}
 }
 
@@ -91,14 +100,6 @@ func (e *Engine) noteEvent(event *node.Event) {
 		e.noteAccusation(&event.Change)
 	case node.Pinged:
 		e.notePingResult(event.Ping)
-	}
-}
-
-// sendOutput sends the node's packets and opens its connections. It is called without the lock.
-func (e *Engine) sendOutput(out *output) {
-	e.sendWithMessages(out)
-	for i := range out.ready.Dials {
-		e.dial(out.ready.Dials[i])
 	}
 }
 

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"sync"
@@ -56,7 +55,7 @@ func (e *Engine) noteDialFailure(to endpoint, began time.Time, err error) {
 	if !isReported {
 		return
 	}
-	if errors.Is(err, context.Canceled) { // the pool has given up on the dial
+	if errors.Is(err, errRetired) { // the pool has given up on the dial
 		err = ErrNoAnswer
 	}
 	e.cfg.Logger.Warn(message, "member", to.name, "addr", to.addr, "error", err)

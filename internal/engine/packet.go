@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -64,21 +65,16 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 	if e.cfg.Admit != nil {
 		p.Claims = slices.DeleteFunc(p.Claims, func(c member.Claim) bool { return !e.admits(&c) })
 	}
-	e.mu.Lock()
-	closed := e.closed
-	if !closed {
-		now := time.Since(e.began)
+	e.cycle(out, func(now time.Duration, n *node.Node) {
+		if e.closed {
+			return
+		}
 		if e.cfg.Inspector != nil && p.Probe.Kind == probe.Ack {
 			e.cfg.Inspector.NoteAck(p.Probe.Seq)
 		}
-		e.node.Receive(now, from, p)
+		n.Receive(now, from, p)
 		e.noteFingerprint(p.From, p.Print)
-		e.collect(now, out)
-	}
-	e.mu.Unlock()
-	if !closed {
-		e.sendOutput(out)
-	}
+	})
 }
 
 // sendPacket sends a packet unless it is empty. The delay applies only to Program.Send.

@@ -35,7 +35,7 @@ func (p *pool) register(c *keptConn) {
 		p.peers[c.to] = new(peer)
 	}
 	c.peer = p.peers[c.to]
-	c.peer.conns++
+	c.peer.conns = append(c.peer.conns, c)
 }
 
 func (p *pool) unregister(c *keptConn) {
@@ -43,8 +43,8 @@ func (p *pool) unregister(c *keptConn) {
 	p.noteEnd(c)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.peer.conns--
-	if c.peer.conns == 0 {
+	c.peer.conns = slices.DeleteFunc(c.peer.conns, func(other *keptConn) bool { return other == c })
+	if len(c.peer.conns) == 0 {
 		delete(p.peers, c.to)
 	}
 }

@@ -249,13 +249,16 @@ func (e *Engine) awaitJoiner(f, answer *swim.Frame) (listed bool) {
 	if !e.cfg.Wire.Memberlist() || f.Kind != swim.FrameOpen || !f.Join {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(joinAnswerWait, e.streams.Limits().Timeout/4))
-	defer cancel()
-	_ = e.Until(ctx, func(n *node.Node) bool { return listsAll(n, f.Rows) || !n.Core().Meeting() })
-	e.input(func(_ time.Duration, n *node.Node) {
-		*answer, listed = n.Answer(f), listsAll(n, f.Rows)
-	})
+	e.awaitVerified(min(joinAnswerWait, e.streams.Limits().Timeout/4), f.Rows)
+	e.input(func(_ time.Duration, n *node.Node) { *answer, listed = n.Answer(f), listsAll(n, f.Rows) })
 	return listed
+}
+
+// awaitVerified waits until the members of a peer's list have answered or failed to, and reports whether that was within the limit.
+func (e *Engine) awaitVerified(limit time.Duration, table []repair.Row) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return e.Until(ctx, func(n *node.Node) bool { return listsAll(n, table) || !n.Core().Meeting() }) == nil
 }
 
 // listsAll reports whether a node lists all live members of a peer's list.
@@ -268,9 +271,7 @@ const silentJoinerWait = 5 * time.Second
 
 // warnOfSilentJoiners logs the nodes of a peer's list that do not ack. Usually the joining node advertises an unreachable address.
 func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
-	ctx, cancel := context.WithTimeout(context.Background(), silentJoinerWait)
-	defer cancel()
-	if e.Until(ctx, func(n *node.Node) bool { return listsAll(n, table) || !n.Core().Meeting() }) != nil {
+	if !e.awaitVerified(silentJoinerWait, table) {
 		return
 	}
 	e.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"crypto/cipher"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -165,11 +166,10 @@ func (k *Keyring) RemoveKey(secret []byte) error {
 func (k *Keyring) change(f func(*ring) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	old := k.ring.Load()
-	if old == nil {
-		old = new(ring)
+	r := new(ring)
+	if old := k.ring.Load(); old != nil {
+		r.keys, r.policy = slices.Clone(old.keys), old.policy
 	}
-	r := &ring{keys: append([]key(nil), old.keys...), policy: old.policy}
 	if err := f(r); err != nil {
 		return err
 	}
@@ -216,12 +216,7 @@ func (k *Keyring) load() *ring {
 }
 
 func (r *ring) index(secret []byte) int {
-	for i := range r.keys {
-		if bytes.Equal(r.keys[i].secret, secret) {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(r.keys, func(k key) bool { return bytes.Equal(k.secret, secret) })
 }
 
 // encrypts reports whether what is sent has to be encrypted.

@@ -85,21 +85,10 @@ type Buffers struct {
 	packer     wirev1.Packer
 	packet     []byte // sealed
 	additional []byte // authenticated with the ciphertext, not part of it
-	streams    *streamBuffers
-}
 
-// streamBuffers are what only streams need. Readers of packets have none.
-type streamBuffers struct {
-	in      *bufio.Reader // of what comes
-	message bytes.Buffer  // as it came
-}
-
-// forStream makes b ready for a stream.
-func (b *Buffers) forStream() *Buffers {
-	if b.streams == nil {
-		b.streams = new(streamBuffers)
-	}
-	return b
+	// Only for TCP connections:
+	in      *bufio.Reader
+	message bytes.Buffer // as it was received
 }
 
 // MaxKept is how large a buffer may be to be kept for the next stream. Bytes.
@@ -112,20 +101,29 @@ func (b *Buffers) Trim() {
 			*buffer = nil
 		}
 	}
-	if b.streams != nil && b.streams.message.Cap() > MaxKept {
-		b.streams.message = bytes.Buffer{}
+	if b.message.Cap() > MaxKept {
+		b.message = bytes.Buffer{}
 	}
 	b.packer.Trim(MaxKept)
 }
 
 // reader reads from conn, at least size bytes at a time.
-func (b *streamBuffers) reader(conn net.Conn, size int) *bufio.Reader {
+func (b *Buffers) reader(conn net.Conn, size int) *bufio.Reader {
 	if b.in == nil || b.in.Size() < size {
 		b.in = bufio.NewReaderSize(conn, size)
 	} else {
 		b.in.Reset(conn)
 	}
 	return b.in
+}
+
+// receive reads the next size bytes of the connection. Memory grows as they arrive, whatever size the peer has announced.
+func (b *Buffers) receive(size int64) ([]byte, error) {
+	b.message.Reset()
+	if err := wirev1.Fill(&b.message, b.in, size); err != nil {
+		return nil, truncated(err)
+	}
+	return b.message.Bytes(), nil
 }
 
 // crypt is what the layers of both wires have in common.
@@ -140,7 +138,7 @@ type crypt struct {
 // Private is part of [Layer].
 func (c *crypt) Private() bool {
 	r := c.keyring.load()
-	return r != nil && len(r.keys) > 0 && r.policy == Required
+	return r != nil && r.policy == Required
 }
 
 func newCrypt(keys *Keyring) crypt {

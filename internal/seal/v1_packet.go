@@ -51,7 +51,6 @@ const (
 
 	v1Block       = 16
 	v1ChecksumLen = 5
-	v1SealedLen   = 1 + nonceLen + tagLen
 )
 
 // minCompressible is the length of the shortest packet that is compressed. Bytes. A ping or one claim would
@@ -68,7 +67,7 @@ const maxKeptExpanded = 2 * transport.MaxPacket
 func (l *v1) Overhead() int {
 	n := len(l.header)
 	if l.keyring != nil {
-		n += v1SealedLen
+		n += sealedLen
 	}
 	return n
 }

@@ -41,7 +41,7 @@ type v1Stream struct {
 const v1ReadAhead = 4 << 10
 
 func (l *v1) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing {
-	s := &v1Stream{layer: l, b: b.forStream(), conn: conn, r: b.streams.reader(conn, v1ReadAhead), dialled: dialled, limit: wirev1.MaxMessage}
+	s := &v1Stream{layer: l, b: b, conn: conn, r: b.reader(conn, v1ReadAhead), dialled: dialled, limit: wirev1.MaxMessage}
 	if limits.Stream > 0 {
 		s.limit = int(min(limits.Stream, math.MaxInt32))
 	}
@@ -64,7 +64,7 @@ func (s *v1Stream) Write(parts ...[]byte) error {
 	}
 	size := length(parts)
 	if ring := s.layer.keyring.load(); ring.encrypts() {
-		size += v1SealedLen
+		size += sealedLen
 		head := binary.BigEndian.AppendUint32([]byte{v1Encrypt}, uint32(size))
 		s.b.packet = append(slices.Grow(s.b.packet[:0], len(head)+size), head...)
 		s.b.packet = ring.seal(append(s.b.packet, v1Plain), append(head, s.layer.cfg.Label...), s.layer.nonce, parts...)
@@ -122,7 +122,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 	case ring.demands():
 		return nil, s.reject(DropUnauthenticated, "encryption is configured, and the message is not encrypted")
 	default:
-		message, err = wirev1.ReadMessage(&s.b.streams.message, s.r, s.limit)
+		message, err = wirev1.ReadMessage(&s.b.message, s.r, s.limit)
 		switch {
 		case errors.Is(err, wirev1.ErrTooLong):
 			return nil, fmt.Errorf("%w: %w", ErrTooLarge, err)
@@ -196,20 +196,19 @@ func (s *v1Stream) decrypt() ([]byte, error) {
 	if size > int64(s.limit) {
 		return nil, fmt.Errorf("%w: a message of %d bytes", ErrTooLarge, size)
 	}
-	sealed := &s.b.streams.message
-	sealed.Reset()
-	if err := wirev1.Fill(sealed, s.r, size); err != nil {
-		return nil, truncated(err)
+	sealed, err := s.b.receive(size)
+	if err != nil {
+		return nil, err
 	}
 	ring := s.layer.keyring.load() // only now, since a key may have been removed while the message was arriving
 	if ring == nil {
 		return nil, s.reject(DropNoKeys, "the message is encrypted, and encryption is not configured here")
 	}
-	plain, ok := openV1(ring, s.b.plain[:0], sealed.Bytes(), append(head, s.layer.cfg.Label...))
+	plain, ok := openV1(ring, s.b.plain[:0], sealed, append(head, s.layer.cfg.Label...))
 	if !ok || len(plain) == 0 {
 		return nil, s.reject(DropKey, "no key of ours decrypts the message")
 	}
-	if !s.layer.opened.isNew(sealed.Bytes()[1 : 1+nonceLen]) {
+	if !s.layer.opened.isNew(sealed[1 : 1+nonceLen]) {
 		return nil, reject(s.conn.RemoteAddr(), DropReplayed)
 	}
 	s.b.plain = plain
@@ -226,13 +225,6 @@ func (s *v1Stream) reject(drop Drop, why string) error {
 	if err := s.Write(wirev1.AppendError(nil, why)); err != nil {
 		return errors.Join(rejected, err)
 	}
-	s.discard()
+	_, _ = io.CopyN(io.Discard, s.r, int64(s.limit)) // until the peer hangs up: closing with unread bytes may discard the answer
 	return rejected
-}
-
-// discard waits for the other side to read the answer and hang up, because closing a
-// connection with unread bytes may destroy the answer on its way. The limits of the
-// stream bound it.
-func (s *v1Stream) discard() {
-	_, _ = io.CopyN(io.Discard, s.r, int64(s.limit))
 }

@@ -63,11 +63,7 @@ const readAhead = 512
 const refusalLen = 1
 
 func (l *v2) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing {
-	b = b.forStream()
-	return &v2Stream{
-		layer: l, b: b, conn: conn, in: b.streams.reader(conn, readAhead), left: limits.WithDefaults().Stream,
-		dialled: dialled,
-	}
+	return &v2Stream{layer: l, b: b, conn: conn, in: b.reader(conn, readAhead), left: limits.WithDefaults().Stream, dialled: dialled}
 }
 
 // Write sends one message. The dialler encrypts it if the conversation is already encrypted, or its policy says so.
@@ -170,12 +166,8 @@ func (s *v2Stream) frame() (first byte, payload []byte, err error) {
 	if s.left -= size + frameHeader; s.left < 0 {
 		return 0, nil, fmt.Errorf("%w: a frame of %d bytes", ErrTooLarge, size)
 	}
-	into := &s.b.streams.message
-	into.Reset()
-	if err := wirev1.Fill(into, s.in, size); err != nil {
-		return 0, nil, truncated(err)
-	}
-	return header[0], into.Bytes(), nil
+	payload, err = s.b.receive(size)
+	return header[0], payload, err
 }
 
 // answerMemberlist tells a member of memberlist, in its own words, that it has the wrong port. Else it would read EOF.

@@ -1,7 +1,6 @@
 package broadcast
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -126,8 +125,4 @@ func (b *Broadcaster) noteListed(now time.Duration, view member.View, name strin
 		m.serial = b.serial
 	}
 	b.heads.recent[name] = m
-}
-
-func (h *heads) expire(now time.Duration) {
-	maps.DeleteFunc(h.recent, func(_ string, m recentMember) bool { return now >= m.until })
 }
