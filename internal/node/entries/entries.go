@@ -84,3 +84,12 @@ func Ping(view member.View, to *member.Member, seq uint32, state []byte) swim.Di
 	f.From.Claim = view.Self().Claim
 	return swim.Dial{To: to.Addr, Name: to.Name, First: f}
 }
+
+// PieceOverhead is the most that a piece takes in a packet besides its own bytes. Pieces are to a packet what entries are to a frame.
+const PieceOverhead = 3
+
+// AddPiece adds a piece to a packet, and takes its size off the room that is left.
+func AddPiece(p *swim.Packet, piece []byte) {
+	p.Pieces = append(p.Pieces, piece)
+	p.Room -= len(piece) + PieceOverhead
+}

@@ -8,6 +8,37 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
+// holdEvents holds back the events of a member until it has arrived: see values.Arrival.
+func (n *Node) holdEvents(name string) {
+	if n.heldEvents == nil {
+		n.heldEvents = map[string][]Event{}
+	}
+	if _, held := n.heldEvents[name]; !held {
+		n.heldEvents[name] = nil
+	}
+}
+
+// endArrivals emits the events of the members that have arrived. It returns when to call it again.
+func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
+	resumed, _ := n.core.LastStall()
+	arrived, next := n.values.EndArrivals(now, resumed, n.core.View())
+	for _, a := range arrived {
+		events := n.heldEvents[a.Name]
+		delete(n.heldEvents, a.Name)
+		for _, e := range events {
+			e.Left = a.Left
+			n.emit(now, e)
+		}
+	}
+	if len(n.heldEvents) == 0 {
+		n.heldEvents = nil // a map never shrinks
+	}
+	return next
+}
+
+// Meeting reports whether there are members that have not answered yet, or whose metadata is still in transit.
+func (n *Node) Meeting() bool { return n.core.Meeting() || len(n.heldEvents) > 0 }
+
 // A goodbye is the leave message of a process that has left in the last seconds. If the member restarts at once, the news of its next
 // process replaces that message in gossip, and the restart would look like a crash. So the two are sent together.
 type goodbye struct {
