@@ -182,11 +182,6 @@ func (e *Engine) Close(left bool) error {
 	e.node.Close(now, left)
 	e.collect(now, new(output))
 	e.timer.Stop()
-	for _, waiting := range e.pings {
-		for _, answer := range waiting {
-			close(answer)
-		}
-	}
 	e.mu.Unlock()
 	var err error
 	if !e.guest {

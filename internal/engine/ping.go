@@ -17,25 +17,22 @@ var ErrNoAnswer = errors.New("no response")
 // Ping returns the round-trip time to the named node at an address.
 func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (time.Duration, error) {
 	answer, began := make(chan probe.Verdict, 1), time.Now()
-	e.Do(func(now time.Duration, n *node.Node) {
-		if e.closed || n.Ping(now, name, addr) != nil {
-			close(answer)
-			return
-		}
+	e.input(func(now time.Duration, n *node.Node) {
 		to := probe.Peer{Name: name, Addr: addr}
+		n.Ping(now, to)
 		e.pings[to] = append(e.pings[to], answer)
 	})
 	select {
-	case v, open := <-answer:
+	case v := <-answer:
 		switch {
-		case !open:
-			return 0, net.ErrClosed
 		case !v.Alive:
 			return 0, ErrNoAnswer
 		case v.Took > 0:
 			return v.Took, nil
 		}
 		return max(1, time.Since(began)), nil // the ack was not for the first ping
+	case <-e.life.Done():
+		return 0, net.ErrClosed
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}

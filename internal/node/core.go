@@ -13,7 +13,8 @@ import (
 // coreInputs are the inputs of swim.Core for which the other parts need to do nothing. The Node embeds them, so they may be called after
 // the first Open.
 type coreInputs interface {
-	Leave(now time.Duration) // Node.Departed reports its progress
+	Leave(now time.Duration)               // Node.Departed reports its progress
+	Ping(now time.Duration, to probe.Peer) // an event of kind Pinged has the result
 	Host(now time.Duration, has []netip.AddrPort)
 	Relocate(now time.Duration, to netip.AddrPort)
 	Reached(now time.Duration, at netip.Addr)

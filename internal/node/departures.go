@@ -88,16 +88,6 @@ func (ds *departures) noteUnmet(c *member.Claim) bool {
 	return true
 }
 
-// forgetUnmet drops a process from the unmet ones once it is known. After a join, they are all members of the cluster.
-func (ds *departures) forgetUnmet(name string) {
-	if life, ok := ds.unmet[name]; ok && ds.knowsLife(name, life) {
-		delete(ds.unmet, name)
-	}
-	if len(ds.unmet) == 0 {
-		ds.unmet = nil // a map never shrinks
-	}
-}
-
 // watch looks at a packet for signs that its sender knows of departures that we have missed.
 func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 	knowsMore := p.Print == ds.view.Fingerprint() // it lists no process that we have not met
@@ -230,15 +220,21 @@ func (ds *departures) record(names []string, d Departure) []string {
 	return names
 }
 
-// supersede updates a missed departure when the table learns something newer: the member is back, or has said goodbye.
-func (ds *departures) supersede(now time.Duration, m *member.Member) (names []string) {
+// follow takes a change of the table. It may supersede a missed departure: the member is back, or has said goodbye.
+func (ds *departures) follow(now time.Duration, m *member.Member) (names []string) {
 	switch d, ok := ds.missed[m.Name]; {
 	case ok && m.State.Live():
 		delete(ds.missed, m.Name)
 	case ok && m.State == member.Left && (m.Stamp.Life.Compare(d.Life) > 0 || m.Stamp.Life == d.Life && d.State == member.Dead):
-		return ds.record(nil, Departure{m.Name, m.Addr, m.Stamp.Life, member.Left, now})
+		names = ds.record(nil, Departure{m.Name, m.Addr, m.Stamp.Life, member.Left, now})
 	}
-	return nil
+	if life, ok := ds.unmet[m.Name]; ok && ds.knowsLife(m.Name, life) { // after a join, all members of the cluster are unmet
+		delete(ds.unmet, m.Name)
+	}
+	if len(ds.unmet) == 0 {
+		ds.unmet = nil // a map never shrinks
+	}
+	return names
 }
 
 // expire drops missed departures when the table would drop them, and unmet processes that have been met since.

@@ -50,8 +50,7 @@ func (n *Node) followCore(now time.Duration) {
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
 	n.announced.commonIsValid = false
-	n.emitMissed(n.departures.supersede(now, &m))
-	n.departures.forgetUnmet(m.Name)
+	n.emitMissed(n.departures.follow(now, &m))
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed
 	}

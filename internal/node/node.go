@@ -268,7 +268,8 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.followCore(now)
 	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
 	r.Next = min(r.Next, n.endArrivals(now))
-	r.Next = min(r.Next, n.callVoters(now, r))
+	calls, next := n.Voting.Continue(now, n.core.View(), n.announced.appendOwn)
+	r.Dials, r.Next = append(r.Dials, calls...), min(r.Next, next)
 	n.openIdle(now, r)
 	to, request := n.departures.takeRequest()
 	if request != nil {
@@ -311,13 +312,4 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 	if hurry {
 		r.Next = min(r.Next, n.core.Hurry(now))
 	}
-}
-
-// Ping probes the member of that name at an address. An event of kind Pinged has the result.
-func (n *Node) Ping(now time.Duration, name string, addr netip.AddrPort) error {
-	if !n.open {
-		return fmt.Errorf("node %q is not running", n.cfg.Name)
-	}
-	n.core.Ping(now, probe.Peer{Name: name, Addr: addr})
-	return nil
 }

@@ -159,9 +159,7 @@ func TestAForwardedAckCarriesTheFeaturesOfTheTarget(t *testing.T) {
 	n.Frame(0, &swim.Dial{To: address(1)}, &f)
 	forward := func(payload []byte) {
 		var r swim.Ready
-		if err := n.Ping(0, "node-2", address(2)); err != nil {
-			t.Fatal(err)
-		}
+		n.Ping(0, probe.Peer{Name: "node-2", Addr: address(2)})
 		n.Ready(0, &r, nil)
 		ack := probe.Message{Kind: probe.Ack, Seq: r.Packets[len(r.Packets)-1].Probe.Seq, Payload: payload}
 		n.Receive(0, address(1), &swim.Packet{From: "node-1", Probe: ack})

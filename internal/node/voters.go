@@ -4,9 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/voters"
-	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/types"
@@ -72,18 +70,6 @@ func (n *Node) followVoting(now time.Duration) {
 	for _, name := range out.Rejudged {
 		n.emit(now, Event{Kind: Published, Name: name})
 	}
-}
-
-// callVoters adds the pings that package voters asks for. It returns when to call it again.
-func (n *Node) callVoters(now time.Duration, r *swim.Ready) (next time.Duration) {
-	calls, next := n.Voting.Continue(now, n.core.View())
-	for _, c := range calls {
-		if c.Announce {
-			c.State = n.announced.appendOwn(c.State, n.Voting.Version())
-		}
-		r.Dials = append(r.Dials, entries.Ping(n.core.View(), &c.To, c.Seq, c.State))
-	}
-	return next
 }
 
 // updateQuorum counts the votes if that is due, pings the siblings of lost peers that the quorum machine asks for, and emits changed

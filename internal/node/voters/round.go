@@ -5,13 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
 // A round sends the same request to several members, in pings over TCP, until each has answered or is gone.
 type round struct {
 	state     []byte
-	announces bool    // see Call
+	announces bool    // its pings carry the version of this node's list
 	fetches   bool    // it asks for lists: see askForLists
 	change    *Change // that it belongs to, or nil
 
@@ -24,14 +26,10 @@ type round struct {
 	open    int // calls under way
 }
 
-// A Call is a ping that the caller sends over TCP. It reports the result with [Voting.HandleAck] or [Voting.CallFailed].
-type Call struct {
-	To       member.Member
-	Seq      uint32
-	State    []byte
-	Announce bool // the caller adds this node's account, which has the Version
-}
+// An Announcer appends this node's account, with the version of its list, to the state of a ping.
+type Announcer func(state []byte, list Version) []byte
 
+// A call is one ping of a round.
 type call struct {
 	*round
 	to       string
@@ -44,8 +42,9 @@ const (
 	retryDelay  = time.Second
 )
 
-// Continue returns the calls that are due, and when to call it again.
-func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, next time.Duration) {
+// Continue returns the pings that are due, and when to call it again. The caller reports their results with [Voting.HandleAck] or
+// [Voting.CallFailed].
+func (v *Voting) Continue(now time.Duration, view member.View, announce Announcer) (calls []swim.Dial, next time.Duration) {
 	next = v.fetchLists(now, view)
 	if len(v.rounds) == 0 {
 		clear(v.calls)
@@ -64,7 +63,7 @@ func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, ne
 			r.reviewAt = now + stepPatience
 			v.dropLate(r)
 		}
-		calls = v.appendCalls(calls, now, view, r)
+		calls = v.appendCalls(calls, now, view, r, announce)
 		if r.reviewAt != 0 && r.open+len(r.failed) > 0 {
 			next = min(next, r.reviewAt)
 		}
@@ -85,7 +84,7 @@ func (v *Voting) Continue(now time.Duration, view member.View) (calls []Call, ne
 	return calls, next
 }
 
-func (v *Voting) appendCalls(calls []Call, now time.Duration, view member.View, r *round) []Call {
+func (v *Voting) appendCalls(calls []swim.Dial, now time.Duration, view member.View, r *round, announce Announcer) []swim.Dial {
 	if now >= r.retryAt {
 		r.pending, r.failed = append(r.pending, r.failed...), nil
 	}
@@ -93,10 +92,13 @@ func (v *Voting) appendCalls(calls []Call, now time.Duration, view member.View, 
 		m := view.Get(r.pending[0])
 		r.pending = r.pending[1:]
 		if m.State.Live() && (r.change != nil || v.peerOf(&m).supports) {
-			seq := v.rng.Uint32()
+			seq, state := v.rng.Uint32(), slices.Clip(r.state) // the caller appends to each ping
+			if r.announces {
+				state = announce(state, v.version)
+			}
 			r.open++
 			v.calls[seq] = call{r, m.Name, now + callTimeout}
-			calls = append(calls, Call{m, seq, r.state, r.announces})
+			calls = append(calls, entries.Ping(view, &m, seq, state))
 		}
 	}
 	return calls
@@ -117,7 +119,7 @@ func (c call) retry(now time.Duration) {
 	}
 }
 
-// CallFailed notes that a ping was not answered. It ignores pings that were no Call.
+// CallFailed notes that a ping was not answered. It ignores pings that Continue has not returned.
 func (v *Voting) CallFailed(now time.Duration, seq uint32) {
 	c, ok := v.takeCall(seq)
 	if ok {
@@ -125,7 +127,7 @@ func (v *Voting) CallFailed(now time.Duration, seq uint32) {
 	}
 }
 
-// HandleAck takes the state of the ack to a ping. It ignores pings that were no Call.
+// HandleAck takes the state of the ack to a ping. It ignores pings that Continue has not returned.
 func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, state []byte) {
 	c, ok := v.takeCall(seq)
 	if !ok {

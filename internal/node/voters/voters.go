@@ -1,5 +1,5 @@
 // Package voters keeps a node's voter list, tracks the lists of the other members, and reconfigures the cluster. It performs no I/O:
-// inputs take the time and a view of the members, and the caller sends the [Call] values that it gets from [Voting.Continue].
+// inputs take the time and a view of the members, and the caller sends the pings that it gets from [Voting.Continue].
 //
 // A voter counts for a node only while both have the same list. So two lists L and M, of which M has one more name, cannot both have
 // a quorum:

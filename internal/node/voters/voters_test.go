@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -58,15 +59,15 @@ func (c cluster) settle(t *testing.T, now time.Duration) {
 	for range 100 {
 		busy := false
 		for _, n := range c {
-			calls, _ := n.Continue(now, n.view)
+			calls, _ := n.Continue(now, n.view, func(state []byte, _ Version) []byte { return entries.Append(state, entries.Account, nil) })
 			for _, call := range calls {
-				to := c[call.To.Name]
-				if call.Announce {
+				to := c[call.Name]
+				if _, announces := entries.Find(call.First.State, entries.Account); announces {
 					to.learn(now, n)
 				}
-				answer := to.HandlePing(now, to.view, call.State)
+				answer := to.HandlePing(now, to.view, call.First.State)
 				n.learn(now, to)
-				n.HandleAck(now, n.view, call.Seq, answer)
+				n.HandleAck(now, n.view, call.First.Seq, answer)
 				busy = true
 			}
 		}
@@ -158,4 +159,15 @@ func FuzzProposal(f *testing.F) {
 			}
 		}
 	})
+}
+
+// The node appends the heads of broadcasts to each ping, and writes the pings without its lock.
+func TestThePingsOfARoundShareNoSpareCapacity(t *testing.T) {
+	n := newCluster(map[string][]string{"a": {"a"}, "b": {"a"}, "c": {"a"}})["a"]
+	n.BeginChange(0, n.view, []string{"a", "b"})
+	calls, _ := n.Continue(0, n.view, nil)
+	first, _ := append(calls[0].First.State, 1), append(calls[1].First.State, 2)
+	if first[len(first)-1] != 1 {
+		t.Error("what is appended to one ping overwrites another")
+	}
 }
