@@ -1,9 +1,8 @@
-// Package dialect knows what members of memberlist leave out. Their packets do not always name the sender, their tables
-// do not say whose they are, and nobody says in which life a member is. Package swim asks a [Dialect] for it when
-// memberlist's wire is spoken, and goes on as on nekton's own.
+// Package dialect supplies what memberlist's wire protocol omits: its packets do not always name their sender, its membership lists do not
+// say whose they are, and its members have no instance IDs. On that protocol, package swim fills the gaps with this package, and then runs
+// the same code as on nekton's.
 //
-// How the bytes look is the business of package wirev1. What members of memberlist do otherwise stands in the settings of
-// [github.com/nekton-go/nekton/swim.Config].
+// Package wirev1 has the encoding. The differences in memberlist's behavior are fields of [github.com/nekton-go/nekton/swim.Config].
 package dialect
 
 import (
@@ -14,23 +13,23 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// A Dialect is what one member knows of the dialect of others. On nekton's own wire it is nil, and changes nothing.
+// A Dialect is one node's state for memberlist's wire protocol. On nekton's it is nil, and its methods have no effect.
 type Dialect struct {
 	rng    *rand.Rand
-	ours   bool // our program uses the payload of acks
-	theirs bool // programs of other members do
+	ours   bool // this node's application uses the payload of acks
+	theirs bool // the application of another member does
 }
 
-// New returns the dialect of a member. payloads says that its program uses the payload of acks.
+// New returns the state of a node. payloads says that its application uses the payload of acks.
 func New(rng *rand.Rand, payloads bool) *Dialect { return &Dialect{rng: rng, ours: payloads} }
 
-// Stamp is the first one of a member that starts. There are no lives, so its incarnation is the hour of the start. Then old
-// packets say nothing about the new run. A higher one would take long, because the memberlist of 2016 counts up to it
-// one by one.
+// Stamp returns the first version of a starting node's state. Without instance IDs, its incarnation is the hour of the start, so that it
+// supersedes the updates about a process that started much earlier. A finer unit would be slow, because the memberlist of 2016 counts up to
+// an incarnation one by one.
 func Stamp(life member.Life) member.Stamp { return member.Stamp{Incarnation: uint32(life.Hours())} }
 
-// Sent is the fingerprint to send with a packet, if print is that of our table. Members of nekton carry it in the payload of
-// acks, where others do not expect it. It is 0, and not sent, if a program uses that payload.
+// Sent returns the fingerprint to send, given that of this node's membership list. nekton nodes carry it in the payload of acks. If an
+// application uses that payload, Sent returns 0, which is not sent.
 func (d *Dialect) Sent(print uint64) uint64 {
 	if d != nil && (d.ours || d.theirs) {
 		return 0
@@ -38,7 +37,7 @@ func (d *Dialect) Sent(print uint64) uint64 {
 	return print
 }
 
-// Read is the fingerprint that a packet has, if print is what its payload says.
+// Read returns the fingerprint that was parsed from a payload, or 0 if this node's application uses payloads.
 func (d *Dialect) Read(print uint64) uint64 {
 	if d != nil && d.ours {
 		return 0
@@ -46,15 +45,15 @@ func (d *Dialect) Read(print uint64) uint64 {
 	return print
 }
 
-// Answered notes what came with an ack. A payload that is no fingerprint is that of a program.
+// Answered notes the payload of an ack. One that is not a fingerprint belongs to the sender's application.
 func (d *Dialect) Answered(print uint64, payload []byte) {
 	if d != nil && len(payload) > 0 && print == 0 {
 		d.theirs = true
 	}
 }
 
-// Owner finds the row of the member whose table we have got: it has the address and the name that we have dialled. The name
-// may be empty.
+// Owner returns the row of the member that has sent a membership list: an alive one at the dialed address, preferably with the dialed name,
+// which may be empty. The result is zero if there is none.
 func Owner(table []repair.Row, at netip.AddrPort, name string) (owner repair.Row) {
 	for _, row := range table {
 		if row.Addr == at && row.State == member.Alive && (owner.Name == "" || row.Name == name) {
@@ -64,7 +63,7 @@ func Owner(table []repair.Row, at netip.AddrPort, name string) (owner repair.Row
 	return owner
 }
 
-// Fingerprint is that of a whole table, as [member.View.Fingerprint] has it for ours. Here, members have no lives and no values.
+// Fingerprint computes [member.View.Fingerprint] for a received membership list, whose members have no instance IDs and no metadata hashes.
 func Fingerprint(table []repair.Row) (print uint64) {
 	for i := range table {
 		if r := &table[i]; r.State.Live() {
@@ -74,7 +73,7 @@ func Fingerprint(table []repair.Row) (print uint64) {
 	return max(print, 1)
 }
 
-// Name is that of a member at an address, which some networks need to find it. Members behind a gateway may share one.
+// Name returns the name of a live member at an address, for transports that route by name. If several share it, the choice is random.
 func (d *Dialect) Name(view member.View, at netip.AddrPort) (name string) {
 	if d == nil {
 		return ""

@@ -1,32 +1,36 @@
-// Package seal is what lies between the messages of a node and its network: encryption, and on
-// memberlist's wire labels, checksums and compression. A codec writes and reads the messages, and
-// package transport carries the packets and streams.
+// Package seal wraps a node's messages for the network: it encrypts them, and on memberlist's wire protocol also adds labels, checksums and
+// compression. Packages wirev1 and wirev2 encode the messages, and package transport carries the UDP packets and TCP connections.
 //
 //	                    outside ◀─────────────────────────────────▶ inside
-//	memberlist packet   label   encryption   checksum   compression   message
-//	memberlist stream   label   encryption              compression   message
-//	our packet                  encryption                            message
-//	our stream                  encryption of each frame              message
+//	memberlist UDP      label   encryption   checksum   compression   message
+//	memberlist TCP      label   encryption              compression   message
+//	nekton UDP                  encryption                            message
+//	nekton TCP                  encryption of each frame              message
 //
-// Each of them is optional. [V1] is memberlist's, byte for byte; [V2] is nekton's own. One byte tells them
-// apart, whatever is around: [WireOf] and [Sniff].
+// Each layer is optional. [V1] is memberlist's format, byte for byte, and [V2] is nekton's. The first byte tells them apart, with or
+// without encryption: see [WireOf] and [Sniff].
 //
 // # Keys
 //
-// A [Keyring] has AES keys, used with GCM. It may change while nodes run: keys are rotated, and a cluster
-// moves from clear traffic to encrypted, without losing a packet. [Policy] is how far that has come. A
-// nonce is 64 random bits, drawn by each layer, and 32 that count. Two layers have to draw the same bits for
-// a nonce to be used twice: with 65,000 starts of nodes under one key the odds are 2⁻³³. A machine that goes
-// on twice from one snapshot of its memory does repeat nonces: start its nodes anew, or rotate the key.
+// A [Keyring] holds AES keys, which are used with GCM. It may change while nodes run, so a cluster can rotate its keys, or move from
+// plaintext to encryption, without losing a packet. The [Policy] is the stage of that migration.
 //
-// A host with a key is trusted with everything. On our own wire, a packet or a stream that was recorded and
-// is sent again is dropped. That fails at a node that has just started, and for packets on memberlist's wire.
-// There the protocol has to tolerate repetition: old claims lose against newer ones, and only an answer that
-// somebody waits for is a sign of life.
+// A nonce is a random 64-bit prefix, drawn by each Layer, and a 32-bit counter. It repeats only if two Layers draw the same prefix: among
+// 65,000 prefixes under one key, the probability is 2⁻³³. A virtual machine that resumes twice from one memory snapshot does repeat nonces,
+// so restart its nodes or rotate the key. [ForOneQuery] uses 96 random bits instead.
+//
+// A host with a cluster key is fully trusted. One with a read-only key ([ReaderKey]) can only send diagnostic queries.
+//
+// # Replays
+//
+// A receiver rejects an encrypted packet or connection whose nonce it has already accepted. It cannot detect a replay of what its previous
+// process or another node has received, or of a sender that it has forgotten (see maxSenders), and it does not check memberlist's packets.
+// The membership protocol therefore has to tolerate replays: a newer update supersedes an older one, and only an ack to a pending ping
+// shows that a member is alive.
 //
 // # Hostile input
 //
-// Memory grows as bytes arrive, whatever length they announce, and what is compressed expands to no more than
-// its limit. Packets that are not for us are dropped with a reason, and such streams end with a
-// [*RejectedError]. Sizes of packets, and who speaks with whom, stay visible.
+// Buffers grow as bytes arrive, whatever length the peer announces, and decompression stops at a limit. A packet that cannot be accepted is
+// dropped with a reason, and such a connection ends with a [*RejectedError]. An observer still sees the addresses, sizes and timing of the
+// traffic.
 package seal

@@ -11,28 +11,23 @@ import (
 	"sync/atomic"
 )
 
-// A Policy says which traffic of a node has to be encrypted. A running cluster moves from
-// clear traffic to encrypted in steps, without losing a node: all nodes to Accepted, then
-// all to Preferred, then all to Required. The way back is the reverse.
+// A Policy says which traffic of a node must be encrypted. A running cluster moves from plaintext to encryption in three steps, without
+// losing a node: all nodes to Accepted, then all to Preferred, then all to Required. The reverse order disables encryption.
 type Policy uint8
 
 const (
-	// Required: everything is sent encrypted, and what comes in clear is dropped.
-	// Memberlist: GossipVerifyIncoming and GossipVerifyOutgoing. The default.
+	// Required encrypts all traffic and drops plaintext, like memberlist's GossipVerifyIncoming with GossipVerifyOutgoing. It is the default.
 	Required Policy = iota
-	// Preferred: everything is sent encrypted; what comes in clear is taken as well.
-	// Memberlist: GossipVerifyOutgoing alone.
+	// Preferred encrypts all traffic and also accepts plaintext, like GossipVerifyOutgoing alone.
 	Preferred
-	// Accepted: everything is sent in clear; what comes encrypted is taken as well.
-	// Memberlist: neither flag.
+	// Accepted sends plaintext and also accepts encrypted traffic, like memberlist with neither flag.
 	Accepted
 )
 
-// ErrPrimaryKey means that the primary key cannot be removed. Make another one primary first,
-// with [Keyring.UseKey]. Nothing has changed.
+// ErrPrimaryKey means that the primary key cannot be removed: call [Keyring.UseKey] with another key first. The keyring is unchanged.
 var ErrPrimaryKey = errors.New("seal: removing the primary key is not allowed; use another one first")
 
-// ErrUnknownKey means that the keyring has no such key. Nothing has changed.
+// ErrUnknownKey means that the keyring has no such key. The keyring is unchanged.
 var ErrUnknownKey = errors.New("seal: the key is not in the keyring")
 
 // A KeyLengthError means that a key does not have the length of an AES key.
@@ -43,27 +38,25 @@ func (e *KeyLengthError) Error() string {
 	return fmt.Sprintf("seal: a key has %d bytes, want 16, 24 or 32 (AES-128, AES-192 or AES-256)", e.Length)
 }
 
-// A Keyring holds the keys of a cluster, and the [Policy] of the nodes that use it. The
-// primary key encrypts; every key decrypts, the primary is tried first. Keys and policy may change
-// while nodes use the keyring, and count from the next packet or request on. To rotate a key, call
-// AddKey on all nodes, then UseKey on all nodes, then RemoveKey on all nodes.
+// A Keyring holds the keys of a cluster, and the [Policy] of the nodes that use it. The primary key encrypts. Every key decrypts, and the
+// primary is tried first. Changes apply from the next packet or request on. To rotate a key, call AddKey on all nodes, then UseKey on all
+// nodes, then RemoveKey on all nodes.
 //
-// The zero value has no keys: until the first one is added, it is as if there were no keyring.
+// The zero value has no keys, and neither encrypts nor decrypts until one is added.
 //
-// All methods may be called concurrently. Readers take no lock. Keys are copied in
-// and out. A Keyring never shows its keys when it is printed or logged.
+// All methods may be called concurrently, and reads take no lock. Keys are copied in and out. Printing a Keyring does not show its keys.
 type Keyring struct {
-	mu   sync.Mutex           // orders writers
-	ring atomic.Pointer[ring] // what readers see, never changed once it is here
+	mu   sync.Mutex           // serializes changes
+	ring atomic.Pointer[ring] // the current state, which is replaced as a whole
 
-	keys   *Keyring // if it is not nil, this one has its keys, and only the policy is ours
+	keys   *Keyring // if not nil, the keyring whose keys this view uses with its own policy: see Under
 	policy Policy
 }
 
 // Under returns a view of the same keys, for a node with another policy.
 func (k *Keyring) Under(p Policy) *Keyring { return &Keyring{keys: k, policy: p} }
 
-// A ring is one state of a keyring.
+// A ring is one immutable state of a keyring.
 type ring struct {
 	keys   []key // the primary first
 	policy Policy
@@ -72,11 +65,10 @@ type ring struct {
 type key struct {
 	secret []byte
 	aead   cipher.AEAD
-	uses   *atomic.Uint64 // what it has encrypted: packets, and frames of streams
+	uses   *atomic.Uint64 // how many packets and frames it has encrypted
 }
 
-// Replace replaces the policy and all keys. The first key is the primary. The error is a
-// *[KeyLengthError].
+// Replace replaces the policy and all keys. The first key is the primary. The error is a *[KeyLengthError].
 func (k *Keyring) Replace(p Policy, secrets ...[]byte) error {
 	keys := make([]key, len(secrets))
 	for i, secret := range secrets {
@@ -88,7 +80,7 @@ func (k *Keyring) Replace(p Policy, secrets ...[]byte) error {
 	return k.change(func(r *ring) error {
 		for i := range keys {
 			if old := r.index(keys[i].secret); old >= 0 {
-				keys[i] = r.keys[old] // with its uses
+				keys[i] = r.keys[old] // keeps its count of uses
 			}
 		}
 		r.keys, r.policy = keys, p
@@ -96,7 +88,7 @@ func (k *Keyring) Replace(p Policy, secrets ...[]byte) error {
 	})
 }
 
-// IsUnfilled reports whether all bytes of a key are equal, as in memory that nobody has written.
+// IsUnfilled reports whether all bytes of a key are equal, as in a buffer that was never filled.
 func IsUnfilled(secret []byte) bool {
 	return len(secret) > 0 && bytes.Count(secret, secret[:1]) == len(secret)
 }
@@ -118,8 +110,7 @@ func newKey(secret []byte) (key, error) {
 	return key{secret: bytes.Clone(secret), aead: aead, uses: new(atomic.Uint64)}, nil
 }
 
-// AddKey adds a key that decrypts; the first one is the primary. Adding one that is there changes
-// nothing. The error is a *[KeyLengthError].
+// AddKey adds a key for decryption. The first key becomes the primary, and a duplicate is ignored. The error is a *[KeyLengthError].
 func (k *Keyring) AddKey(secret []byte) error {
 	added, err := newKey(secret)
 	if err != nil {
@@ -133,8 +124,7 @@ func (k *Keyring) AddKey(secret []byte) error {
 	})
 }
 
-// UseKey makes a key that is in the ring the primary one. The error is
-// [ErrUnknownKey].
+// UseKey makes a key of the keyring the primary. The error is [ErrUnknownKey].
 func (k *Keyring) UseKey(secret []byte) error {
 	return k.change(func(r *ring) error {
 		i := r.index(secret)
@@ -146,8 +136,7 @@ func (k *Keyring) UseKey(secret []byte) error {
 	})
 }
 
-// RemoveKey removes a key. The error is [ErrPrimaryKey] or, unlike in memberlist,
-// [ErrUnknownKey], so that a mistyped key is noticed.
+// RemoveKey removes a key. The error is [ErrPrimaryKey] or, unlike in memberlist, [ErrUnknownKey], so that a mistyped key is noticed.
 func (k *Keyring) RemoveKey(secret []byte) error {
 	return k.change(func(r *ring) error {
 		switch i := r.index(secret); i {
@@ -190,7 +179,7 @@ func (k *Keyring) Keys() [][]byte {
 	return keys
 }
 
-// Uses is how often the primary key has encrypted something.
+// Uses returns how many packets and frames the primary key has encrypted.
 func (k *Keyring) Uses() uint64 {
 	if r := k.load(); r != nil {
 		return r.keys[0].uses.Load()
@@ -198,7 +187,7 @@ func (k *Keyring) Uses() uint64 {
 	return 0
 }
 
-// load is the present ring, nil without keys.
+// load returns the current state, or nil if there are no keys.
 func (k *Keyring) load() *ring {
 	if k == nil {
 		return nil
@@ -219,20 +208,19 @@ func (r *ring) index(secret []byte) int {
 	return slices.IndexFunc(r.keys, func(k key) bool { return bytes.Equal(k.secret, secret) })
 }
 
-// encrypts reports whether what is sent has to be encrypted.
+// encrypts reports whether outbound traffic must be encrypted.
 func (r *ring) encrypts() bool { return r != nil && r.policy != Accepted }
 
-// demands reports whether what comes has to be encrypted. An invalid policy counts as
-// the strictest one.
+// demands reports whether inbound traffic must be encrypted. An invalid policy counts as Required.
 func (r *ring) demands() bool { return r != nil && r.policy != Preferred && r.policy != Accepted }
 
 const (
-	nonceLen = 12 // bytes; GCM's usual
+	nonceLen = 12 // bytes, the standard size for GCM
 	tagLen   = 16
 )
 
-// seal appends nonce, ciphertext and tag of some parts, which follow each other, to dst. They must not be in the
-// part of dst that is written.
+// seal encrypts the concatenated parts with the primary key, and appends nonce, ciphertext and tag to dst. The parts must not overlap the
+// spare capacity of dst.
 func (r *ring) seal(dst, additional []byte, nonce func([]byte), parts ...[]byte) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, nonceLen)...)
@@ -245,9 +233,8 @@ func (r *ring) seal(dst, additional []byte, nonce func([]byte), parts ...[]byte)
 	return r.keys[0].aead.Seal(dst[:head], dst[start:head], dst[head:], additional)
 }
 
-// open appends to dst what nonce, ciphertext and tag hold, if one of the keys opens
-// them. The memory behind sealed and dst must not overlap, because a key that does not
-// fit overwrites dst, and the next key needs the ciphertext.
+// open decrypts nonce, ciphertext and tag with the first key that authenticates them, and appends the plaintext to dst. sealed and dst must
+// not overlap, because a wrong key overwrites dst, and the next key needs the ciphertext.
 func (r *ring) open(dst, sealed, additional []byte) (plain []byte, ok bool) {
 	if len(sealed) < nonceLen+tagLen {
 		return nil, false

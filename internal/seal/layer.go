@@ -13,88 +13,76 @@ import (
 // MaxLabel is the longest label, in bytes: its length is one byte on the wire.
 const MaxLabel = 255
 
-// Config says what is around messages on memberlist's wire.
+// Config configures the layer of memberlist's wire protocol.
 type Config struct {
-	// Keyring has the keys; nil: nothing is encrypted, and nothing encrypted can be read. It may
-	// change while it is used.
+	// Keyring holds the keys, and may change while it is used. If it is nil, nothing is encrypted or decrypted.
 	Keyring *Keyring
-	// Label keeps clusters apart that meet by accident, or that share a port behind a proxy. It precedes
-	// every packet and stream in clear, and is authenticated when these are encrypted. At most MaxLabel bytes.
+	// Label separates clusters that meet by accident, or that share a port behind a proxy. It precedes every packet and connection in
+	// plaintext, and is authenticated if they are encrypted. It has at most MaxLabel bytes.
 	Label string
-	// SkipInboundLabelCheck takes packets and streams with any label, or with none. It is for
-	// proxies that remove the label, and for a running cluster that gets another one.
+	// SkipInboundLabelCheck accepts any label, or none. It is for proxies that remove the label, and for changing that of a running cluster.
 	SkipInboundLabelCheck bool
-	// NoCompression sends without compressing. Compressed messages are still read.
+	// NoCompression sends messages uncompressed. Compressed messages are still accepted.
 	NoCompression bool
-	// Snappy reads what others have compressed with snappy; nil: that is refused. SendSnappy says that we
-	// compress with it, too, and not with LZW.
+	// Snappy decompresses Snappy messages, which are rejected if it is nil. SendSnappy also compresses with it, instead of LZW.
 	Snappy     wirev1.Snappy
 	SendSnappy bool
 }
 
-// A Layer is what one gossip version puts around the messages of a node, between the
-// codec and the network: label, encryption, checksum, compression. [V1] and [V2] make
-// one. All methods may be called concurrently, with different Buffers.
+// A Layer wraps a node's messages for one wire protocol: label, encryption, checksum, compression. [V1] and [V2] return one. All methods
+// may be called concurrently, with different Buffers.
 type Layer interface {
-	// Overhead is the most that Seal makes a packet longer, in bytes. It does not
-	// change while the keyring does.
+	// Overhead returns the most bytes that Seal adds to a message. Changes of the keyring do not affect it.
 	Overhead() int
 
-	// Seal returns the packet that carries a message: message itself, or something in b until that is
-	// used again.
+	// Seal returns the packet that carries a message. It is message itself, or valid until b is used again.
 	Seal(b *Buffers, message []byte) (packet []byte)
 
-	// Open returns the message that a packet carries. If drop is not [DropNone], there
-	// is no message, and drop says why. The message is part of packet, or in b until
-	// that is used again. A packet of the other gossip version is [DropVersion],
-	// whatever is around it. A packet of neither version may be returned as it is, for
-	// the codec to judge.
+	// Open returns the message in a packet, or the reason why the packet is dropped. The message is part of packet, or valid until b is used
+	// again. A packet of the other wire protocol is [DropVersion]. One of neither protocol may be returned unchanged, even if encryption is
+	// required: the codec rejects it.
 	Open(b *Buffers, packet []byte) (message []byte, drop Drop)
 
-	// Private reports whether only who has a key can send us anything.
+	// Private reports whether the layer accepts only traffic that was encrypted with one of its keys.
 	Private() bool
 
-	// Stream returns the framing of one stream. Zero fields of limits mean the defaults.
-	// dialled says that we have opened the stream. The errors of [Framing] may be a
-	// *[RejectedError]. Its messages are in b, which nothing else may use until the last
-	// of them has been used.
+	// Stream returns the framing of one TCP connection. Zero fields of limits mean the defaults, and dialled says that this node has opened
+	// the connection. The framing's errors may be a *[RejectedError]. Its messages are in b, which the caller must not use for anything else
+	// until it is done with the last of them.
 	Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing
 }
 
-// A Framing is how messages follow each other on a stream, in both directions. It belongs to one
-// conversation, and is not for concurrent use.
+// A Framing reads and writes the messages of one TCP connection. It is not safe for concurrent use.
 type Framing interface {
-	// Write sends one message, whose parts follow each other. It does not keep them. In clear, the second part and those
-	// after it are not copied.
+	// Write sends the concatenated parts as one message. It does not retain them, and copies only the first if it sends plaintext
+	// uncompressed.
 	Write(parts ...[]byte) error
-	// Next returns the next message that arrives. It is valid until the next call. The error is
-	// [io.EOF] if the stream ended between messages.
+	// Next returns the next message, which is valid until the next call. The error is [io.EOF] if the connection ended between messages.
 	Next() ([]byte, error)
 }
 
-// ErrTooLarge means that a message, or a whole stream, is larger than its limit.
+// ErrTooLarge means that a message, or all messages of a connection together, exceed a limit.
 var ErrTooLarge = errors.New("seal: too large")
 
-// Buffers are the memory that Seal, Open and a stream work in. The zero value is ready.
-// They belong to one goroutine at a time, and grow to the size of what they are used for,
-// so that nothing is allocated later.
+// Buffers are the scratch memory of Seal, Open and a Framing. The zero value is ready for use. They belong to one goroutine at a time, and
+// keep their capacity, so that later calls do not allocate.
 type Buffers struct {
 	plain      []byte // decrypted
 	expanded   []byte // decompressed
 	compressed []byte
 	packer     wirev1.Packer
 	packet     []byte // sealed
-	additional []byte // authenticated with the ciphertext, not part of it
+	additional []byte // GCM's additional data
 
 	// Only for TCP connections:
 	in      *bufio.Reader
 	message bytes.Buffer // as it was received
 }
 
-// MaxKept is how large a buffer may be to be kept for the next stream. Bytes.
+// MaxKept is the capacity in bytes up to which a buffer is kept for the next connection.
 const MaxKept = 64 << 10
 
-// Trim lets go of memory that only long messages need. When many nodes join at once, each has brought one.
+// Trim frees the buffers that have grown beyond MaxKept. Otherwise each node of a mass join would leave a large one behind.
 func (b *Buffers) Trim() {
 	for _, buffer := range []*[]byte{&b.plain, &b.expanded, &b.compressed, &b.packet} {
 		if cap(*buffer) > MaxKept {
@@ -107,7 +95,7 @@ func (b *Buffers) Trim() {
 	b.packer.Trim(MaxKept)
 }
 
-// reader reads from conn, at least size bytes at a time.
+// reader returns a reader of conn with a buffer of at least size bytes.
 func (b *Buffers) reader(conn net.Conn, size int) *bufio.Reader {
 	if b.in == nil || b.in.Size() < size {
 		b.in = bufio.NewReaderSize(conn, size)
@@ -126,13 +114,13 @@ func (b *Buffers) receive(size int64) ([]byte, error) {
 	return b.message.Bytes(), nil
 }
 
-// crypt is what the layers of both wires have in common.
+// crypt is the encryption state that the layers of both wire protocols share.
 type crypt struct {
 	keyring *Keyring
 	nonce   func([]byte)
-	seen    *window // of packets
-	opened  *window // of streams: of their first frames
-	queried *window // the same for streams with a read-only key
+	seen    *window // the nonces of packets
+	opened  *window // the nonces of the first encrypted frames of inbound connections; on memberlist's protocol, of all messages
+	queried *window // the same for connections with a read-only key
 }
 
 // Private is part of [Layer].

@@ -6,8 +6,8 @@ import (
 	"crypto/sha256"
 )
 
-// ReaderKey derives from a key of the cluster one for readers. Whoever has it can ask a node what it knows, and do nothing
-// else. It is HKDF with SHA-256 (RFC 5869), without a salt.
+// ReaderKey derives a read-only key from a cluster key, by HKDF with SHA-256 (RFC 5869) without a salt. A client with that key can send
+// diagnostic queries, and nothing else.
 func ReaderKey(secret []byte) []byte {
 	extract := hmac.New(sha256.New, make([]byte, sha256.Size))
 	extract.Write(secret)
@@ -16,16 +16,16 @@ func ReaderKey(secret []byte) []byte {
 	return expand.Sum(nil)
 }
 
-// Rights say what the other side of a stream may do.
+// Rights say which key the peer of a connection has used. The engine decides from them what the peer may do.
 type Rights uint8
 
 const (
-	Clear  Rights = iota // it writes in clear
-	Reads                // it has a key for readers
-	Member               // it has a key of the cluster
+	Clear  Rights = iota // none: it has sent plaintext
+	Reads                // a read-only key
+	Member               // a cluster key
 )
 
-// RightsOf returns what the side may do whose messages a framing reads.
+// RightsOf returns the rights of the peer whose messages a framing reads.
 func RightsOf(f Framing) Rights {
 	switch s := f.(type) {
 	case *v1Stream:
@@ -48,7 +48,7 @@ func ForQueries(l Layer) Layer {
 	return l
 }
 
-// ForOneQuery returns a layer of nekton's own wire whose nonces are 96 random bits. A client makes a layer for each query, possibly
+// ForOneQuery returns a V2 layer whose nonces are 96 random bits. A client makes a layer for each query, possibly
 // millions under one key. Counters that all start at 1 would then leave only 64 bits to keep their nonces apart.
 func ForOneQuery(keys *Keyring) Layer {
 	l := &v2{newCrypt(keys)}
@@ -56,10 +56,10 @@ func ForOneQuery(keys *Keyring) Layer {
 	return l
 }
 
-// maxQuestion is how long the first frame of a reader may be, so that strangers do not make us decrypt much twice. Bytes.
+// maxQuestion limits the frame of a read-only client, in bytes, so that a non-member cannot make the node decrypt a large frame twice.
 const maxQuestion = 4 << 10
 
-// openForReader tries the keys for readers. If one fits, the stream goes on with that one alone.
+// openForReader tries the read-only keys on the first frame of an inbound connection. The response is encrypted with the one that fits.
 func (s *v2Stream) openForReader(frame []byte) (plain []byte, ok bool) {
 	if s.dialled || s.number > 0 || len(frame) > maxQuestion {
 		return nil, false

@@ -2,24 +2,24 @@ package seal
 
 import "fmt"
 
-// A Drop is why something that was received is not used.
+// A Drop is the reason why received traffic is rejected.
 type Drop uint8
 
-// The reasons. On nekton's wire, the side that refuses a stream sends its reason.
+// The reasons. On nekton's wire protocol a refusal carries the number, so the order is frozen.
 const (
 	DropNone            Drop = iota
-	DropVersion              // of the other wire
-	DropLabel                // another label, or one too many or too few
-	DropKey                  // a wrong key: encrypted with none of ours, or damaged
-	DropNoKeys               // encrypted, and we have no keys
-	DropUnauthenticated      // in clear, and we take encrypted messages only
-	DropReplayed             // an encrypted packet or stream that has come before
-	DropChecksum             // damaged
-	DropCompression          // cannot be expanded
-	DropProtocol             // of neither wire; it is not sent
+	DropVersion              // it uses the other wire protocol
+	DropLabel                // its label is wrong, missing or unexpected
+	DropKey                  // no key of this node authenticates it: the key is wrong, or it is corrupt
+	DropNoKeys               // it is encrypted, and this node has no keys
+	DropUnauthenticated      // it is plaintext, and encryption is required
+	DropReplayed             // its nonce was accepted before, or is older than the replay window
+	DropChecksum             // its checksum is wrong
+	DropCompression          // it cannot be decompressed
+	DropProtocol             // it uses neither wire protocol; no refusal carries this reason
 )
 
-// String is a few words, as metrics have them.
+// String returns the reason as it appears in metrics and logs.
 func (d Drop) String() string {
 	return [...]string{
 		"none", "another gossip version", "label mismatch", "key mismatch", "only one side has keys", "not encrypted", "replayed",
@@ -27,11 +27,11 @@ func (d Drop) String() string {
 	}[d]
 }
 
-// A RejectedError says that one side of a stream does not take what the other one sends, and why.
+// A RejectedError means that one end of a connection has rejected what the other has sent.
 type RejectedError struct {
 	Reason Drop
-	Peer   string // the address of the other side
-	ByUs   bool   // we refuse, and not the other side
+	Peer   string // the remote address
+	ByUs   bool   // this node has rejected the peer's traffic, and not the reverse
 }
 
 func (e *RejectedError) Error() string {
@@ -41,7 +41,7 @@ func (e *RejectedError) Error() string {
 	return fmt.Sprintf("%v: refused by %s", e.Reason, e.Peer)
 }
 
-// reject is the error about what came on a stream.
+// reject returns the error for traffic that this node rejects.
 func reject(peer fmt.Stringer, why Drop) error {
 	return &RejectedError{Reason: why, Peer: peer.String(), ByUs: true}
 }

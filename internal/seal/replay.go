@@ -7,9 +7,8 @@ import (
 	"sync"
 )
 
-// A counter makes nonces: 8 random bytes of its own, and 4 that count. So no two under one
-// key are equal, unless two counters have drawn the same bytes, and receivers can tell a
-// packet that is sent again; see window.
+// A counter generates nonces: a random prefix of 8 bytes, and a count of 4. Nonces under one key repeat only if two counters draw the same
+// prefix, and the count lets a receiver detect replays: see window.
 type counter struct {
 	mu     sync.Mutex
 	random [nonceLen - 4]byte
@@ -20,36 +19,34 @@ type counter struct {
 func (c *counter) next(b []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last++; c.last <= 1 { // it is new, or has counted to the end
+	if c.last++; c.last <= 1 { // the counter is new, or has wrapped around
 		c.last = 1
-		_, _ = rand.Read(c.random[:]) // it never fails: the program ends instead
+		_, _ = rand.Read(c.random[:]) // it never fails
 	}
 	binary.BigEndian.PutUint32(b[copy(b, c.random[:]):], c.last)
 }
 
 const (
-	// maxSenders is how many senders are remembered. When there are more, any of them is
-	// forgotten: then its packets can be repeated, each once.
+	// maxSenders is how many prefixes a window remembers. Beyond that it forgets an arbitrary one, whose traffic can then be replayed once.
 	maxSenders = 1 << 14
-	// maxLate is how many packets of one sender to us may overtake another one, and maxLateStreams how many
-	// streams. There are more of these, because a stream takes longer, and a lost segment holds it up.
+	// maxLate is how many packets of one sender may overtake another one, and maxLateStreams how many connections. The latter is larger
+	// because a lost segment can delay a connection for seconds.
 	maxLate        = 16
 	maxLateStreams = 1024
 )
 
-// A window knows what has come, by its nonces. It has only nonces of messages that a key of ours has opened.
+// A window is a replay window for each sender. Only authenticated nonces enter it.
 type window struct {
-	late    int // how much of one sender is remembered
+	late    int // how many counts are kept for each prefix
 	mu      sync.Mutex
-	senders map[[nonceLen - 4]byte][]uint32 // the highest counts that have come, rising
+	senders map[[nonceLen - 4]byte][]uint32 // by prefix, the highest counts that were accepted, in ascending order
 }
 
 func newWindow(late int) *window {
 	return &window{late: late, senders: map[[nonceLen - 4]byte][]uint32{}}
 }
 
-// isNew reports whether a nonce has not come before, and notes it. One that is lower than all
-// that are remembered of its sender is taken for old.
+// isNew records a nonce, and reports whether it is new. Once a sender's window is full, a count below all of its entries is a replay.
 func (w *window) isNew(nonce []byte) bool {
 	sender, count := [nonceLen - 4]byte(nonce), binary.BigEndian.Uint32(nonce[nonceLen-4:])
 	w.mu.Lock()

@@ -8,21 +8,21 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// v1 is the layer of memberlist's wire. From the outside in, each part optional:
+// v1 is the layer of memberlist's wire protocol. A packet has these optional parts, from the outside in:
 //
 //	label        f4 | length | label
 //	encryption   version | nonce (12) | ciphertext | tag (16)
 //	checksum     0c | CRC-32 of what follows (4)
 //	compression  09 | map of algorithm and bytes
 //
-// The bytes authenticated beside the ciphertext are those of the label.
+// The additional data of the encryption is the label.
 type v1 struct {
 	crypt
 	cfg    Config
-	header []byte // the label, as it precedes all we send
+	header []byte // the encoded label
 }
 
-// V1 returns the layer of memberlist's wire. The error says that the label is too long.
+// V1 returns the layer of memberlist's wire protocol. It fails if the label is too long.
 func V1(cfg Config) (Layer, error) {
 	l := &v1{crypt: newCrypt(cfg.Keyring), cfg: cfg}
 	if len(cfg.Label) > MaxLabel {
@@ -43,8 +43,7 @@ const (
 )
 
 const (
-	// v1Padded is the version of encryption that first fills up the last block of AES, as
-	// in PKCS #7. Members of protocol version 1 send it. It is read, not sent.
+	// v1Padded is the encryption version with PKCS #7 padding, which members of protocol version 1 send. It is accepted, but never sent.
 	v1Padded = 0
 	// v1Plain is the version without padding.
 	v1Plain = 1
@@ -53,15 +52,13 @@ const (
 	v1ChecksumLen = 5
 )
 
-// minCompressible is the length of the shortest packet that is compressed. Bytes. A ping or one claim would
-// get a few bytes shorter at most.
+// minCompressible is the size in bytes from which a packet is compressed. A ping or a single update would shrink by a few bytes at most.
 const minCompressible = 200
 
-// maxExpanded is what a compressed packet may become, in bytes.
+// maxExpanded limits the decompressed size of a packet, in bytes.
 const maxExpanded = 2 << 20
 
-// maxKeptExpanded is how large a buffer for decompressed packets is kept, in bytes. It has room for
-// all that would fit a datagram. A larger one serves one packet, mostly of a stranger.
+// maxKeptExpanded is the capacity in bytes up to which the buffer for decompressed packets is kept. A non-member can make it grow further.
 const maxKeptExpanded = 2 * transport.MaxPacket
 
 func (l *v1) Overhead() int {
@@ -102,7 +99,7 @@ func (l *v1) shorten(b *Buffers, message []byte) []byte {
 	return b.compressed
 }
 
-// cutLabel checks the label in front of a packet, and takes it off.
+// cutLabel checks and removes the label of a packet.
 //
 //	f4 | length | label | rest
 func (l *v1) cutLabel(packet []byte) (rest []byte, ok bool) {
@@ -145,7 +142,7 @@ func (l *v1) Open(b *Buffers, packet []byte) ([]byte, Drop) {
 	if len(message) == 0 || message[0] != v1Compress {
 		return message, DropNone
 	}
-	// A message that was compressed twice is left to the codec, which refuses it.
+	// A message that was compressed twice is left to the codec, which rejects it.
 	expanded, err := b.packer.Decompress(b.expanded[:0], message, maxExpanded, l.cfg.Snappy, nil)
 	if err != nil {
 		return nil, DropCompression
@@ -156,8 +153,7 @@ func (l *v1) Open(b *Buffers, packet []byte) ([]byte, Drop) {
 	return expanded, DropNone
 }
 
-// openV1 appends to dst what an encrypted packet, or the encrypted part of a stream,
-// holds.
+// openV1 decrypts a packet or a TCP message that begins with its encryption version, and appends the plaintext to dst.
 func openV1(r *ring, dst, sealed, additional []byte) (plain []byte, ok bool) {
 	if len(sealed) == 0 || sealed[0] > v1Plain {
 		return nil, false
@@ -166,7 +162,7 @@ func openV1(r *ring, dst, sealed, additional []byte) (plain []byte, ok bool) {
 	if plain, ok = r.open(dst, sealed[1:], additional); !ok || sealed[0] == v1Plain {
 		return plain, ok
 	}
-	// The padding says in each of its bytes how many they are, 1 to 16.
+	// Each byte of the padding is its length, 1 to 16.
 	n := len(plain) - start
 	if n == 0 || n%v1Block != 0 {
 		return nil, false

@@ -14,30 +14,29 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// v1Stream is one message in each direction:
+// v1Stream frames a TCP connection of memberlist's wire protocol, which carries one message in each direction:
 //
-//	dialler    [ f4 | length | label ] [ encryption ] [ compression ] message
+//	dialer     [ f4 | length | label ] [ encryption ] [ compression ] message
 //	acceptor                           [ encryption ] [ compression ] message
 //
 //	encryption:  0a | length (4) | version | nonce (12) | ciphertext | tag (16)
 //
-// Each side decides for itself what is around its message. Authenticated beside the
-// ciphertext are its five bytes of header and the label, although the acceptor does not
-// send the label. When the acceptor cannot decrypt or decompress a message, it answers
-// with an error message, which it encrypts and compresses like its others.
+// Each end decides for itself whether to encrypt and compress. The additional data of the encryption is the 5-byte header and the label,
+// although the acceptor does not send the label. If the acceptor cannot decrypt or decompress a message, it answers with an error, which it
+// encrypts and compresses like any other message.
 type v1Stream struct {
 	layer   *v1
 	b       *Buffers
 	conn    net.Conn
 	r       *bufio.Reader
-	limit   int    // of a message, encrypted or clear, compressed or expanded
-	rights  Rights // of the other side
+	limit   int    // bytes of a message, both as received and decompressed
+	rights  Rights // of the peer
 	dialled bool
 	wrote   bool
 	read    bool
 }
 
-// v1ReadAhead is how many bytes are read at a time until it is known how many there are.
+// v1ReadAhead is how many bytes are read at a time. A plaintext message does not announce its length.
 const v1ReadAhead = 4 << 10
 
 func (l *v1) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing {
@@ -48,7 +47,7 @@ func (l *v1) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled 
 	return s
 }
 
-// Write sends one message: the first and only one.
+// Write sends this end's only message.
 func (s *v1Stream) Write(parts ...[]byte) error {
 	if s.dialled && !s.wrote && len(s.layer.header) > 0 {
 		if _, err := s.conn.Write(s.layer.header); err != nil {
@@ -73,7 +72,7 @@ func (s *v1Stream) Write(parts ...[]byte) error {
 	return send(s.conn, size, parts...)
 }
 
-// length is that of all parts together.
+// length returns the total size of the parts.
 func length(parts [][]byte) (size int) {
 	for _, part := range parts {
 		size += len(part)
@@ -81,7 +80,7 @@ func length(parts [][]byte) (size int) {
 	return size
 }
 
-// send sends the parts of a message of so many bytes.
+// send writes the parts of a message. Its size appears only in the error.
 func send(conn net.Conn, size int, parts ...[]byte) error {
 	for _, part := range parts {
 		if _, err := conn.Write(part); err != nil {
@@ -91,7 +90,7 @@ func send(conn net.Conn, size int, parts ...[]byte) error {
 	return nil
 }
 
-// Next returns the message of the other side. There is no second one.
+// Next returns the peer's only message, and then io.EOF.
 func (s *v1Stream) Next() ([]byte, error) {
 	if s.read {
 		return nil, io.EOF
@@ -104,7 +103,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 	}
 	first, err := s.r.Peek(1)
 	if err != nil {
-		return nil, err // io.EOF: nothing came
+		return nil, err // io.EOF if the peer has sent nothing
 	}
 	if why := foreign(first[0], Memberlist); why != DropNone {
 		return nil, reject(s.conn.RemoteAddr(), why)
@@ -118,7 +117,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 		if message, err = s.decrypt(); err != nil {
 			return nil, err
 		}
-		room, s.rights = nil, Member // who has a key is trusted
+		room, s.rights = nil, Member // the budget for unauthenticated peers does not apply
 	case ring.demands():
 		return nil, s.reject(DropUnauthenticated, "encryption is configured, and the message is not encrypted")
 	default:
@@ -149,7 +148,7 @@ func (s *v1Stream) Next() ([]byte, error) {
 	return message, nil
 }
 
-// roomOf returns the function that a connection has to ask before a message of a stranger expands, or nil.
+// roomOf returns the connection's function that reserves memory for decompressing an unauthenticated message, or nil.
 func roomOf(conn net.Conn) func(bytes int) error {
 	if sniffed, ok := conn.(*sniffedConn); ok {
 		conn = sniffed.Conn
@@ -160,7 +159,7 @@ func roomOf(conn net.Conn) func(bytes int) error {
 	return nil
 }
 
-// cutLabel checks the label in front of a stream. A wrong one gets no answer.
+// cutLabel checks and consumes the label of an inbound connection. A wrong label gets no answer.
 func (s *v1Stream) cutLabel() error {
 	first, err := s.r.Peek(1)
 	if err != nil {
@@ -186,7 +185,7 @@ func (s *v1Stream) cutLabel() error {
 	return nil
 }
 
-// decrypt reads an encrypted message. Its memory grows as its bytes arrive.
+// decrypt reads and decrypts a message, and rejects a replay.
 func (s *v1Stream) decrypt() ([]byte, error) {
 	head := make([]byte, 5)
 	if _, err := io.ReadFull(s.r, head); err != nil {
@@ -215,8 +214,7 @@ func (s *v1Stream) decrypt() ([]byte, error) {
 	return plain, nil
 }
 
-// reject tells the dialler why its message cannot be read, and is the error to end
-// with.
+// reject returns the error that ends the connection. An acceptor also tells the dialer why its message cannot be read.
 func (s *v1Stream) reject(drop Drop, why string) error {
 	rejected := reject(s.conn.RemoteAddr(), drop)
 	if s.dialled {

@@ -1,16 +1,16 @@
 package seal
 
-// v2 is the layer of nekton's own wire:
+// v2 is the layer of nekton's wire protocol. A packet is one of:
 //
 //	message  |  c1 | nonce (12) | ciphertext | tag (16)
 //
-// c1 is authenticated as well. Without keys, a packet is its message, and nothing is copied.
+// The byte c1 is the additional data. A plaintext packet is its message, so nothing is copied.
 type v2 struct{ crypt }
 
-// V2 returns the layer of nekton's own wire, which encrypts if there is a keyring.
+// V2 returns the layer of nekton's wire protocol. It encrypts as the keyring's policy says, and never if keys is nil or empty.
 func V2(keys *Keyring) Layer { return &v2{newCrypt(keys)} }
 
-// sealedLen is what encryption adds to a packet: c1, nonce and tag. Bytes.
+// sealedLen is how many bytes encryption adds to a packet on either wire protocol: the first byte, the nonce and the tag.
 const sealedLen = 1 + nonceLen + tagLen
 
 func (l *v2) Overhead() int {
@@ -32,13 +32,13 @@ func (l *v2) Seal(b *Buffers, message []byte) []byte {
 
 func (l *v2) Open(b *Buffers, packet []byte) ([]byte, Drop) {
 	if len(packet) == 0 {
-		return packet, DropNone // the codec says that it is nothing
+		return packet, DropNone // the codec rejects it as malformed
 	}
 	switch WireOf(packet[0]) {
 	case Memberlist:
 		return nil, DropVersion
 	case "":
-		return packet, DropNone // the codec says what it is
+		return packet, DropNone // the same: it accepts only packets that begin with v2Packet
 	}
 	ring := l.keyring.load()
 	if packet[0] != v2Sealed {

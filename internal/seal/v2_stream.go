@@ -13,60 +13,59 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// v2Stream is a conversation in frames. The dialler begins in clear or encrypted, as its policy says. From
-// the first encrypted frame on, both sides encrypt. A side that encrypts what it sends does so in its
-// answer to a clear frame, too: who sends in clear may have no key, and must not read the answer.
+// v2Stream frames a TCP connection. The dialer begins in plaintext or encrypted, as its policy says. From the first encrypted frame on,
+// both ends encrypt. An acceptor whose policy is to encrypt does so in its response to a plaintext frame too, because that dialer may have
+// no key, and must not read the response.
 //
-//	dialler    frame  …  frame
+//	dialer     frame  …  frame
 //	acceptor   frame  …  frame
 //
-//	frame:     c6 | length (4) | message                               in clear
+//	frame:     c6 | length (4) | message                               plaintext
 //	           c1 | length (4) | nonce (12) | ciphertext | tag (16)    encrypted
 //	           c1 | 00000001   | reason                                a refusal
 //
-// Authenticated beside an encrypted frame are its five bytes of header, who sends it
-// (0 the dialler, 1 the acceptor), its number among the frames of both, and the tag of
-// the frame before. So a frame is valid in one place of one conversation only. When a frame
-// was changed, removed, repeated or sent back, the conversation ends. The nonce of the first
-// encrypted frame is taken only once.
+// The additional data of an encrypted frame is its 5-byte header, its sender (0 the dialer, 1 the acceptor), its number among the frames of
+// both ends, and the tag of the previous encrypted frame. A frame is therefore valid at only one position of one connection: if an attacker
+// modifies, removes, repeats or reflects it, the connection ends. The acceptor checks the nonce of the first encrypted frame against its
+// replay window.
 //
-// Both sides load their keys anew for each frame of the dialler, and use the same keys for the response to it. So a removed
-// key stops working on open connections, and a request that was accepted is still answered.
+// Both ends reload their keys for each frame of the dialer, and use the same keys for the response to it. So a removed key stops working on
+// open connections, and a request that was accepted is still answered.
 //
-// A refusal says why the acceptor does not read on. It is in clear and may be forged;
-// it ends the conversation, as cutting the connection would, and does nothing else.
+// A refusal tells the dialer why the acceptor stops reading. It is not authenticated, but a forged one only ends the connection, which an
+// attacker on the path can do anyway.
 type v2Stream struct {
 	layer   *v2
-	ring    *ring // as it was at the latest frame of the dialler
+	ring    *ring // the keys at the dialer's latest frame
 	b       *Buffers
 	conn    net.Conn
 	in      *bufio.Reader
-	left    int64 // bytes that may still come
+	left    int64 // bytes that may still be received
 	dialled bool
 
-	rights Rights // of the other side
-	begun  bool   // whether sealed is settled
-	sealed bool   // we encrypt, and so does the other side once it has read something of ours
+	rights Rights // of the peer
+	begun  bool   // the first frame has decided sealed
+	sealed bool   // this end encrypts, and requires the peer's further frames to be encrypted
 
 	number     uint32       // of the next frame
-	before     [tagLen]byte // tag of the frame before
+	before     [tagLen]byte // the tag of the previous encrypted frame
 	additional []byte
 }
 
-// frameHeader is the length of what precedes a message.
+// frameHeader is the size of a frame's type and length, in bytes.
 const frameHeader = 5
 
 // readAhead is how many bytes are read at a time, so that one system call brings a whole short frame.
 const readAhead = 512
 
-// refusalLen is the length of a frame that is a refusal.
+// refusalLen is the length field of a refusal. Every encrypted frame is longer.
 const refusalLen = 1
 
 func (l *v2) Stream(b *Buffers, conn net.Conn, limits transport.Limits, dialled bool) Framing {
 	return &v2Stream{layer: l, b: b, conn: conn, in: b.reader(conn, readAhead), left: limits.WithDefaults().Stream, dialled: dialled}
 }
 
-// Write sends one message. The dialler encrypts it if the conversation is already encrypted, or its policy says so.
+// Write sends one message. The dialer encrypts it if the connection is already encrypted, or its policy says so.
 func (s *v2Stream) Write(parts ...[]byte) error {
 	s.b.packet = s.b.packet[:0]
 	size := length(parts)
@@ -93,7 +92,7 @@ func (s *v2Stream) Write(parts ...[]byte) error {
 	return send(s.conn, size, s.b.packet)
 }
 
-// Next returns the next message of the other side.
+// Next returns the peer's next message.
 func (s *v2Stream) Next() ([]byte, error) {
 	first, frame, err := s.frame()
 	if err != nil {
@@ -109,7 +108,7 @@ func (s *v2Stream) Next() ([]byte, error) {
 	switch {
 	case sealed && s.ring == nil:
 		return nil, s.reject(DropNoKeys)
-	case s.rights == Reads: // a reader sends one frame
+	case s.rights == Reads: // a read-only client may send only one frame
 		return nil, s.reject(DropKey)
 	case !sealed && (s.ring.demands() || s.begun && s.sealed):
 		return nil, s.reject(DropUnauthenticated)
@@ -137,8 +136,8 @@ func (s *v2Stream) Next() ([]byte, error) {
 	return plain, nil
 }
 
-// replayWindow returns the window for the first frame. A reader chooses its nonces freely, so in the window of the members it could
-// mark a member's future nonces as old.
+// replayWindow returns the window for the first frame. A read-only client chooses its nonces freely, so in the window of the members it
+// could mark a member's future nonces as replays.
 func (s *v2Stream) replayWindow() *window {
 	if s.rights == Reads {
 		return s.layer.queried
@@ -146,14 +145,13 @@ func (s *v2Stream) replayWindow() *window {
 	return s.layer.opened
 }
 
-// frame reads a frame: its first byte, and what is in it. Memory grows with the bytes that arrive,
-// whatever length they announce.
+// frame reads the next frame, and returns its first byte and its payload.
 func (s *v2Stream) frame() (first byte, payload []byte, err error) {
 	var header [frameHeader]byte
 	if header[0], err = s.in.ReadByte(); err != nil {
-		return 0, nil, err // io.EOF: nothing came
+		return 0, nil, err // io.EOF between frames
 	}
-	if why := foreign(header[0], Nekton); why != DropNone { // no more may come, so do not wait for the rest of a header
+	if why := foreign(header[0], Nekton); why != DropNone { // the peer may send no more, so the header is not awaited
 		if why == DropVersion && !s.dialled {
 			s.answerMemberlist()
 		}
@@ -170,14 +168,14 @@ func (s *v2Stream) frame() (first byte, payload []byte, err error) {
 	return header[0], payload, err
 }
 
-// answerMemberlist tells a member of memberlist, in its own words, that it has the wrong port. Else it would read EOF.
+// answerMemberlist sends a memberlist node an error in its own wire protocol. It would otherwise see only EOF.
 func (s *v2Stream) answerMemberlist() {
 	if _, err := s.conn.Write(wirev1.AppendError(nil, "this is a node of nekton, which does not speak memberlist's protocol")); err == nil {
-		_, _ = io.CopyN(io.Discard, s.in, s.left) // who closes a connection with unread bytes may take back what was written
+		_, _ = io.CopyN(io.Discard, s.in, s.left) // closing with unread bytes sends a reset, which may discard the answer
 	}
 }
 
-// reject tells a dialler why we do not read on, and is the error to end with.
+// reject returns the error that ends the connection. An acceptor also sends the reason to the dialer.
 func (s *v2Stream) reject(why Drop) error {
 	rejected := reject(s.conn.RemoteAddr(), why)
 	if s.dialled {
@@ -189,7 +187,7 @@ func (s *v2Stream) reject(why Drop) error {
 	return rejected
 }
 
-// refused is the error that a refusal means.
+// refused returns the error for a refusal of the peer.
 func (s *v2Stream) refused(why Drop) error {
 	if why > DropCompression {
 		return fmt.Errorf("seal: refused by the peer with unknown reason code %d", why)
@@ -197,7 +195,7 @@ func (s *v2Stream) refused(why Drop) error {
 	return &RejectedError{Reason: why, Peer: s.conn.RemoteAddr().String()}
 }
 
-// authenticate makes the additional data of the next frame.
+// authenticate builds the additional data of the next frame.
 func (s *v2Stream) authenticate(size uint32, byDialler bool) {
 	sender := byte(1)
 	if byDialler {
@@ -214,7 +212,7 @@ func (s *v2Stream) chain(frame []byte) {
 	s.number++
 }
 
-// truncated is the error of a stream that ended in the middle of something.
+// truncated returns the error for a connection that has failed or ended within a message.
 func truncated(err error) error {
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF

@@ -7,14 +7,13 @@ import (
 	"net"
 )
 
-// The bytes that packets and streams begin with. None of them is used by both,
-// so that the first byte tells the version, whatever is around a message:
+// The first byte of a packet or connection. The two wire protocols use different ones, with and without encryption:
 //
-//	v1   0–13   a message of memberlist, clear (stream and packet), or the version of
-//	            an encrypted packet (0, 1), or an encrypted stream (10)
+//	v1   0–13   a plaintext message (UDP and TCP), or the encryption version of
+//	            an encrypted packet (0, 1), or an encrypted message over TCP (10)
 //	     244    a label
-//	v2   0xce   a clear packet
-//	     0xc6   a clear frame of a stream
+//	v2   0xce   a plaintext packet
+//	     0xc6   a plaintext frame over TCP
 //	     0xc1   an encrypted packet or frame: the one byte that msgpack never uses
 const (
 	v1LastType = 13
@@ -24,14 +23,13 @@ const (
 	v2Sealed   = 0xc1
 )
 
-// The two wires.
+// The two wire protocols.
 const (
 	Memberlist = "v1"
 	Nekton     = "v2"
 )
 
-// WireOf tells the wire of a packet or stream by its first byte, whatever is around the message; "" is neither. The rest may
-// still be malformed.
+// WireOf returns the wire protocol of a packet or connection by its first byte, or "" for neither. The rest may still be malformed.
 func WireOf(first byte) string {
 	switch {
 	case first <= v1LastType || first == v1Label:
@@ -42,7 +40,7 @@ func WireOf(first byte) string {
 	return ""
 }
 
-// foreign says why a stream that begins with a byte is not of our wire; DropNone if it is.
+// foreign returns why a connection with this first byte does not use the wire protocol own, or DropNone if it does.
 func foreign(first byte, own string) Drop {
 	switch WireOf(first) {
 	case own:
@@ -53,9 +51,8 @@ func foreign(first byte, own string) Drop {
 	return DropVersion
 }
 
-// Sniff waits for the first byte of a stream that somebody else opened and returns its
-// wire, as [WireOf] does, and the connection with that byte still to be
-// read. The error is that of the connection, [io.ErrUnexpectedEOF] if it ended.
+// Sniff waits for the first byte of an inbound connection. It returns the wire protocol, as [WireOf] does, and a connection that still
+// yields that byte. The error is that of the connection, or [io.ErrUnexpectedEOF] if it has ended.
 func Sniff(conn net.Conn) (wire string, whole net.Conn, err error) {
 	c := &sniffedConn{Conn: conn, first: make([]byte, 1)}
 	if _, err := io.ReadFull(conn, c.first); err != nil {
@@ -67,7 +64,7 @@ func Sniff(conn net.Conn) (wire string, whole net.Conn, err error) {
 	return WireOf(c.first[0]), c, nil
 }
 
-// A sniffedConn gives back the byte that was looked at.
+// A sniffedConn yields the byte that Sniff has read before the rest.
 type sniffedConn struct {
 	net.Conn
 	first []byte

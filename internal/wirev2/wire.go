@@ -1,11 +1,11 @@
-// Package wirev2 is nekton's own wire: what the core says, as bytes. docs/wire-v2.md draws
-// them.
+// Package wirev2 encodes and decodes the packets and frames of nekton's wire protocol, which docs/wire-v2.md specifies. Package seal
+// encrypts them. The parser checks every length against the input before it allocates.
 //
-// A packet begins with a byte that memberlist's packets never begin with, and a hash of the
-// cluster's name, so that clusters that meet by accident ignore each other.
+// A packet begins with a byte that memberlist never sends first, and a hash of the cluster's name, so that clusters that meet by accident
+// ignore each other. The hash is not a secret, and authenticates nothing.
 //
-// The layout is frozen, because members of older releases refuse a packet that has a field more. What is new goes where
-// they skip it: see "How it grows" in docs/wire-v2.md.
+// The layout is frozen, because released nodes reject a packet with an additional field. New data goes where they skip it: see "How it
+// grows" in docs/wire-v2.md.
 package wirev2
 
 import (
@@ -26,19 +26,19 @@ import (
 const Begin = 0xce
 
 var (
-	// ErrMalformed means that the bytes are not of this wire, or end too early.
+	// ErrMalformed means that the input is truncated, invalid, or of another protocol.
 	ErrMalformed = errors.New("malformed")
-	// ErrCluster means that they come from another cluster.
+	// ErrCluster means that the input has the hash of another cluster's name.
 	ErrCluster = errors.New("another cluster")
 )
 
-// A Wire speaks for one cluster. It has no state, and may be used concurrently.
+// A Wire is the codec of one cluster. It is immutable, and may be used concurrently.
 type Wire struct{ hash uint32 } // of the name of the cluster
 
-// A reader takes fields from bytes, and values that have several fields.
+// A reader parses the compound values of this protocol. After an error it returns zero values, and Bad is set.
 type reader struct{ fields.Reader }
 
-// New returns the wire of a cluster.
+// New returns the codec for the cluster of that name.
 func New(cluster string) *Wire {
 	h := fnv.New32a()
 	h.Write([]byte(cluster))
@@ -48,9 +48,9 @@ func New(cluster string) *Wire {
 // Memberlist is part of swim.Wire.
 func (w *Wire) Memberlist() bool { return false }
 
-// PacketSize is part of swim.Wire. It may be some bytes too many.
+// PacketSize is part of swim.Wire. It is an estimate that errs on the high side.
 func (w *Wire) PacketSize(p *swim.Packet) int {
-	const address, account = 19, 80 // what members say of themselves with acks
+	const address, account = 19, 80 // bytes of an address, and of what a member announces about itself in an ack
 	size := 64 + len(p.From) + len(p.Probe.Name) + len(p.Probe.Payload) + address*len(p.Probe.OtherAddrs)
 	if p.Probe.Kind == probe.Ack {
 		size += account + len(p.Probe.Target)
@@ -58,13 +58,13 @@ func (w *Wire) PacketSize(p *swim.Packet) int {
 	return size
 }
 
-// ClaimSize is part of swim.Wire. It may be some bytes too many.
+// ClaimSize is part of swim.Wire. It is an estimate that errs on the high side.
 func (w *Wire) ClaimSize(c *member.Claim) int { return 48 + len(c.Name) + len(c.From) }
 
 // AppendPacket writes a packet:
 //
-//	ce │ hash 4 │ print 8 │ from │ probe                               while there is no news
-//	ce │ hash 4 │ print 8 │ from │ probe │ for whom 4 │ claims │ pieces
+//	ce │ hash 4 │ fingerprint 8 │ sender │ probe                                    if nothing is piggybacked
+//	ce │ hash 4 │ fingerprint 8 │ sender │ probe │ recipient 4 │ updates │ items
 func (w *Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, Begin), w.hash)
 	b = binary.BigEndian.AppendUint64(b, p.Print)
@@ -84,8 +84,7 @@ func (w *Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	return b
 }
 
-// ParsePacket reads a packet into p, whose memory is used again. Payload and pieces are parts
-// of b.
+// ParsePacket reads a packet into p, and reuses the memory of its slices. The payload and the pieces point into b.
 func (w *Wire) ParsePacket(b []byte, p *swim.Packet) error {
 	*p = swim.Packet{Claims: p.Claims[:0], Pieces: p.Pieces[:0]}
 	r := reader{fields.Reader{B: b}}
@@ -116,9 +115,9 @@ func (w *Wire) ParsePacket(b []byte, p *swim.Packet) error {
 
 // appendProbe writes a message of the failure detector:
 //
-//	0                                  nothing: the packet only carries news
-//	1 ping      seq 4 │ name │ life
-//	2 ping-req  seq 4 │ name │ life │ address │ wait in ms
+//	0                                  none: the packet carries only gossip
+//	1 ping      seq 4 │ name │ instance ID
+//	2 ping-req  seq 4 │ name │ instance ID │ address │ wait in ms
 //	3 ack       seq 4 │ payload
 //	4 nack      seq 4 │ 1 if the member refused a connection, or 0
 func appendProbe(b []byte, m *probe.Message) []byte {
@@ -163,7 +162,7 @@ func (r *reader) probe(m *probe.Message) {
 	}
 }
 
-// appendTarget says who is to answer a ping, in packets and on streams: a name, and a life.
+// appendTarget writes the name and the instance ID of the process that is to answer a ping, over UDP or TCP.
 func appendTarget(b []byte, name string, life member.Life) []byte {
 	return appendLife(fields.Append(b, name), life)
 }
@@ -183,9 +182,9 @@ func appendLife(b []byte, l member.Life) []byte {
 
 func (r *reader) life() member.Life { return member.Life{Generation: r.Number(), Boot: r.Number()} }
 
-// appendClaim writes a claim:
+// appendClaim writes a membership update:
 //
-//	state, + 128 if refused │ name │ address │ life │ incarnation │ accuser, if suspect or dead
+//	state, + 128 if refused │ name │ address │ instance ID │ incarnation │ accuser, if suspect or dead
 func appendClaim(b []byte, c *member.Claim) []byte {
 	b = append(b, byte(c.State)|flag(c.Refused)<<7)
 	b = appendLife(fields.AppendAddr(fields.Append(b, c.Name), c.Says()), c.Stamp.Life)
@@ -211,17 +210,17 @@ func (r *reader) claim() (c member.Claim) {
 	return c
 }
 
-// AppendFrame writes a frame of a stream:
+// AppendFrame writes a frame of a TCP connection:
 //
 //	ce │ hash 4 │ kind │ sender: a row │ fields of the kind
 //
-// A refusal has its reason after the kind, and nothing else. It is understood in every cluster.
+// A refusal has only its reason after the kind. It is accepted from any cluster.
 func (w *Wire) AppendFrame(b []byte, f *swim.Frame) []byte {
 	b, state := w.appendHead(b, f)
 	return append(b, state...)
 }
 
-// SplitFrame returns the same in two parts. The State is the second one, and is not copied.
+// SplitFrame is AppendFrame in two parts, of which the second is f.State itself.
 func (w *Wire) SplitFrame(f *swim.Frame) (head, state []byte) { return w.appendHead(nil, f) }
 
 func (w *Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
@@ -252,7 +251,7 @@ func (w *Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
 	return b, f.State
 }
 
-// ParseFrame reads a frame into f. Buckets and state are parts of b. If the error is ErrCluster, f has what another cluster says.
+// ParseFrame reads a frame into f. Buckets and State point into b. If the error is ErrCluster, f has as much as could be parsed.
 func (w *Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	*f = swim.Frame{Rows: f.Rows[:0]}
 	r := reader{fields.Reader{B: b}}
@@ -292,7 +291,7 @@ func (r *reader) frame(f *swim.Frame) {
 	rows := r.Count()
 	r.Bad = r.Bad || rows > swim.MaxRowsRead
 	if !r.Bad {
-		const shortestRow = 14 // bytes. So memory grows with what has arrived, and not with what is announced
+		const shortestRow = 14 // bytes; the allocation is bounded by the input, not by the count that it announces
 		f.Rows = slices.Grow(f.Rows, min(rows, len(r.B)/shortestRow))
 	}
 	for ; rows > 0 && !r.Bad; rows-- {
@@ -301,7 +300,7 @@ func (r *reader) frame(f *swim.Frame) {
 	f.State = r.Take(uint64(len(r.B)))
 }
 
-// appendRow writes a claim, and how much is held of the values of the member.
+// appendRow writes a membership update, and the digest of that member's metadata.
 func appendRow(b []byte, row *repair.Row) []byte {
 	return fields.Append(appendClaim(b, &row.Claim), row.Values)
 }
