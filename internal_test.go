@@ -152,17 +152,3 @@ func TestAReadOnlyKeyCannotJoin(t *testing.T) {
 		t.Errorf("got %v, and there are %v", err, a.Members())
 	}
 }
-
-// The process is paused for a minute between two checks, and the first response afterwards comes over TCP.
-func TestAPauseIsNotBlockedUDP(t *testing.T) {
-	var w udpWatch
-	w.check(5, 5*time.Second, true)
-	if w.check(5, time.Minute, true) || w.check(6, 65*time.Second, true) {
-		t.Error("a pause counts as blocked UDP")
-	}
-	for i := range onlyTCPChecks {
-		if got := w.check(6, time.Duration(70+5*i)*time.Second, true); got != (i == onlyTCPChecks-1) {
-			t.Errorf("after %d checks with responses only over TCP, got %v", i+1, got)
-		}
-	}
-}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -75,6 +76,7 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
 		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
 	}
+	udpPath := udp.check(n)
 	n.engine.Do(func(now time.Duration, node *node.Node) {
 		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
 		if !node.IsOpen() {
@@ -92,7 +94,6 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", loser)
 		}
 		view := core.View()
-		onlyTCP := udp.check(n.inspector.UDPAcksLocked(), core.LastAnswer(), view.Others() > 0)
 		if core.CutOff() || view.Others() == view.Suspects() {
 			return
 		}
@@ -107,7 +108,9 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", addr)
 		case core.Apart():
 			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
-		case onlyTCP:
+		case udpPath == report.NoLong:
+			add("members respond only to small packets; check for an MTU black hole", "addr", addr)
+		case udpPath == report.NoPackets:
 			add("members respond over TCP but not UDP; check that UDP is allowed to and from this port", "addr", addr)
 		}
 		switch never := unseen(node); {
@@ -124,26 +127,30 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 	return list
 }
 
-// A udpWatch collects the evidence that UDP is blocked: checks that find new responses, none of which was an ack over UDP. It counts
-// checks instead of time, because a paused or isolated node gets no acks either.
+// A udpWatch finds out why the first pings of probes get no acks. A pause, overload and isolation have that effect too, so it takes a path
+// test to blame UDP.
 type udpWatch struct {
-	acks         int
-	lastResponse time.Duration
-	onlyTCP      int // checks since the last ack
+	acks   int
+	silent int         // checks since acks has changed
+	path   report.Path // the last result since then
 }
 
-// onlyTCPChecks is how many such checks lead to a warning.
-const onlyTCPChecks = 4
+// silentChecks is how many checks without an ack lead to a path test.
+const silentChecks = 4
 
-// check reports whether UDP is blocked.
-func (w *udpWatch) check(acks int, lastResponse time.Duration, hasPeers bool) bool {
-	if acks != w.acks || !hasPeers {
-		w.onlyTCP = 0
-	} else if lastResponse != w.lastResponse {
-		w.onlyTCP++
+// check returns what is wrong with UDP, if that is known. It may block for a path test.
+func (w *udpWatch) check(n *Node) report.Path {
+	var acks int
+	n.engine.Read(func(_ time.Duration, us *node.Node) { acks = us.Core().Stats().Answers })
+	if acks != w.acks {
+		*w = udpWatch{acks: acks}
+		return report.Untried
 	}
-	w.acks, w.lastResponse = acks, lastResponse
-	return w.onlyTCP >= onlyTCPChecks
+	w.silent++
+	if w.silent >= silentChecks && w.path != report.NoPackets && w.path != report.NoLong {
+		w.path = n.inspector.TestAnyPath(n.ctx)
+	}
+	return w.path
 }
 
 // looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.

@@ -100,6 +100,8 @@ type Member struct {
 	RoundTrip time.Duration `json:"roundTrip,omitempty"` // the round-trip time, or 0 if not measured yet
 	Path      Path          `json:"path,omitempty"`      // the result of the last path test; see Question.Try
 
+	NamesSilent bool `json:"namesSilent,omitempty"` // in that test, it did not respond at Names
+
 	Foreign bool `json:"foreign,omitempty"` // it runs memberlist and cannot be queried: see ErrWire
 
 	// Values is the member's metadata, truncated as described at [Answer]. After a query, numbers are float64, except for integers

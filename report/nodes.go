@@ -12,12 +12,14 @@ import (
 )
 
 const (
-	recently = time.Hour       // a member that failed earlier is not reported
-	justNow  = 5 * time.Second // a node whose inbound traffic works receives something at least this often
-	maxLate  = 400 * time.Millisecond
+	recently      = time.Hour        // a member that failed earlier is not reported
+	justNow       = 5 * time.Second  // a node whose inbound traffic works receives something at least this often
+	rivalLifetime = 10 * time.Minute // longer than a supervisor waits before it restarts the evicted process
+	maxLate       = 400 * time.Millisecond
 )
 
 const (
+	unresponsive = "process unresponsive"
 	oneWayBlock  = "one-way block"
 	restart      = "check the process's log for the cause, and restart it"
 	hostFirewall = "check the host's firewall and routes; UDP and TCP must be open in both directions"
@@ -51,7 +53,8 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	if failed > recently || paths[NoLong]+paths[NoPackets]+paths[NoStreams] > 0 {
 		return d, 0 // it is old, or checkPaths is more specific
 	}
-	if !slices.ContainsFunc(views, func(v view) bool { return v.State != Alive }) && paths[Nothing]+paths[Refusing]+paths[Hanging] > 0 {
+	accused := slices.ContainsFunc(views, func(v view) bool { return v.State != Alive })
+	if !accused && paths[Nothing]+paths[Refusing]+paths[Hanging] > 0 {
 		return d, 0 // it acks probes through other members, so the fault is on the paths that checkPaths reports
 	}
 	switch {
@@ -61,8 +64,8 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	case paths[Rejecting] > 0:
 		d.kind, d.detail = "key or cluster mismatch", "The process at that address has different encryption keys or a different cluster name"
 		d.do = "give it the same keys and Config.Cluster as the other nodes"
-	case errors.Is(r.Err, ErrHangs) || paths[Hanging] > 0:
-		d.kind, d.detail = "process unresponsive", "The host accepts TCP connections, but the process is paused, hung or starved of CPU"
+	case errors.Is(r.Err, ErrHangs) && accused && !heard || paths[Hanging] > 0: // a query may also time out on a lossy path
+		d.kind, d.detail = unresponsive, "The host accepts TCP connections, but the process is paused, hung or starved of CPU"
 		d.do = "check the process state (T in ps means stopped), and its CPU and memory use"
 	case paths[Nothing] > 0 && heard:
 		d = inboundBlocked()
@@ -91,13 +94,25 @@ func (s *survey) hasExited(r *Reply) bool {
 	return errors.Is(r.Err, ErrEnded) || !errors.Is(r.Err, ErrHangs) && slices.ContainsFunc(s.views[r.Name], refused)
 }
 
+func (s *survey) isUnresponsive(r *Reply) bool {
+	d, _ := s.whyDown(r)
+	return d.kind == unresponsive
+}
+
+// isStarting reports whether a node has met no peer without having failed to: it has no seeds, or has only just started.
+func (r *Reply) isStarting() bool {
+	return !r.Summary && len(r.Members) == 1 && (r.Joined || r.Time.Sub(r.Began) < justNow)
+}
+
 // checkReachability diagnoses a node that responded to the query but is out of touch with its peers.
 func (s *survey) checkReachability(r *Reply, note noter) {
 	var failed, suspect []string
 	heard := false
+	self, _ := r.Sees(r.Name)
 	for _, v := range s.witnesses(r.Name) {
 		switch {
 		case s.partitioned(r.Name, v.by.Name):
+		case v.Instance != 0 && self.Instance != 0 && v.Instance != self.Instance: // that was an earlier process
 		case v.State == Failed:
 			failed = append(failed, v.by.Name)
 		case v.State == Suspect:
@@ -168,26 +183,12 @@ const (
 	fixAdvertise   = "set Config.Advertise to an address that peers can reach, or leave it empty if there is no NAT or port mapping"
 )
 
-// rivalOf returns a name that has moved from one address to another and back within a few minutes, without failing or leaving in
-// between. A container that is restarted may well get an earlier address again.
+// rivalOf returns a name for which a node has met two running processes in the last minutes. Restarts at alternating addresses are no
+// evidence, since one host may have both.
 func rivalOf(r *Reply) string {
-	places := map[string][]string{}
-	for _, c := range r.Changes {
-		if c.What == Rivalled {
+	for _, c := range slices.Backward(r.Changes) {
+		if c.What == Rivalled && r.Time.Sub(c.Time) < rivalLifetime {
 			return c.Member
-		}
-		if c.What == Failed || c.What == Left {
-			delete(places, c.Member)
-		}
-		at := c.Addr.String()
-		if list := places[c.Member]; r.Time.Sub(c.Time) < 10*time.Minute && (len(list) == 0 || list[len(list)-1] != at) &&
-			(c.What == Joined || c.What == Restarted || c.What == Returned) {
-			places[c.Member] = append(list, at)
-		}
-	}
-	for name, list := range places {
-		if len(list) > 2 && list[len(list)-1] == list[len(list)-3] {
-			return name
 		}
 	}
 	return ""
@@ -197,21 +198,24 @@ func rivalOf(r *Reply) string {
 func (s *survey) checkViews(note noter) {
 	for _, r := range s.Nodes {
 		var slow time.Duration
-		by, elsewhere, at := 0, 0, new(Member)
+		by, elsewhere, at := 0, 0, (*Member)(nil)
 		for _, v := range s.witnesses(r.Name) {
 			isOutlier := v.by.Summary && v.State == Alive && !v.Path.Bad() && !v.Names.IsValid() // a summary has no other reason to list it
 			if isOutlier && v.RoundTrip > 20*time.Millisecond {
 				slow, by = max(slow, v.RoundTrip), by+1
 			}
 			if v.Names.IsValid() {
-				elsewhere, at = elsewhere+1, v.Member
+				elsewhere++
+			}
+			if v.NamesSilent {
+				at = v.Member
 			}
 		}
 		others := s.answered
 		if r.Err == nil {
 			others--
 		}
-		if elsewhere > 0 && elsewhere == others {
+		if at != nil && elsewhere == others {
 			after := fmt.Sprintf(" advertises %s, but peers reach it only at %s", logs.Word(at.Names.String()), logs.Word(at.Addr.String()))
 			note(isUnmet, r.Name, "", diagnosis{kind: wrongAdvertise, after: after, detail: "Some nodes may not find it", do: fixAdvertise})
 		}

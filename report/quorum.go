@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -69,7 +68,7 @@ func (c *Cluster) sides() map[string]int {
 	side, next := map[string]int{}, 0
 	for i := range c.Nodes {
 		r := &c.Nodes[i]
-		if _, placed := side[r.Name]; placed || r.Err != nil || r.Summary && !r.seesFailed(c.Nodes[0].Name) {
+		if _, placed := side[r.Name]; placed || r.Err != nil || r.isStarting() || r.Summary && !r.seesFailed(c.Nodes[0].Name) {
 			continue
 		}
 		var peers []string
@@ -277,8 +276,8 @@ func (s *survey) whyMissing(g *group, name string) string {
 		return "running, but disconnected"
 	case r != nil && s.hasExited(r):
 		return "process exited"
-	case r != nil && errors.Is(r.Err, ErrHangs):
-		return "process unresponsive"
+	case r != nil && s.isUnresponsive(r):
+		return unresponsive
 	case r != nil:
 		return isUnreachable
 	case len(s.views[name]) > 0: // AskAll asks every listed member that has not left

@@ -78,6 +78,7 @@ func (c *Core) Changes() iter.Seq[member.Change] {
 type Unmet struct {
 	Claim member.Claim
 	At    time.Duration // when its latest admission probe failed
+	Since time.Duration // when the first one of this instance did
 }
 
 const maxUnmet = 8
@@ -86,9 +87,15 @@ const maxUnmet = 8
 func (c *Core) Unmet() []Unmet { return c.report.unmet }
 
 func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, responded bool) {
-	unmet := slices.DeleteFunc(slices.Clone(c.report.unmet), func(u Unmet) bool { return u.Claim.Name == candidate.Name })
+	unmet, since := slices.Clone(c.report.unmet), now
+	if i := slices.IndexFunc(unmet, func(u Unmet) bool { return u.Claim.Name == candidate.Name }); i >= 0 {
+		if unmet[i].Claim.Stamp.Life == candidate.Stamp.Life {
+			since = unmet[i].Since
+		}
+		unmet = slices.Delete(unmet, i, i+1)
+	}
 	if !responded && !c.CutOff() {
-		unmet = append(unmet[max(0, len(unmet)+1-maxUnmet):], Unmet{candidate, now})
+		unmet = append(unmet[max(0, len(unmet)+1-maxUnmet):], Unmet{candidate, now, since})
 	}
 	c.report.unmet = unmet
 }

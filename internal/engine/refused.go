@@ -46,7 +46,7 @@ func (e *Engine) cause(why string) cause {
 	case seal.DropUnauthenticated.String():
 		return cause{"this node requires encryption and the peer does not use it", "the sender has no keys, and this node has some"}
 	case seal.DropReplayed.String():
-		return cause{"the traffic was replayed or arrived very late", "something recorded, or very late"}
+		return cause{"the traffic was duplicated or replayed, or many later packets have overtaken it", "something recorded, or very late"}
 	case reasonNetwork:
 		return cause{"the peer's address is outside the allowed networks", "an address that the configuration does not allow"}
 	case reasonProcess:

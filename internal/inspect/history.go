@@ -23,7 +23,7 @@ func (in *Inspector) NoteEvent(n *node.Node, event *node.Event) {
 	h := &in.history
 	add := func(c report.Change) {
 		c.Time = time.Now()
-		h.changes = append(h.changes[max(0, len(h.changes)+1-maxChanges):], c)
+		h.changes = latest(append(h.changes, c), maxChanges)
 	}
 	self := n.Core().View().Self()
 	switch event.Kind {
@@ -42,6 +42,18 @@ func (in *Inspector) NoteEvent(n *node.Node, event *node.Event) {
 		h.inQuorum = is
 		add(report.Change{Member: self.Name, What: map[bool]string{true: report.Gained, false: report.Lost}[is]})
 	}
+}
+
+// latest drops the oldest changes, except for the last name conflict: the joins that follow it would push it out in a large cluster.
+func latest(changes []report.Change, most int) []report.Change {
+	isConflict := func(c report.Change) bool { return c.What == report.Rivalled }
+	cut := max(0, len(changes)-most)
+	for _, c := range slices.Backward(changes[:cut]) {
+		if isConflict(c) && !slices.ContainsFunc(changes[cut:], isConflict) {
+			changes[cut] = c
+		}
+	}
+	return changes[cut:]
 }
 
 // changeName returns the name of a change in reports, or "" if it is not reported.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +28,7 @@ const (
 	resultLifetime = 30 * time.Second        // older results are not reported
 	recentFailure  = time.Hour               // members that failed longer ago are not tested
 	testTimeout    = 1200 * time.Millisecond // for each path
-	pingAttempts   = 8                       // packets of each size, spread over half of testTimeout
+	pingAttempts   = 8                       // packets of each size, in the first half of testTimeout
 )
 
 // Receivers ignore padding, both as a record of a packet and as an entry of a frame.
@@ -45,15 +46,20 @@ type process struct {
 	life member.Life
 }
 
+// A result is what the last test has found out about a member.
+type result struct {
+	path        report.Path
+	namesSilent bool // see report.Member
+}
+
 // paths holds the state of the path tests.
 type paths struct {
 	testing chan struct{} // a semaphore that is held during a test; taken before the engine's lock
 
 	// Guarded by the engine's lock:
 	testedAt time.Duration // 0 before the first test
-	results  map[process]report.Path
+	results  map[process]result
 	acks     map[uint32]chan struct{} // by sequence number of the ping; sending never blocks
-	udpAcks  int                      // all that have arrived, also for the protocol's probes
 }
 
 // testPaths tests the paths to suspect and failed members, and to random others. If the query ends first, there are no new results.
@@ -77,17 +83,21 @@ func (in *Inspector) testPaths(query context.Context) {
 	ctx, cancel := context.WithCancel(in.engine.Context())
 	defer cancel()
 	defer context.AfterFunc(query, cancel)()
-	results, all := make([]report.Path, len(members)), sync.WaitGroup{}
+	results, all := make([]result, len(members)), sync.WaitGroup{}
 	for i, m := range members {
 		all.Add(1)
-		go func() { defer all.Done(); results[i], _ = in.TestPath(ctx, &m) }()
+		go func() { defer all.Done(); results[i].path, _ = in.TestPath(ctx, &m) }()
+		if m.Named != nil {
+			all.Add(1)
+			go func() { defer all.Done(); results[i].namesSilent = in.isSilentAtAdvertised(ctx, m) }()
+		}
 	}
 	all.Wait()
 	if query.Err() != nil {
 		return
 	}
 	in.engine.Read(func(time.Duration, *node.Node) {
-		in.paths.testedAt, in.paths.results = began, map[process]report.Path{}
+		in.paths.testedAt, in.paths.results = began, map[process]result{}
 		for i, m := range members {
 			in.paths.results[process{m.Name, m.Stamp.Life}] = results[i]
 		}
@@ -100,8 +110,37 @@ func pickTargets(now time.Duration, view member.View) (members []member.Member) 
 			members = append(members, m)
 		}
 	}
+	return append(members, pickAlive(view, maxTested-len(members))...)
+}
+
+func pickAlive(view member.View, count int) []member.Member {
 	rng := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	return append(members, view.Pick(rng, maxTested-len(members), func(m member.Member) bool { return m.State == member.Alive })...)
+	return view.Pick(rng, count, func(m member.Member) bool { return m.State == member.Alive })
+}
+
+// isSilentAtAdvertised tests the advertised address of a member that this node reaches at another one, where it may have moved during a
+// fault that is over. It dials only what the protocol would.
+func (in *Inspector) isSilentAtAdvertised(ctx context.Context, m member.Member) bool {
+	var usable bool
+	in.engine.Read(func(_ time.Duration, n *node.Node) {
+		usable = slices.Contains(n.Core().View().Elsewhere(m.Claim), m.Says())
+	})
+	if !usable {
+		return true
+	}
+	m.Claim = m.At(m.Says())
+	t := in.runTrial(ctx, &m)
+	return t.smallAcks+t.largeAcks == 0 && t.err != nil && !t.smallTCP
+}
+
+// TestAnyPath tests the path to a random member that is alive.
+func (in *Inspector) TestAnyPath(ctx context.Context) (path report.Path) {
+	var picked []member.Member
+	in.engine.Read(func(_ time.Duration, n *node.Node) { picked = pickAlive(n.Core().View(), 1) })
+	if len(picked) > 0 {
+		path, _ = in.TestPath(ctx, &picked[0])
+	}
+	return path
 }
 
 // A trial is the outcome of all pings of one path test.
@@ -120,12 +159,12 @@ func (t *trial) judge() report.Path {
 	switch {
 	case t.largeAcks > 0 && t.err == nil:
 		return report.Good
-	case t.smallAcks == pingAttempts && t.largeAcks == 0:
+	case t.smallAcks >= pingAttempts && t.largeAcks == 0:
 		return report.NoLong
 	case transport.IsExhausted(t.err): // of this process, which says nothing about the path
-	case t.smallAcks == pingAttempts && t.largeAcks == pingAttempts && !t.smallTCP:
+	case t.smallAcks >= pingAttempts && t.largeAcks >= pingAttempts && !t.smallTCP:
 		return report.NoStreams
-	case t.smallAcks == pingAttempts && t.largeAcks == pingAttempts && t.connected && t.timedOut:
+	case t.smallAcks >= pingAttempts && t.largeAcks >= pingAttempts && t.connected && t.timedOut:
 		return report.NoLong
 	case t.smallAcks+t.largeAcks > 0:
 	case t.err == nil || t.smallTCP:
@@ -142,11 +181,16 @@ func (t *trial) judge() report.Path {
 	return report.Untried
 }
 
-// TestPath is part of [engine.Inspector]. It ends early if a large ping is acked over both protocols.
+// TestPath is part of [engine.Inspector].
 func (in *Inspector) TestPath(ctx context.Context, m *member.Member) (path report.Path, connected bool) {
+	t := in.runTrial(ctx, m)
+	return t.judge(), t.connected
+}
+
+// runTrial sends all kinds of pings concurrently. It ends early if a large ping is acked over both protocols.
+func (in *Inspector) runTrial(ctx context.Context, m *member.Member) (t trial) {
 	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
-	var t trial
 	var all sync.WaitGroup
 	var passed atomic.Int32
 	run := func(f func()) { all.Add(1); go func() { defer all.Done(); f() }() }
@@ -171,18 +215,20 @@ func (in *Inspector) TestPath(ctx context.Context, m *member.Member) (path repor
 		pass()
 	}
 	all.Wait()
-	return t.judge(), t.connected
+	return t
 }
 
-// pingUDP sends pingAttempts pings, calls onAck for each ack, and returns their number when ctx ends.
+// pingUDP sends pingAttempts pings, calls onAck for each ack, and returns their number when ctx ends. Without any ack it keeps sending, or
+// a fault that ends during the test would seem to spare TCP, which retransmits.
 func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool, onAck func()) (acks int) {
-	acked, next := make(chan struct{}, pingAttempts), time.After(0)
+	acked, next := make(chan struct{}, 2*pingAttempts), time.After(0)
 	for sent := 0; ; {
 		select {
 		case <-next:
 			seq := in.sendPing(m, padded, acked)
 			defer in.engine.Read(func(time.Duration, *node.Node) { delete(in.paths.acks, seq) })
-			if sent++; sent < pingAttempts {
+			sent++
+			if sent < pingAttempts || acks == 0 && sent < cap(acked) {
 				next = time.After(testTimeout / 2 / pingAttempts)
 			}
 		case <-acked:
@@ -193,6 +239,9 @@ func (in *Inspector) pingUDP(ctx context.Context, m *member.Member, padded bool,
 		}
 	}
 }
+
+// anonymous is the sender of small pings. No member can have this name, so the ack carries no gossip, and is small too.
+const anonymous = "\x00"
 
 // sendPing sends one ping over UDP, and returns its sequence number. A padded ping has the size of the largest packet.
 func (in *Inspector) sendPing(m *member.Member, padded bool, acked chan struct{}) uint32 {
@@ -212,6 +261,8 @@ func (in *Inspector) sendPing(m *member.Member, padded bool, acked chan struct{}
 		p.Extension = noise(budget - in.wire.PacketSize(&p) - extensionOverhead)
 	case padded:
 		p.For, p.Pieces = swim.Mark(m.Name, m.Stamp.Life), [][]byte{append([]byte{paddingRecord}, make([]byte, max(0, room))...)}
+	case !in.wire.Memberlist():
+		p.From = anonymous
 	}
 	in.engine.SendPacket(&p)
 	return seq
@@ -228,15 +279,11 @@ func noise(size int) []byte {
 
 // NoteAck is part of [engine.Inspector].
 func (in *Inspector) NoteAck(seq uint32) {
-	in.paths.udpAcks++
 	if acked := in.paths.acks[seq]; acked != nil {
 		delete(in.paths.acks, seq)
 		acked <- struct{}{}
 	}
 }
-
-// UDPAcksLocked returns how many acks have arrived over UDP, however late. The caller holds the engine's lock.
-func (in *Inspector) UDPAcksLocked() int { return in.paths.udpAcks }
 
 // pingTCP sends a ping with some bytes of padding.
 func (in *Inspector) pingTCP(ctx context.Context, m *member.Member, padding int) (connected bool, err error) {

@@ -12,8 +12,12 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// unmetLifetime is how long reports list a joining node that did not ack its verification ping.
-const unmetLifetime = time.Minute
+// A joining node that does not ack its verification ping may have exited. Reports list it only if it has kept trying for unmetAfter, and
+// for unmetLifetime after its last attempt.
+const (
+	unmetAfter    = 3 * time.Second
+	unmetLifetime = time.Minute
+)
 
 // maxSummary is how many changes a summary has.
 const maxSummary = 20
@@ -52,7 +56,7 @@ func summarize(a *report.Answer) {
 			kept = append(kept, m)
 		}
 	}
-	a.Members, a.Changes = kept, a.Changes[max(0, len(a.Changes)-maxSummary):]
+	a.Members, a.Changes = kept, latest(a.Changes, maxSummary)
 }
 
 // snapshot copies the node's state under the engine's lock. Filtering, decoding and encoding are left to the caller.
@@ -89,7 +93,8 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 	}
 	for _, u := range core.Unmet() {
 		held := view.Get(u.Claim.Name)
-		if u.At+unmetLifetime > now && !held.State.Live() && u.Claim.Stamp.Life.Compare(held.Stamp.Life) > 0 { // otherwise it is in the list
+		lasts := u.At-u.Since >= unmetAfter && u.At+unmetLifetime > now
+		if lasts && !held.State.Live() && u.Claim.Stamp.Life.Compare(held.Stamp.Life) > 0 { // otherwise it is in the list
 			a.Unmet = append(a.Unmet, report.Unmet{Name: u.Claim.Name, Addr: u.Claim.Says(), Time: began.Add(u.At)})
 		}
 	}
@@ -144,8 +149,10 @@ func (in *Inspector) describeMember(now time.Duration, n *node.Node, m *member.M
 	if m.Named != nil {
 		r.Names = *m.Named
 	}
-	if now < in.paths.testedAt+resultLifetime {
-		r.Path = in.paths.results[process{m.Name, m.Stamp.Life}]
+	hasRecovered := m.State == member.Alive && m.Since > in.paths.testedAt
+	if now < in.paths.testedAt+resultLifetime && !hasRecovered {
+		found := in.paths.results[process{m.Name, m.Stamp.Life}]
+		r.Path, r.NamesSilent = found.path, found.namesSilent && m.Named != nil
 	}
 	return r
 }

@@ -108,3 +108,39 @@ func TestAStaleKeyIsAKeyMismatch(t *testing.T) {
 		}
 	})
 }
+
+// The changes that the second process sees after the conflict are more than a summary has room for.
+func TestADuplicateNameOutlastsLaterChanges(t *testing.T) {
+	virtual(t, 25, nil, func(c *cluster) {
+		c.Delay(nektontest.Link{}, time.Millisecond, 5*time.Millisecond)
+		c.start(func(cfg *nekton.Config) { cfg.Name = "n1" })
+		time.Sleep(5 * time.Second)
+		for _, n := range c.nodes[2:24] {
+			_ = n.Close()
+		}
+		if found := c.diagnose(c.nodes[0]); !slices.Equal(kindsOf(found), []string{"duplicate name"}) {
+			c.Errorf("got %+v", found)
+		}
+	})
+}
+
+// Without UDP, every probe waits for TCP, which takes two round trips.
+func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
+	virtual(t, 5, nil, func(c *cluster) {
+		c.Delay(nektontest.Link{}, 45*time.Millisecond, 45*time.Millisecond)
+		c.Cut(nektontest.Link{Only: nektontest.UDP})
+		c.Split([]string{"n4"})
+		c.nodes[4].Kill()
+		for range 8 {
+			time.Sleep(7 * time.Second)
+			for _, f := range c.diagnose(c.nodes[0]) {
+				if f.Kind != "UDP blocked" && (f.Kind != "host unreachable" || !slices.Equal(f.Members, []string{"n4"})) {
+					c.Errorf("got %+v", f)
+				}
+			}
+		}
+		if all, udp := c.log.count("level=WARN"), c.log.count("over TCP but not UDP"); all != udp || udp != 4 {
+			c.Errorf("%d warnings, %d of them about UDP; want one about UDP from each node", all, udp)
+		}
+	})
+}

@@ -267,11 +267,7 @@ func (w *world) checkRecovery() {
 	p := running[len(running)-1]
 	if w.has(doctor) && len(w.foreign) == 0 {
 		findings, err := p.findings()
-		mayHaveMoved := w.has(secondAddress) && w.lastFault != longAgo // peers stay at the address that they have found during a fault
-		faults := slices.DeleteFunc(findings, func(f report.Finding) bool {
-			return f.Note || mayHaveMoved && strings.HasPrefix(f.What, "Wrong advertise address") ||
-				w.has(secondAddress) && f.Kind == "duplicate name" // restarts may be listed at the two addresses by turns
-		})
+		faults := slices.DeleteFunc(findings, func(f report.Finding) bool { return f.Note })
 		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}
 	if w.has(holds) || w.has(campaigns) {
