@@ -51,6 +51,7 @@ type selection struct {
 	seed          uint64
 	old           *release // nil if all processes run the current code
 	with, without featureList
+	watched       bool // an operator keeps running the doctor, and has the dashboard open
 }
 
 // command returns how to repeat the run.
@@ -78,7 +79,7 @@ func runSeeds(t *testing.T, old *release) *tally {
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
 	runSeed := func(seed uint64) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			w := simulate(t, selection{seed, old, *forced, *excluded})
+			w := simulate(t, selection{seed: seed, old: old, with: *forced, without: *excluded})
 			if *shrinkTries > 0 {
 				w = shrink(t, w)
 			}

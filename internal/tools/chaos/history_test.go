@@ -18,6 +18,7 @@ type history struct {
 
 	mu         sync.Mutex // guards what follows; taken last
 	lines      []string
+	diagnoses  map[string]time.Duration // warnings and findings, and when each first appeared
 	checked    map[invariant]int
 	violations []violation // the first of each invariant
 }
@@ -38,6 +39,14 @@ func (h *history) note(format string, args ...any) {
 
 func (h *history) noteLocked(line string) {
 	h.lines = append(h.lines, fmt.Sprintf("%9.3f  %s", h.now().Seconds(), line))
+}
+
+func (h *history) noteDiagnosis(text string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if _, seen := h.diagnoses[text]; !seen {
+		h.diagnoses[text] = h.now()
+	}
 }
 
 // check records that the case of an invariant has occurred, and a violation if the invariant does not hold.
@@ -92,5 +101,8 @@ func (l nodeLog) Handle(_ context.Context, r slog.Record) error {
 	line := r.Message
 	r.Attrs(func(a slog.Attr) bool { line += " " + a.String(); return true })
 	l.note("logs: %s", line)
+	if r.Level >= slog.LevelWarn {
+		l.w.noteDiagnosis(line)
+	}
 	return nil
 }

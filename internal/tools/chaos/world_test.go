@@ -54,7 +54,8 @@ type machine struct {
 func (m *machine) String() string { return m.name }
 
 func newWorld(t *testing.T, s selection) *world {
-	w := &world{selection: s, history: history{began: time.Now(), checked: map[invariant]int{}}, truth: newTruth()}
+	w := &world{selection: s, truth: newTruth()}
+	w.history = history{began: time.Now(), checked: map[invariant]int{}, diagnoses: map[string]time.Duration{}}
 	w.cluster = nektontest.NewCluster(t, func(c nekton.Config) (nektontest.Program, error) {
 		c.Network = breakingHost{c.Network.(host), &w.breaking}
 		return w.launch(c)
@@ -83,6 +84,9 @@ func (w *world) run() {
 			w.sample()
 		}
 	})
+	if w.watched {
+		sampler.Go(func() { w.watch(ctx) })
+	}
 	for _, s := range steps {
 		time.Sleep(s.at - w.now())
 		s.do()

@@ -1,0 +1,196 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A cause is a phrase by which a warning, a finding or the dashboard names one. Case does not matter.
+type cause string
+
+const (
+	exited        cause = "process exited"
+	unresponsive  cause = "process unresponsive"
+	hung          cause = "may be hung"
+	hostDown      cause = "host unreachable"
+	isolated      cause = "node isolated"
+	partition     cause = "network partition"
+	oneWay        cause = "one-way block"
+	twoWay        cause = "two-way block"
+	pathBlocked   cause = "path blocked"
+	inboundBlock  cause = "inbound firewall"
+	noUDP         cause = "UDP blocked"
+	onlyTCP       cause = "over TCP but not UDP"
+	noTCP         cause = "TCP blocked"
+	onlyUDP       cause = "accepts no TCP connections"
+	mtu           cause = "MTU black hole"
+	foreignHost   cause = "a process of another cluster"
+	otherNode     cause = "a different node"
+	otherVoters   cause = "Configuration mismatch: Voters"
+	voterList     cause = "a different voter list and"
+	shorterList   cause = "a shorter voter list"
+	rivalVoters   cause = "conflicting voter"
+	staleKey      cause = "a key that"
+	otherKeys     cause = "key fingerprints"
+	strangeKeys   cause = "key or cluster mismatch"
+	strayRoster   cause = "not a voter of this node"
+	replayed      cause = "reason=replayed"
+	lateMessage   cause = "reason=for another process"
+	falsePositive cause = "false positive"
+	suspected     cause = "suspected while running"
+)
+
+// causes has what may be named while a fault is the only one. A fault that looks like another from some node may be named as that too:
+// a partition as hosts that are down, or a paused node's view as isolation.
+func causes() map[feature][]cause {
+	crash, silence := []cause{exited, lateMessage}, []cause{hostDown, isolated, partition}
+	return map[feature][]cause{
+		latency:       {replayed},            // by reordering
+		keyRotation:   {otherKeys, staleKey}, // traffic may be held up for longer than a rotation takes
+		secondAddress: {},
+		crashes:       crash,
+		crashLoops:    crash,
+		shutdowns:     crash,
+		massLeaves:    crash,
+		hostFailures:  slices.Concat(crash, silence),
+		holderOutages: slices.Concat(crash, silence),
+		staleConfigs:  {otherVoters, voterList, shorterList, rivalVoters, strayRoster},
+		strays:        append(crash, otherVoters, voterList, shorterList, rivalVoters, strayRoster),
+		reusedAddress: append(crash, foreignHost, otherNode, strangeKeys),
+
+		partitions:        silence,
+		pauses:            append(silence, unresponsive, hung),
+		packetLoss:        {falsePositive, suspected},
+		lossyHosts:        {falsePositive, suspected},
+		duplicates:        {replayed},
+		brokenConnections: {noTCP},
+		firewallFlushes:   {},
+		brokenLinks:       {twoWay, pathBlocked},
+		oneWayCuts:        append(silence, oneWay, pathBlocked, inboundBlock, noUDP, onlyTCP), // a stateful firewall spares TCP one way
+		blockedUDP:        {noUDP, onlyTCP},
+		blockedTCP:        {noTCP, onlyUDP},
+		mtuHoles:          {mtu},
+	}
+}
+
+// symptoms name no cause, so any fault may lead to them.
+func symptoms() []cause {
+	return []cause{
+		"quorum lost", "one more failure loses quorum", "not joined", "query failed", "cannot reach any other member",
+		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time",
+		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
+	}
+}
+
+// isAllowed reports whether a text names a symptom or a cause of one of the features, and no other cause beside it.
+func isAllowed(features featureList, text string) bool {
+	isNamed := func(c cause) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(string(c))) }
+	var allowed []cause
+	others := []cause{"advertise"}
+	for f, list := range causes() {
+		if others = append(others, list...); slices.Contains(features, f) {
+			allowed = append(allowed, list...)
+		}
+	}
+	others = slices.DeleteFunc(others, func(c cause) bool { return slices.Contains(allowed, c) })
+	return slices.ContainsFunc(append(allowed, symptoms()...), isNamed) && !slices.ContainsFunc(others, isNamed)
+}
+
+var causeSeeds = flag.Uint64("cause-seeds", 2, "how many seeds TestOnlyTrueCausesAreNamed runs for each fault")
+
+func TestOnlyTrueCausesAreNamed(t *testing.T) {
+	faults := append(slices.Concat(hostFaults(), networkFaults()), latency)
+	for _, fault := range faults {
+		if _, listed := causes()[fault]; !listed {
+			t.Errorf("the table has no causes for %s", fault)
+		}
+	}
+	played, count := faults, *causeSeeds
+	if testing.Short() {
+		played, count = []feature{crashes, pauses}, 1
+	}
+	for _, fault := range played {
+		// These workloads have findings of their own, or cost much and add no kind of traffic.
+		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyStreams, bursts)
+		with := featureList{latency, fault}
+		switch fault {
+		case holderOutages:
+			with = append(with, campaigns)
+		case staleConfigs:
+			with = append(with, shutdowns)
+		}
+		without = slices.DeleteFunc(without, func(f feature) bool { return slices.Contains(with, f) })
+		for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+			t.Run(fmt.Sprint(fault, "/seed=", seed), func(t *testing.T) {
+				t.Parallel()
+				w := simulate(t, selection{seed: seed, with: with, without: without, watched: true})
+				for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
+					if !isAllowed(w.features, text) {
+						t.Errorf("at %v: %s", w.diagnoses[text], text)
+					}
+				}
+				if t.Failed() && testing.Verbose() {
+					t.Log(w.history.text(len(w.lines)))
+				}
+			})
+		}
+	}
+}
+
+// watch runs the doctor and looks at the dashboard by turns, on one process after the other, until ctx ends.
+func (w *world) watch(ctx context.Context) {
+	for turn := 0; sleep(ctx, time.Second); turn++ {
+		w.mu.Lock()
+		running := w.current()
+		w.mu.Unlock()
+		if len(running) == 0 {
+			continue
+		}
+		p := running[turn%len(running)]
+		findings, _ := p.findings()
+		var texts []string
+		for _, f := range findings {
+			texts = append(texts, f.What)
+		}
+		texts = append(texts, p.readDashboard()...)
+		if p.ctx.Err() == nil {
+			for _, text := range texts {
+				w.note("%s diagnoses: %s", p, text)
+				w.noteDiagnosis(text)
+			}
+		}
+	}
+}
+
+// readDashboard returns the findings that the dashboard shows after two rounds, and its headline if that names a cause of its own.
+func (p *process) readDashboard() (texts []string) {
+	var page struct {
+		Headline string
+		Findings []struct{ Text string }
+	}
+	for range 2 {
+		sleep(p.ctx, 2*time.Second)
+		response := httptest.NewRecorder()
+		p.status.ServeHTTP(response, httptest.NewRequestWithContext(p.ctx, "GET", "http://localhost/cluster.json", nil))
+		if json.Unmarshal(response.Body.Bytes(), &page) != nil {
+			return nil // the process has ended
+		}
+	}
+	for _, f := range page.Findings {
+		texts = append(texts, f.Text+" (dashboard)")
+	}
+	if strings.Contains(page.Headline, "partition") {
+		texts = append(texts, page.Headline+" (dashboard)")
+	}
+	return texts
+}
