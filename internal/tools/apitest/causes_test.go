@@ -144,3 +144,24 @@ func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
 		}
 	})
 }
+
+func TestASecondAddressIsNoWrongAdvertiseAddress(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		c.Host("n2")
+		second := c.AddAddress("n2")
+		c.start(nil)
+		time.Sleep(20 * time.Second)
+		first, _ := c.nodes[0].Member("n2")
+		heal := c.Cut(nektontest.Link{To: first.Addr.Addr().String(), OneWay: true})
+		c.until(time.Minute, "all peers use the second address", func() bool {
+			return !slices.ContainsFunc(c.nodes[:2], func(n *nekton.Node) bool { m, _ := n.Member("n2"); return m.Addr.Addr() != second })
+		})
+		if found := c.diagnose(c.nodes[0]); !slices.Contains(kindsOf(found), "wrong advertise address") {
+			c.Errorf("while the first address is unreachable, got %+v", found)
+		}
+		heal()
+		if found := c.diagnose(c.nodes[0]); len(found) > 0 {
+			c.Errorf("afterwards, got %+v", found)
+		}
+	})
+}

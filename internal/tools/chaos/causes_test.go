@@ -44,6 +44,8 @@ const (
 	otherKeys     cause = "key fingerprints"
 	strangeKeys   cause = "key or cluster mismatch"
 	strayRoster   cause = "not a voter of this node"
+	loop          cause = "crash loop"
+	flappingLink  cause = "flapping link"
 	replayed      cause = "reason=replayed"
 	lateMessage   cause = "reason=for another process"
 	falsePositive cause = "false positive"
@@ -53,25 +55,26 @@ const (
 // causes has what may be named while a fault is the only one. A fault that looks like another from some node may be named as that too:
 // a partition as hosts that are down, or a paused node's view as isolation.
 func causes() map[feature][]cause {
-	crash, silence := []cause{exited, lateMessage}, []cause{hostDown, isolated, partition}
+	leave, crash := []cause{exited, lateMessage}, []cause{exited, lateMessage, loop}
+	silence, loss := []cause{hostDown, isolated, partition, flappingLink}, []cause{falsePositive, suspected, flappingLink}
 	return map[feature][]cause{
 		latency:       {replayed},            // by reordering
 		keyRotation:   {otherKeys, staleKey}, // traffic may be held up for longer than a rotation takes
 		secondAddress: {},
 		crashes:       crash,
 		crashLoops:    crash,
-		shutdowns:     crash,
-		massLeaves:    crash,
+		shutdowns:     leave,
+		massLeaves:    leave,
 		hostFailures:  slices.Concat(crash, silence),
 		holderOutages: slices.Concat(crash, silence),
 		staleConfigs:  {otherVoters, voterList, shorterList, rivalVoters, strayRoster},
-		strays:        append(crash, otherVoters, voterList, shorterList, rivalVoters, strayRoster),
+		strays:        append(leave, otherVoters, voterList, shorterList, rivalVoters, strayRoster),
 		reusedAddress: append(crash, foreignHost, otherNode, strangeKeys),
 
 		partitions:        silence,
 		pauses:            append(silence, unresponsive, hung),
-		packetLoss:        {falsePositive, suspected},
-		lossyHosts:        {falsePositive, suspected},
+		packetLoss:        loss,
+		lossyHosts:        loss,
 		duplicates:        {replayed},
 		brokenConnections: {noTCP},
 		firewallFlushes:   {},
@@ -86,7 +89,7 @@ func causes() map[feature][]cause {
 // symptoms name no cause, so any fault may lead to them.
 func symptoms() []cause {
 	return []cause{
-		"quorum lost", "one more failure loses quorum", "not joined", "query failed", "cannot reach any other member",
+		"quorum lost", "one more failure loses quorum", "flapping:", "not joined", "query failed", "cannot reach any other member",
 		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time",
 		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
 	}
