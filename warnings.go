@@ -3,13 +3,13 @@ package nekton
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
@@ -45,7 +45,7 @@ const warnEach = 5 * time.Second
 
 // warn logs each lasting condition when it begins, and when its attributes change.
 func (n *Node) warn() {
-	told, udp := map[string]string{}, new(udpWatch)
+	conditions, udp := new(logs.Conditions), new(udpWatch)
 	for {
 		select {
 		case <-time.After(warnEach):
@@ -53,15 +53,12 @@ func (n *Node) warn() {
 			return
 		}
 		n.cluster.forget()
-		lasts := map[string]bool{}
 		for _, w := range n.warnings(udp) {
-			facts := fmt.Sprint(w.facts...)
-			if lasts[w.message] = true; told[w.message] != facts && n.pace.Due(w.message) {
-				told[w.message] = facts
+			if conditions.Due(w.message, w.facts...) {
 				n.log(slog.LevelWarn, w.message, w.facts...)
 			}
 		}
-		maps.DeleteFunc(told, func(message, _ string) bool { return !lasts[message] })
+		conditions.EndRound()
 	}
 }
 
