@@ -12,24 +12,24 @@ import (
 type feature string
 
 const (
-	staggeredStart feature = "staggered-start"
-	seedless       feature = "seedless-first-node"
-	values         feature = "values"
-	broadcasts     feature = "broadcasts"
-	steadyStreams  feature = "steady-streams"
-	newcomers      feature = "restarts-during-streams"
-	bursts         feature = "broadcast-bursts"
-	requests       feature = "requests"
-	polling        feature = "polling"
-	holds          feature = "single-holds"
-	campaigns      feature = "campaigns"
-	voterChanges   feature = "voter-changes"
-	keyRotation    feature = "key-rotation"
-	healthChecks   feature = "health-checks"
-	doctor         feature = "doctor"
-	stalls         feature = "stalls"
-	shortDeadlines feature = "short-deadlines"
-	latency        feature = "latency"
+	staggeredStart   feature = "staggered-start"
+	seedless         feature = "seedless-first-node"
+	values           feature = "values"
+	broadcasts       feature = "broadcasts"
+	steadyBroadcasts feature = "steady-broadcasts"
+	newcomers        feature = "restarts-during-broadcasts"
+	bursts           feature = "broadcast-bursts"
+	requests         feature = "requests"
+	polling          feature = "polling"
+	holds            feature = "single-holds"
+	campaigns        feature = "campaigns"
+	voterChanges     feature = "voter-changes"
+	keyRotation      feature = "key-rotation"
+	healthChecks     feature = "health-checks"
+	doctor           feature = "doctor"
+	stalls           feature = "stalls"
+	shortDeadlines   feature = "short-deadlines"
+	latency          feature = "latency"
 
 	crashes       feature = "crashes"
 	shutdowns     feature = "shutdowns"
@@ -58,7 +58,7 @@ const (
 
 func workloads() featureList {
 	return featureList{
-		staggeredStart, seedless, values, broadcasts, steadyStreams, newcomers, bursts, requests, polling, holds, campaigns,
+		staggeredStart, seedless, values, broadcasts, steadyBroadcasts, newcomers, bursts, requests, polling, holds, campaigns,
 		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines,
 	}
 }

@@ -9,7 +9,7 @@ func (p *planner) workActivities() []activity {
 	return []activity{
 		{values, 10 * time.Second, p.set},
 		{broadcasts, 20 * time.Second, p.broadcast},
-		{steadyStreams, 3 * time.Minute, p.stream},
+		{steadyBroadcasts, 3 * time.Minute, p.broadcastSteadily},
 		{bursts, 10 * time.Minute, p.burst},
 		{requests, 40 * time.Second, p.ask},
 		{polling, time.Minute, p.poll},
@@ -45,9 +45,9 @@ func (p *planner) broadcast(at time.Duration) time.Duration {
 	return 0
 }
 
-// stream plans up to 300 broadcasts a second, for up to a minute. Large clusters get shorter streams, to save CPU time. Another
+// broadcastSteadily plans up to 300 broadcasts a second, for up to a minute, and less in large clusters to save CPU time. Another
 // member may restart meanwhile, and is then a newcomer, or a relay without the earlier messages.
-func (p *planner) stream(at time.Duration) time.Duration {
+func (p *planner) broadcastSteadily(at time.Duration) time.Duration {
 	rate := pick(p, 5, 20, 50, 100, 300)
 	s := series{topic: pick(p, newsTopic, newsTopic, workTopic), size: pick(p, 0, 0, 500), pause: time.Second / time.Duration(rate)}
 	s.count = min(int(p.between(10*time.Second, time.Minute)/s.pause), 15_000/len(p.machines))
