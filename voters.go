@@ -31,7 +31,7 @@ type VoterList struct {
 	// [Node.ChangeVoters] or a restart gives both sides one list.
 	//
 	// If both lists have a quorum, the nodes with the longer one have no conflict, and go on. Both sides stop if the lists are equally
-	// long, or a voter of the shorter one runs a version that does not detect conflicts.
+	// long, or a voter of the shorter one runs 0.1 or 0.2, which do not detect conflicts.
 	Conflict []string
 }
 

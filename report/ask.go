@@ -22,7 +22,7 @@ type Source interface {
 // Errors of a query. Test for them with [errors.Is], and display them with [Explain]. Forwarding nodes send the texts of the first
 // six over the wire, where clients compare them, so those texts never change.
 var (
-	// ErrSilent means that the node is running, but its version of nekton does not support queries.
+	// ErrSilent means that the node is running, but nekton 0.1 does not support queries.
 	ErrSilent = errors.New("it runs, and its release of nekton cannot answer yet")
 	// ErrEnded means that the connection was refused, usually because the process has exited.
 	ErrEnded = errors.New("nothing listens there, so the process has ended")

@@ -22,7 +22,7 @@
 // print on a terminal. The fields of an Answer hold that text unmodified.
 //
 // Every node that uses nekton's own wire protocol serves queries on its cluster port, including applications built on package gossip.
-// Nodes of versions that predate queries do not; the error is then [ErrSilent].
+// Nodes of 0.1 do not; the error is then [ErrSilent].
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config

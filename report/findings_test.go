@@ -117,7 +117,7 @@ func TestEveryKindOfFindingIsDocumented(t *testing.T) {
 	if err != nil || globErr != nil {
 		t.Fatal(err, globErr)
 	}
-	kinds := []string{QuorumLost, Partition, QuorumAtRisk, oneWayBlock, unresponsive, wrongAdvertise}
+	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -9,6 +9,8 @@
 //	go test ./internal/tools/chaos -for 3m -from 5000   as many as fit into three minutes
 //	go test ./internal/tools/chaos -seed 17 -count 50   one seed, many times; with -v, its history
 //	go test ./internal/tools/chaos -seed 17 -shrink 5   the features that its violation needs
+//	go test ./internal/tools/chaos -run Causes -cause-seeds 20
+//	                                                    more seeds for each single fault
 //
 // A seed fixes the workload and the faults, but not the order of goroutines or the random choices of the nodes. A violation may
 // therefore need several runs of its seed to recur, so each one prints its history.
@@ -18,6 +20,7 @@
 //	process_test.go                      the application
 //	truth_test.go                        what has really happened, from which the assumptions follow
 //	invariants_test.go                   what must hold, with the checks of membership and metadata
+//	causes_test.go                       which causes the log, the doctor and the dashboard may name for each fault
 //	broadcasts_test.go, requests_test.go, quorum_test.go, leases_test.go
 //	                                     the workload and the checks of each part
 package chaos
