@@ -107,7 +107,7 @@ func (c *Cluster[P]) Stop(name string) error {
 func (c *Cluster[P]) Restart(name string) P {
 	c.t.Helper()
 	if err := c.Stop(name); err != nil {
-		c.t.Logf("nektontest: restart %s: %v", name, err)
+		c.t.Logf("nektontest: restart %s: %v (expected under faults)", name, err)
 	}
 	return c.Start(name)
 }
