@@ -34,7 +34,7 @@ const (
 	detectsConflicts = broadcastSequences // it gives up its quorum for a rival voter list
 )
 
-// ours has the features of this version.
+// ours has the features of this package.
 const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastSequences | farStreams
 
 // announcements has what this node says about itself in its acks, and what the other members have said in theirs: see account.

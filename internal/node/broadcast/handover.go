@@ -73,7 +73,7 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		polls = append(polls, (&piece{kind: kindPoll, sequence: r.sequence.id, seq: r.seq}).encode())
 	}
 	if len(polls) > 0 {
-		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // older versions take the poller for the sequence's sender
+		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // release 0.3 takes the poller for the sequence's sender
 		if !polled {
 			h.received = nil
 		}

@@ -102,7 +102,7 @@ func (o *order) hold(now time.Duration, view member.View, m Message, number uint
 	key, wait := sequenceKey(m.From, number), gapTimeout
 	s := o.senders[key]
 	if s == nil {
-		// The first release uses random numbers. They match neither the listed life nor, as a rule, the count of a new process.
+		// Release 0.1 uses random numbers. They match neither the listed life nor, as a rule, the count of a new process.
 		if from := view.Get(m.From); from.State.Live() && number&^countMask != firstNumber(from) && number&countMask > maxRumors {
 			return false
 		}

@@ -30,7 +30,7 @@ type piece struct {
 	expired  bool     // see floor
 }
 
-const sequenceKind = 3 // released versions skip a piece that begins with this byte
+const sequenceKind = 3 // releases 0.1 and 0.2 skip a piece that begins with this byte
 
 const (
 	kindData byte = iota
