@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -121,6 +122,16 @@ func (w *world) activate(active types.ClusterDomainsActiveMap) {
 	time.Sleep(5 * time.Second)
 }
 
+// tell gives an active map to some nodes only.
+func (w *world) tell(active types.ClusterDomainsActiveMap, ids ...string) {
+	w.Helper()
+	for _, id := range ids {
+		if err := w.nodes[id].UpdateClusterDomainsActiveMap(active); err != nil {
+			w.Fatalf("%s: %v", id, err)
+		}
+	}
+}
+
 func TestALostPeerIsDownIfItsDomainCanBeReached(t *testing.T) {
 	play(t, func(w *world) {
 		domains(w, on)
@@ -161,13 +172,6 @@ func TestADomainIsDeactivatedAndBack(t *testing.T) {
 // docs/failure-domains.md tells this story.
 func TestAnOperatorChoosesOneOfTwoPartitionedSites(t *testing.T) {
 	play(t, func(w *world) {
-		activate := func(active types.ClusterDomainsActiveMap, ids ...string) {
-			for _, id := range ids {
-				if err := w.nodes[id].UpdateClusterDomainsActiveMap(active); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
 		views := func(east1, west1 map[string]types.NodeStatus) { t.Helper(); w.shows("1", east1); w.shows("3", west1) }
 		type view = map[string]types.NodeStatus
 		const lost, doubt = types.NODE_STATUS_SUSPECT_DOWN, types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM
@@ -184,21 +188,51 @@ func TestAnOperatorChoosesOneOfTwoPartitionedSites(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		views(view{"1": out, "2": up, "3": lost, "4": lost}, view{"1": lost, "2": lost, "3": out, "4": up})
 
-		activate(east, "1", "2")
+		w.tell(east, "1", "2")
 		w.shows("1", view{"1": up, "2": up, "3": lost, "4": lost})
 		time.Sleep(time.Minute)
 		views(view{"1": up, "2": up, "3": down, "4": down}, view{"1": lost, "2": lost, "3": out, "4": up})
 
-		activate(types.ClusterDomainsActiveMap{"west": on}, "3", "4") // the operator's mistake: split brain
+		w.tell(types.ClusterDomainsActiveMap{"west": on}, "3", "4") // the operator's mistake: split brain
 		views(view{"1": up, "2": up, "3": down, "4": down}, view{"1": lost, "2": lost, "3": up, "4": up})
-		activate(both, "3", "4")
+		w.tell(both, "3", "4")
 
 		mend() // west has never been told that it is inactive
 		time.Sleep(time.Minute)
 		w.up("1", "2", "3", "4")
-		activate(both, "1", "2")
+		w.tell(both, "1", "2")
 		w.up("1", "2", "3", "4")
 	})
+}
+
+// docs/failure-domains.md prescribes the order. The returning site is the larger one, and the link is still down.
+func TestReactivationIsSafeIfTheActiveSiteIsToldFirst(t *testing.T) {
+	east, west := []string{"1", "2"}, []string{"3", "4", "5"}
+	for _, c := range []struct {
+		first, second []string
+		splitBrain    bool
+	}{{east, west, false}, {west, east, true}} {
+		play(t, func(w *world) {
+			w.domains = map[string]string{"1": "east", "2": "east", "3": "west", "4": "west", "5": "west"}
+			w.config.QuorumProviderType = types.QUORUM_PROVIDER_FAILURE_DOMAINS
+			w.config.ActiveMap = types.ClusterDomainsActiveMap{"east": on}
+			w.start("1", "2", "3", "4", "5")
+			mend := w.network.Cut(func(a, b netip.AddrPort) bool { return (a.Addr().As4()[3] <= 2) != (b.Addr().As4()[3] <= 2) })
+			hasQuorum := func(id string) bool { return w.nodes[id].GetSelfStatus() == up }
+			splitBrain := false
+			for _, id := range slices.Concat(c.first, c.second) {
+				w.tell(types.ClusterDomainsActiveMap{"east": on, "west": on}, id)
+				time.Sleep(10 * time.Second)
+				splitBrain = splitBrain || slices.ContainsFunc(east, hasQuorum) && slices.ContainsFunc(west, hasQuorum)
+			}
+			if splitBrain != c.splitBrain {
+				t.Errorf("with %v first, both sites had quorum: %v", c.first, splitBrain)
+			}
+			mend()
+			time.Sleep(2 * time.Minute)
+			w.up("1", "2", "3", "4", "5")
+		})
+	}
 }
 
 func TestANodeOfAnInactiveDomainJoinsWhenItIsActivated(t *testing.T) {

@@ -76,8 +76,10 @@ func TestASiteKeepsQuorumWhenTheOtherIsDeactivated(t *testing.T) {
 	if hasQuorum(west[0]) || len(west[0].GetNodes()) > 0 {
 		t.Errorf("a node of the inactive site is %v, with the members %v", west[0].GetSelfStatus(), west[0].GetNodes())
 	}
-	each(west, activateBoth)
-	await("west joins", append(east, west...), seesAll)
 	each(east, activateBoth)
+	if hasQuorum(east[0]) {
+		t.Error("east has quorum with two of four nodes")
+	}
+	each(west, activateBoth)
 	await("both sites have quorum", append(east, west...), seesAll)
 }
