@@ -43,7 +43,7 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 	case v.Findings == nil || slices.ContainsFunc(latest, isProblem) || slices.ContainsFunc(v.Members, isUnexplained):
 		return verdict{checking, "Checking …", ""}
 	case findKind(confirmed, report.Flapping) != nil:
-		return verdict{warning, "Flapping", "Members reach each other at the moment, but not all are stable."}
+		return verdict{warning, "Unstable membership", ""}
 	case len(confirmed) > 0 && findKind(confirmed, report.QuorumAtRisk) == nil:
 		return verdict{warning, "Some members cannot be checked", ""}
 	case len(confirmed) > 0:

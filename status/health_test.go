@@ -160,7 +160,8 @@ func TestTheDashboardIsNotGreenForAFlappingMember(t *testing.T) {
 		}
 		c.WaitAgreed()
 		for _, node := range c.Running() {
-			if o := (visitor{t, status.Handler(node)}).watch(5*time.Second, "Flapping", "map[alive:2 alive/flapping:1]"); o.Health != "warning" {
+			v := visitor{t, status.Handler(node)}
+			if o := v.watch(5*time.Second, "Unstable membership", "map[alive:2 alive/flapping:1]"); o.Health != "warning" {
 				t.Errorf("on %v its health is %s", node, o.Health)
 			}
 		}

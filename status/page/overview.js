@@ -27,11 +27,12 @@ export function showOverview(view, onPick) {
 // countStates returns "5 members, 1 suspect, 1 failed". Voters that have left or never joined are not members.
 function countStates({members}) {
   const current = members.filter(m => m.state !== 'left' && m.state !== 'absent'), count = {}
-  for (const {state, unreachable} of current) {
-    const word = unreachable ? 'unreachable' : state
+  for (const {state, unreachable, problems} of current) {
+    const word = unreachable ? 'unreachable' : state === 'alive' && problems.includes('flapping') ? 'flapping' : state
     count[word] = (count[word] ?? 0) + 1
   }
-  const troubles = ['suspect', 'partitioned', 'unreachable', 'failed'].filter(word => count[word]).map(word => `${count[word]} ${word}`)
+  const troubles = ['flapping', 'suspect', 'partitioned', 'unreachable', 'failed']
+    .filter(word => count[word]).map(word => `${count[word]} ${word}`)
   return [plural(current.length, 'member'), ...troubles].join(', ')
 }
 
