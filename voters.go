@@ -68,8 +68,8 @@ func (n *Node) SetVoters(names ...string) {
 // call ChangeVoters again with the same names.
 //
 // The error is [ErrVoters] if the change did not complete, and says why. That is harmless: another call continues from there. Nothing is
-// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or if members answer with a
-// version that cannot follow; the error names them.
+// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or if members run
+// 0.1, which cannot follow; the error names them.
 func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	var change *node.Change
 	n.engine.Do(func(now time.Duration, node *node.Node) { change = node.ChangeVoters(now, names) })
