@@ -146,6 +146,9 @@ type Change struct {
 	What   string         `json:"what"` // a state, or one of the constants below
 	Addr   netip.AddrPort `json:"addr,omitzero"`
 	Why    *Why           `json:"why,omitempty"`
+
+	// NewProcess reports that the member's instance ID has changed. It tells a restart from a reconnection if What is [Returned]. Since 0.4.
+	NewProcess bool `json:"newProcess,omitempty"`
 }
 
 // The values of [Change.What], in addition to the states.

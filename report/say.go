@@ -62,6 +62,9 @@ func (c *Change) describe(observer string) string {
 		text = fmt.Sprintf("%s at %v", c.What, c.Addr)
 	case Returned:
 		text = fmt.Sprint("rejoined at ", c.Addr)
+		if c.NewProcess {
+			text = fmt.Sprint("restarted at ", c.Addr)
+		}
 	case Rivalled:
 		text = fmt.Sprint("has a name conflict with the process at ", c.Addr)
 	case Gained:

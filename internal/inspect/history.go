@@ -33,7 +33,7 @@ func (in *Inspector) NoteEvent(n *node.Node, event *node.Event) {
 			in.failures.note(n, event)
 		}
 		if what := changeName(&c, &self); what != "" {
-			add(report.Change{Member: c.Member.Name, What: what, Addr: c.Member.Addr, Why: Why(n, &c.Member)})
+			add(report.Change{Member: c.Member.Name, What: what, Addr: c.Member.Addr, Why: Why(n, &c.Member), NewProcess: c.Restarted})
 		}
 	case node.Conflict:
 		add(report.Change{Member: event.Name, What: report.Rivalled, Addr: event.Rival.Addr})

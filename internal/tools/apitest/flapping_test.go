@@ -150,6 +150,22 @@ func TestFailuresExpire(t *testing.T) {
 	})
 }
 
+func TestHistoryTellsARestartFromAReconnection(t *testing.T) {
+	withFleet(t, "a b c", func(t *testing.T, c *fleet) {
+		repeat(c, 1, crashOf("c", 10*time.Second))
+		repeat(c, 1, splitOff("c"))
+		var returns []string
+		for _, change := range c.Running()["a"].Report().Changes {
+			if change.What == report.Returned {
+				returns = append(returns, change.String())
+			}
+		}
+		if got, want := strings.Join(returns, "; "), "c restarted at 10.0.0.3:7946; c rejoined at 10.0.0.3:7946"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
 func TestHistoryShowsNoOldMemberAsJoining(t *testing.T) {
 	withFleet(t, "a b c", func(t *testing.T, c *fleet) {
 		time.Sleep(time.Minute)
