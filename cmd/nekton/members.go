@@ -151,10 +151,12 @@ func failures(m *report.Member) string {
 // metadataWidth is the width of the metadata column, in characters.
 const metadataWidth = 70
 
-// metadata returns as many key=value pairs as fit in the column, and counts the rest. Only the first pair is ever truncated.
+// metadata returns as many key=value pairs as fit in the column, and counts the rest. Only the first pair is ever truncated. It
+// omits the keys of nekton's own packages.
 func metadata(values map[string]any) string {
 	var line string
-	for i, key := range slices.Sorted(maps.Keys(values)) {
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(key string) bool { return strings.HasPrefix(key, "nekton/") })
+	for i, key := range keys {
 		pair := logs.Word(fmt.Sprintf("%s=%v", key, withoutExponents(values[key])))
 		switch length := utf8.RuneCountInString(line + pair); {
 		case i == 0 && length > metadataWidth:
@@ -164,7 +166,7 @@ func metadata(values map[string]any) string {
 		case length < metadataWidth:
 			line += " " + pair
 		default:
-			return fmt.Sprintf("%s (+%d more)", line, len(values)-i)
+			return fmt.Sprintf("%s (+%d more)", line, len(keys)-i)
 		}
 	}
 	return line

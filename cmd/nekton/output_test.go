@@ -39,7 +39,7 @@ func TestMembersTruncatesOnlyMetadata(t *testing.T) {
 	long := strings.Repeat("x", 60)
 	var out strings.Builder
 	err := printMembers(&out, &report.Answer{Name: "a", Members: []report.Member{
-		{Name: "a", State: report.Alive, Check: "disk full", Values: map[string]any{"a": long, "b": 1, "token": 1234567890, "z": 1}},
+		{Name: "a", State: report.Alive, Check: "disk full", Values: map[string]any{"a": long, "b": 1, "nekton/": 1, "token": 123456789, "z": 1}},
 		{Name: "b", State: report.Failed, Why: why},
 	}})
 	for _, want := range []string{

@@ -111,7 +111,8 @@ async function explain() {
 }
 
 function showDetails({story, values}) {
-  const texts = Object.entries(values).flatMap(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)])
+  const texts = Object.entries(values).filter(([key]) => !key.startsWith('nekton/')) // the state of nekton's own packages
+    .flatMap(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)])
   fill($('#story'), story ?? [], () => make('p'), setProse)
   fill($('#values'), texts, i => make(i % 2 ? 'dd' : 'dt'), setText)
 }
