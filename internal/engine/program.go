@@ -274,15 +274,12 @@ func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
 	if !e.awaitVerified(silentJoinerWait, table) {
 		return
 	}
-	e.mu.Lock()
-	var silent []repair.Row
-	for i := range table {
-		// A node that is listed as failed or left is not silent: it first has to learn that, and refute it.
-		if table[i].State.Live() && e.node.Core().View().Get(table[i].Name).State == member.Unknown {
-			silent = append(silent, table[i])
-		}
-	}
-	e.mu.Unlock()
+	silent := slices.Clone(table)
+	e.Read(func(_ time.Duration, n *node.Node) { // a node that is listed as failed or left is not silent: it first has to refute that
+		silent = slices.DeleteFunc(silent, func(r repair.Row) bool {
+			return !r.State.Live() || n.Core().View().Get(r.Name).State != member.Unknown
+		})
+	})
 	for _, r := range silent {
 		message := "nekton: a joining node does not respond at its advertised address; check that peers can reach it"
 		if !member.Within(e.cfg.Networks, r.Addr.Addr()) {

@@ -12,15 +12,9 @@ import (
 // the leave count, so responsibility always passes to a member that leaves later, and ends with one that stays.
 type handover struct {
 	hasBegun bool
-	received []received // that no such member has confirmed yet
+	received []*sequence // of other processes, which no such member has confirmed yet
 	rounds   int
 	pollAt   time.Duration
-}
-
-// received is how far this node had a sequence of another process when it left.
-type received struct {
-	sequence *sequence
-	seq      uint64
 }
 
 const (
@@ -35,16 +29,6 @@ func (b *Broadcaster) IsFlushed() bool {
 
 func (o *sender) isAcked() bool { return o.sequence == nil || o.sequence.acked >= o.last }
 
-func (h *handover) begin(active []*sequence) {
-	h.hasBegun = true
-	for _, s := range active {
-		s.acked = 0
-		if !s.isOwn {
-			h.received = append(h.received, received{s, s.done})
-		}
-	}
-}
-
 // handOver polls members if this node has left. It returns when to call it again.
 func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.Duration) {
 	h, o := &b.handover, &b.sender
@@ -52,9 +36,15 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		return member.Never
 	}
 	if !h.hasBegun {
-		h.begin(b.heads.active)
+		h.hasBegun = true
+		for _, s := range b.heads.active {
+			s.acked, s.doneAtLeave = 0, s.done
+			if !s.isOwn {
+				h.received = append(h.received, s)
+			}
+		}
 	}
-	h.received = slices.DeleteFunc(h.received, func(r received) bool { return r.sequence.acked >= r.seq })
+	h.received = slices.DeleteFunc(h.received, func(s *sequence) bool { return s.acked >= s.doneAtLeave })
 	pollsOwn := !o.isAcked() && len(o.queue) == 0
 	if !pollsOwn && len(h.received) == 0 {
 		return member.Never
@@ -69,8 +59,8 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		}
 	}
 	var polls [][]byte
-	for _, r := range h.received {
-		polls = append(polls, (&piece{kind: kindPoll, sequence: r.sequence.id, seq: r.seq}).encode())
+	for _, s := range h.received {
+		polls = append(polls, (&piece{kind: kindPoll, sequence: s.id, seq: s.doneAtLeave}).encode())
 	}
 	if len(polls) > 0 {
 		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // release 0.3 takes the poller for the sequence's sender

@@ -186,7 +186,7 @@ func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *seque
 // giveUp ends the wait for messages that no member has supplied. If this node has delivered none of the sequence, all of them may
 // predate it, so it counts none, and waits for the next head.
 func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *sequence) {
-	if len(s.held) == 0 && s.delivered == 0 && b.mayPredate(view, s) {
+	if len(s.held) == 0 && b.mayPredate(view, s) {
 		s.head = s.done
 		return
 	}
@@ -196,7 +196,7 @@ func (b *Broadcaster) giveUp(now time.Duration, view member.View, s *sequence) {
 // skip gives up on the missing messages up to seq, and reports them. If this node cannot tell from which message on it was a member,
 // it reports only the last before the first that it holds.
 func (b *Broadcaster) skip(now time.Duration, view member.View, s *sequence, seq uint64) {
-	if !s.isAnchored && s.delivered == 0 && b.mayPredate(view, s) {
+	if !s.isAnchored && b.mayPredate(view, s) {
 		first := seq
 		if held := s.heldUpTo(seq); len(held) > 0 {
 			first = held[0] - 1

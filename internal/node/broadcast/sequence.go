@@ -25,14 +25,15 @@ type sequence struct {
 	held   map[uint64]*entry // wait for their predecessors
 	head   uint64            // the highest number that is known to exist
 
-	delivered  uint64        // the latest message that was delivered
-	isAnchored bool          // all messages after done were sent since this process was listed, even if it has delivered none
-	asRumors   *progress     // if not nil, what was delivered before the sender was known to have sequences
-	changedAt  time.Duration // when done last increased
-	heardAt    time.Duration
-	isActive   bool   // it is in heads.active
-	acked      uint64 // a live member has reported this head
-	gap        gap
+	delivered   uint64        // the latest message that was delivered
+	isAnchored  bool          // all messages after done were sent since this process was listed, even if it has delivered none
+	asRumors    *progress     // if not nil, what was delivered before the sender was known to have sequences
+	changedAt   time.Duration // when done last increased
+	heardAt     time.Duration
+	isActive    bool   // it is in heads.active
+	acked       uint64 // a live member has reported this head
+	doneAtLeave uint64 // see handover
+	gap         gap
 
 	backfill *sequence     // if not nil, messages up to floor that this node has fetched for others
 	depth    int           // 0, or for a backfill one more than that of its sequence

@@ -41,13 +41,13 @@ func (b *Broadcaster) passOver(now time.Duration, s *sequence, f floor) {
 	}
 }
 
-// mayPredate reports whether the process of a sequence may have sent messages before this one started.
+// mayPredate reports whether the missing messages of a sequence may have been sent before this process started.
 func (b *Broadcaster) mayPredate(view member.View, s *sequence) bool {
-	if m := view.Get(s.sender); sequenceID(&m) == s.id {
-		return predates(view, s.sender)
-	}
 	_, isYounger := b.replaced[s.id]
-	return !isYounger
+	if m := view.Get(s.sender); sequenceID(&m) == s.id {
+		isYounger = !predates(view, s.sender)
+	}
+	return s.delivered == 0 && !isYounger
 }
 
 // Contacted notes that a ping or a frame has arrived. No member can have listed this process before the first one.

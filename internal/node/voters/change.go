@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -183,11 +184,7 @@ func (c *Change) noteAnswer(from string, p *proposal, answered bool) {
 // continueChange takes the next step when all members have answered, except for late ones.
 func (v *Voting) continueChange(now time.Duration, view member.View, ended *round) {
 	c, alive := v.change, append(v.others(view), v.self)
-	for name := range c.lists {
-		if !slices.Contains(alive, name) {
-			delete(c.lists, name)
-		}
-	}
+	maps.DeleteFunc(c.lists, func(name string, _ []string) bool { return !slices.Contains(alive, name) })
 	missing := slices.DeleteFunc(alive, func(name string) bool { _, answered := c.lists[name]; return answered })
 	c.late = slices.DeleteFunc(c.late, c.voterFilter())
 	c.late = slices.DeleteFunc(c.late, func(name string) bool { return !slices.Contains(missing, name) })

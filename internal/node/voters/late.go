@@ -65,10 +65,9 @@ func (v *Voting) unanswered(r *round) []string {
 // dropLate removes the non-voters from a round that has stalled.
 func (v *Voting) dropLate(r *round) {
 	late := slices.DeleteFunc(v.unanswered(r), r.change.voterFilter())
-	isLate := func(name string) bool { return slices.Contains(late, name) }
-	r.pending, r.failed = slices.DeleteFunc(r.pending, isLate), slices.DeleteFunc(r.failed, isLate)
+	r.pending, r.failed = without(r.pending, late...), without(r.failed, late...)
 	for seq, c := range v.calls {
-		if c.round == r && isLate(c.to) {
+		if c.round == r && slices.Contains(late, c.to) {
 			v.takeCall(seq)
 		}
 	}

@@ -60,32 +60,20 @@ func count(names []string, is func(string) bool) (sum int) {
 // step returns a list with one name more or less, on the way to the goal. It removes failed voters and adds live ones first, so that
 // every intermediate list has a quorum if the first and the last have one.
 func step(from, goal []string, alive func(string) bool) []string {
-	var more, less []string
-	for _, name := range goal {
-		if !slices.Contains(from, name) {
-			more = append(more, name)
-		}
+	more, less := without(goal, from...), without(from, goal...)
+	if i := slices.IndexFunc(less, func(name string) bool { return !alive(name) }); i >= 0 {
+		return without(from, less[i])
 	}
-	for _, name := range from {
-		if !slices.Contains(goal, name) {
-			less = append(less, name)
-		}
-	}
-	dead := func(name string) bool { return !alive(name) }
-	without := func(i int) []string {
-		return slices.DeleteFunc(slices.Clone(from), func(name string) bool { return name == less[i] })
-	}
-	if i := slices.IndexFunc(less, dead); i >= 0 {
-		return without(i)
-	}
-	if i := slices.IndexFunc(more, alive); i >= 0 {
-		return sorted(append(slices.Clone(from), more[i]))
-	}
-	if len(less) > 0 {
-		return without(0)
-	}
-	if len(more) > 0 {
-		return sorted(append(slices.Clone(from), more[0]))
+	switch i := slices.IndexFunc(more, alive); {
+	case i < 0 && len(less) > 0:
+		return without(from, less[0])
+	case len(more) > 0:
+		return sorted(append(slices.Clone(from), more[max(i, 0)]))
 	}
 	return goal // some members do not have it yet
+}
+
+// without returns a copy of a list that lacks some names.
+func without(list []string, names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(name string) bool { return slices.Contains(names, name) })
 }
