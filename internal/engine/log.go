@@ -41,8 +41,10 @@ func (e *Engine) warnOfStall(at netip.AddrPort) {
 		case path == report.NoLong:
 			e.cfg.Logger.Warn("nekton: TCP connection stalled, and only small packets reach the member; check for an MTU black hole",
 				"addr", at, "member", m.Name)
-		case path == report.Hanging || path == report.NoStreams && connected:
-			e.cfg.Logger.Warn("nekton: TCP connection timed out after connect; the peer may be hung or out of file descriptors",
+		case path == report.Hanging:
+			e.cfg.Logger.Warn("nekton: TCP connection timed out after connect; the peer may be hung or paused", "addr", at, "member", m.Name)
+		case path == report.NoStreams && connected:
+			e.cfg.Logger.Warn("nekton: member responds over UDP but not on open TCP connections; it may be out of file descriptors",
 				"addr", at, "member", m.Name)
 		}
 	})
