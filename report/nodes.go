@@ -54,7 +54,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 		return d, 0 // it is old, or checkPaths is more specific
 	}
 	accused := slices.ContainsFunc(views, func(v view) bool { return v.State != Alive })
-	if !accused && paths[Nothing]+paths[Refusing]+paths[Hanging] > 0 {
+	if broken := paths[Nothing] + paths[Refusing] + paths[Hanging]; !accused && broken > 0 && broken < s.answered {
 		return d, 0 // it acks probes through other members, so the fault is on the paths that checkPaths reports
 	}
 	switch {

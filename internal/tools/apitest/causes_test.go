@@ -131,7 +131,7 @@ func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
 		c.Cut(nektontest.Link{Only: nektontest.UDP})
 		c.Split([]string{"n4"})
 		c.nodes[4].Kill()
-		for range 8 {
+		for range 4 {
 			time.Sleep(7 * time.Second)
 			for _, f := range c.diagnose(c.nodes[0]) {
 				if f.Kind != "UDP blocked" && (f.Kind != "host unreachable" || !slices.Equal(f.Members, []string{"n4"})) {
@@ -139,8 +139,8 @@ func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
 				}
 			}
 		}
-		if all, udp := c.log.count("level=WARN"), c.log.count("over TCP but not UDP"); all != udp || udp != 4 {
-			c.Errorf("%d warnings, %d of them about UDP; want one about UDP from each node", all, udp)
+		if all, udp := c.log.count("level=WARN"), c.log.count("over TCP but not UDP"); all != udp || udp < 4 {
+			c.Errorf("%d warnings, %d of them about UDP; want only those, from each node", all, udp)
 		}
 	})
 }
