@@ -103,7 +103,7 @@ func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
 
 // suspect marks the target of a failed probe as suspect (SWIM §4.2). If it already is, this node confirms that (Lifeguard §IV-B).
 func (c *Core) suspect(now time.Duration, v probe.Verdict) {
-	c.detectIsolation(now, v.Start) // if no relay has responded either, the suspicion is not disseminated
+	c.detectIsolation(now, v.Start, v.Member.Name) // if no relay has responded either, the suspicion is not disseminated
 	m := c.view.Get(v.Member.Name)
 	if !m.State.Live() || m.Stamp.Life != v.Member.Stamp.Life {
 		return // it has failed, left or restarted in the meantime

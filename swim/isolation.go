@@ -15,6 +15,7 @@ import (
 type isolation struct {
 	lastResponse time.Duration
 	since        time.Duration // valid while members.CutOff is set
+	target       string        // the member whose failed probe began it
 }
 
 // survivorSample is the number of members that a newly isolated node pings, in case the target and the relays have crashed together.
@@ -27,11 +28,11 @@ func (c *Core) CutOff() bool { return c.members.CutOff }
 func (c *Core) LastAnswer() time.Duration { return c.isolation.lastResponse }
 
 // detectIsolation begins the isolation if no member has responded since the start of a failed probe.
-func (c *Core) detectIsolation(now, probeStart time.Duration) {
+func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
 	if c.cfg.Rules != Nekton || c.isolation.lastResponse >= probeStart || c.CutOff() || c.view.Others() == 0 {
 		return
 	}
-	c.isolation.since = now
+	c.isolation.since, c.isolation.target = now, target
 	c.handleChanges(now, c.members.Distrust(now)...)
 	for _, m := range c.view.Pick(c.cfg.Rand, survivorSample, func(member.Member) bool { return true }) {
 		c.send(peerOf(m), probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name}) // an ack leads to checkReconnected
@@ -56,6 +57,10 @@ func (c *Core) noteResponse(now time.Duration) {
 			c.ready.Changes = append(c.ready.Changes, change) // the caller has seen the suspicion, although no other member has
 		}
 		c.handleChanges(now, change)
+	}
+	// If the relays were only slow, the target may be dead after all. This response keeps a second probe from beginning an isolation.
+	if m := c.view.Get(c.isolation.target); m.State == member.Alive {
+		c.probeFor(now, m, probe.Doubt)
 	}
 }
 
