@@ -37,6 +37,7 @@ type Repairer struct {
 	delay     time.Duration  // before the next one; it doubles while push-pulls bring nothing
 	lastPeer  netip.AddrPort
 	started   time.Duration // of the last push-pull; zero: it was answered
+	restUntil time.Duration // lastPeer could not help, and is not asked again before
 	regularAt time.Duration // the next periodic push-pull
 
 	churn     churn
@@ -78,8 +79,12 @@ func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uin
 // Again reports that the last push-pull could not transfer everything, so that the next one starts at once.
 func (r *Repairer) Again(now time.Duration) { r.next, r.delay = now, minDelay }
 
-// Missing reports that a member has data that this node lacks and that gossip does not carry, so that there is no reason to wait.
+// Missing reports that a member has data that this node lacks and that gossip does not carry, so that there is no reason to wait. It is
+// ignored if that member has just been asked in vain: two members that can fetch nothing would otherwise ask each other without a pause.
 func (r *Repairer) Missing(now time.Duration, peer netip.AddrPort) {
+	if peer == r.lastPeer && now < r.restUntil {
+		return
+	}
 	r.peer, r.theirs = peer, 0
 	if r.started > 0 {
 		now = max(now, r.started+unansweredDelay)
@@ -95,9 +100,9 @@ func (r *Repairer) Asked(until time.Duration) { r.next, r.started = until, 0 }
 func (r *Repairer) Compared(now time.Duration, learned bool, next netip.AddrPort) {
 	switch {
 	case learned:
-		r.next, r.delay = now, minDelay
+		r.next, r.delay, r.restUntil = now, minDelay, 0
 	case next.IsValid():
-		r.next, r.delay = now+unansweredDelay, minDelay
+		r.next, r.delay, r.restUntil = now+unansweredDelay, minDelay, now+unansweredDelay
 	default:
 		r.backOff()
 	}

@@ -155,6 +155,24 @@ func TestTheOtherSideOfAPartitionIsTriedFirst(t *testing.T) {
 	}
 }
 
+// Each push-pull tells the peer that the opener has data. Two members that can fetch nothing from each other must not go on by turns.
+func TestAPeerThatCouldNotHelpIsNotAskedAgainAtOnce(t *testing.T) {
+	for _, tt := range []struct {
+		learned bool
+		peer    netip.AddrPort
+		want    time.Duration
+	}{{false, place(1), unansweredDelay}, {false, place(2), 0}, {true, place(1), 0}} {
+		const now = time.Minute
+		r := New(Config{}, rand.New(rand.NewPCG(1, 2)))
+		r.Missing(now, place(1))
+		r.Partner(now, table("a").View())
+		r.Compared(now, tt.learned, place(3))
+		if r.Missing(now, tt.peer); r.next != now+tt.want {
+			t.Errorf("%+v: the next push-pull is due after %v", tt, r.next-now)
+		}
+	}
+}
+
 func place(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), 7946)
 }

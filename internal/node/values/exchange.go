@@ -3,7 +3,6 @@ package values
 import (
 	"encoding/binary"
 	"math"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -66,12 +65,6 @@ func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial,
 		}
 	case swim.FrameAck:
 		r.mergeState(now, view, f, answer, true)
-	}
-	if dial == nil && r.pull.isBackingOff(now, r.out.Missing) {
-		if now < r.pull.echoAt {
-			r.out.Missing = netip.AddrPort{}
-		}
-		r.pull.echoAt = now + echoPause
 	}
 	return requested, r.flush()
 }

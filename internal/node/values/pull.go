@@ -20,7 +20,6 @@ type pull struct {
 	batch     int           // bytes to request at a time
 	lastOwner uint64        // ring position of the member whose metadata was requested last
 	failures  int           // consecutive pulls that have failed
-	echoAt    time.Duration // see echoPause
 	backoffs  []backoff     // from the peers of failed pulls. With only the latest, two peers would be asked by turns, without any pause
 }
 
@@ -37,10 +36,6 @@ const (
 	maxFirstDelay = 16               // limits the first backoff, in multiples of the duration of the failed pull
 	fastPull      = time.Second      // a pull that takes no longer doubles the batch
 	pullTimeout   = 10 * time.Second // after which a pull has failed, even if the connection has not reported it
-
-	// echoPause is the least time between two push-pulls of peers in backoff that make this node open one of its own. Two members that may
-	// pull nothing from each other would otherwise open them by turns, as fast as the network allows.
-	echoPause = 20 * time.Millisecond
 )
 
 // isBusy reports whether large values are being fetched.
@@ -97,7 +92,7 @@ func (r *Replicator) NextSource(now time.Duration, view member.View) netip.AddrP
 	nearest := uint64(math.MaxUint64)
 	for id := range r.store.Lacking() {
 		m := view.Get(string(id))
-		if distance := m.Place - r.pull.lastOwner - 1; m.State.Live() && distance < nearest {
+		if distance := m.Place - r.pull.lastOwner - 1; m.State.Live() && distance <= nearest {
 			nearest, source = distance, m
 		}
 	}

@@ -1,13 +1,11 @@
 package values
 
 import (
-	"math"
 	"math/rand/v2"
 	"net/netip"
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 )
 
@@ -28,16 +26,13 @@ func TestAFailedPullEndsNoBackoffFromAnotherPeer(t *testing.T) {
 	}
 }
 
-// Otherwise two members that back off from each other would open push-pulls by turns, without any pause.
-func TestPushPullsDuringABackoffDoNotEcho(t *testing.T) {
+// Other members come first, but the owner of the last request must not be forgotten: the repairer would take the metadata for complete.
+func TestTheOwnerOfTheLastRequestIsStillASource(t *testing.T) {
 	a, b := newPeer(t, "a", 1), newPeer(t, "b", 2*largeValue)
 	a.list(0, "b")
-	a.pull.backoffs = []backoff{{claimOf("b").Addr, time.Minute}}
-	open := &swim.Frame{Kind: swim.FrameOpen, State: entries.Append(nil, entries.Delta, b.store.AppendNotice(nil, "b", math.MaxInt))}
-	open.From.Claim = claimOf("b")
-	for _, now := range []time.Duration{0, time.Millisecond, time.Second} {
-		if _, out := a.Frame(now, a.view, nil, open, &swim.Frame{Kind: swim.FrameAnswer}); out.Missing.IsValid() != (now != time.Millisecond) {
-			t.Errorf("after %v, the next push-pull goes to %v", now, out.Missing)
-		}
+	a.expect(0, a.view, &b.answer().From)
+	a.PushPullFailed(0, a.view, &swim.Dial{To: claimOf("b").Addr})
+	if got := a.NextSource(0, a.view); got != claimOf("b").Addr {
+		t.Errorf("the next source is %v", got)
 	}
 }
