@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/nekton-go/nekton/internal/rendezvous"
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -25,7 +24,7 @@ func Owners(key string, members []Member, count int) []Member {
 	count = max(0, min(count, len(members)))
 	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
 	for i := range members {
-		if w := rendezvous.Score(member.Hash(members[i].Name), keyHash); w >= least {
+		if w := member.Extend(member.Hash(members[i].Name), keyHash); w >= least {
 			best, least = rank(best, count, bid{w, members[i].Name, i})
 		}
 	}
@@ -48,7 +47,7 @@ func (n *Node) Owners(key string, count int) []Member {
 	count = max(0, min(count, len(names)))
 	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)
 	for i, nameHash := range hashes {
-		if w := rendezvous.Score(nameHash, keyHash); w >= least {
+		if w := member.Extend(nameHash, keyHash); w >= least {
 			best, least = rank(best, count, bid{w, names[i], i})
 		}
 	}

@@ -3,12 +3,12 @@ package nekton
 import (
 	"context"
 	"errors"
-	"math/bits"
 	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // Stats holds a node's metrics. Counters start at zero when the node starts. Package metrics exports them to Prometheus.
@@ -162,14 +162,10 @@ type Histogram struct {
 	Sum    time.Duration
 }
 
-// firstBound is the upper bound of a histogram's first bucket.
-const firstBound = 125 * time.Microsecond
-
 // Bound returns the upper bound of bucket i: 125 µs × 2^i, up to 8.192 s. It does not apply to the last bucket.
-func (Histogram) Bound(i int) time.Duration { return firstBound << i }
+func (Histogram) Bound(i int) time.Duration { return 125 * time.Microsecond << i }
 
 func (h *Histogram) add(d time.Duration) {
-	i := bits.Len64(uint64(max(d-1, 0) / firstBound))
-	h.Counts[min(i, len(h.Counts)-1)]++
+	h.Counts[probe.Bucket(d)]++
 	h.Sum += d
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nekton-go/nekton/internal/rendezvous"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -82,7 +81,7 @@ func (p *Placement) Owners(key string, count int) []Member {
 	}
 	scores, keyHash := make([]uint64, len(p.members)), member.Hash(key)
 	for i, h := range p.hashes {
-		scores[p.holders[i]] = max(scores[p.holders[i]], rendezvous.Score(h, keyHash))
+		scores[p.holders[i]] = max(scores[p.holders[i]], member.Extend(h, keyHash))
 	}
 	owners, isTaken, inZone := make([]Member, count), make([]bool, len(scores)), make([]int, len(scores))
 	for n := range owners {
@@ -106,7 +105,7 @@ func (p *Placement) owner(key string) Member {
 	}
 	best, highest, keyHash := 0, uint64(0), member.Hash(key)
 	for i, h := range p.hashes {
-		if score := rendezvous.Score(h, keyHash); score > highest {
+		if score := member.Extend(h, keyHash); score > highest {
 			best, highest = i, score
 		}
 	}

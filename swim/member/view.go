@@ -146,10 +146,13 @@ func Hash(name string, more ...uint64) uint64 {
 	}
 	h = mix(h)
 	for _, x := range more {
-		h = mix(h + x + 0x9e3779b97f4a7c15)
+		h = Extend(h, x)
 	}
 	return h
 }
+
+// Extend returns Hash(name, x), given Hash(name). It is the score of rendezvous hashing, on which all releases must agree.
+func Extend(hash, x uint64) uint64 { return mix(hash + x + 0x9e3779b97f4a7c15) }
 
 func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

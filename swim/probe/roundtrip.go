@@ -89,7 +89,7 @@ func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message
 	}
 	v.Took, v.Payload = now-q.start, bytes.Clone(ack.Payload)
 	t.acks, t.total = t.acks+1, t.total+v.Took
-	t.histogram[min(bits.Len64(uint64(max(v.Took-1, 0)/(125*time.Microsecond))), len(t.histogram)-1)]++
+	t.histogram[Bucket(v.Took)]++
 	if q.why.affectsMembership() && !timed {
 		t.sample(q.target.Name, v.Took)
 	}
@@ -110,6 +110,11 @@ func (p *Prober) RoundTrip(name string) time.Duration {
 
 // Answers returns how many first pings were acked, and the sum of their round-trip times.
 func (p *Prober) Answers() (count int, took time.Duration) { return p.timing.acks, p.timing.total }
+
+// Bucket returns the index of a duration in a histogram of AnswerTimes: the first i for which it is at most 125 µs × 2^i, or else the last.
+func Bucket(d time.Duration) int {
+	return min(bits.Len64(uint64(max(d-1, 0)/(125*time.Microsecond))), 17)
+}
 
 // AnswerTimes returns a histogram of those times: see swim.Stats.
 func (p *Prober) AnswerTimes() [18]uint64 { return p.timing.histogram }

@@ -68,17 +68,17 @@ var below = map[string][]string{
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},
 	"lease":                   {""}, // so it shows what a program can do with the public API
-	"shard":                   {"", "lease", "swim/member", "internal/logs", "internal/rendezvous"},
+	"shard":                   {"", "lease", "swim/member", "internal/logs"},
 	"": {
-		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/rendezvous",
+		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
 		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
 		"internal/wirev2", "internal/gobwire", "internal/logs", "internal/inspect", "internal/seeds", "report",
 	},
-	"internal/leak": {}, "internal/rendezvous": {},
+	"internal/leak": {},
 	"internal/tools/apitest": {}, "internal/tools/chaos": {}, "internal/tools/lint": {}, "internal/tools/mutants": {},
 	"internal/tools/perftest": {},
 }
