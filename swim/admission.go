@@ -14,22 +14,21 @@ const (
 	// greetingRoom is how many bytes the caller may add to a packet for a candidate: enough to say that this node has metadata.
 	greetingRoom = 64
 
-	// massStartUpdates is the queue length from which joins are no longer gossiped. Each joining node contacts all members sooner itself.
+	// massStartUpdates is the length of the gossip queue that shows a mass start.
 	massStartUpdates = 64
 )
 
+// isPartOfMassStart reports whether a change is one of many joins. Those are not gossiped: each joining node contacts all members sooner
+// itself, and gossip rounds would not slow down when the nodes are short of CPU.
 func (c *Core) isPartOfMassStart(change member.Change) bool {
-	return change.Was == member.Unknown && change.Member.State == member.Alive && c.updates.Len() >= massStartUpdates && !c.cfg.GossipAll
+	isJoin := change.Was == member.Unknown && change.Member.State == member.Alive
+	return isJoin && !c.cfg.GossipAll && (c.updates.Len() >= massStartUpdates || c.probes.IsCrowded())
 }
-
-// isListIncomplete reports whether candidates are queued. The fingerprint is then left out, as it is in a greeting: it would differ from
-// that of every receiver, and make them all start a push-pull with this node.
-func (c *Core) isListIncomplete() bool { return c.probes.Queued() > 0 }
 
 // addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members.
 func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
-	if c.dialect == nil && (p.Probe.Greets || c.isListIncomplete()) {
-		p.Print = 0
+	if c.dialect == nil && (p.Probe.Greets || c.Meeting()) {
+		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
 	}
 	switch life := p.Probe.Life; {
 	case p.Probe.Greets && life != (member.Life{}) && life != peer.Stamp.Life:

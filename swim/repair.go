@@ -19,11 +19,11 @@ func (c *Core) Publish(name string, values uint64) { c.members.Publish(name, val
 // Repairs returns the scheduler of push-pulls, so that the caller can report what they have done for its metadata.
 func (c *Core) Repairs() *repair.Repairer { return c.repairs }
 
-// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while this
-// node's list is incomplete, and of a member that has only just been admitted: earlier releases put a fingerprint into their greetings.
+// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while
+// members are being admitted. Releases up to 0.3 even put the fingerprint of their incomplete list into their greetings.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
 	m := c.view.Get(name)
-	if c.dialect == nil && theirs != c.view.Fingerprint() && (m.Came == now || c.isListIncomplete()) {
+	if c.dialect == nil && theirs != c.view.Fingerprint() && (c.Meeting() || c.probes.HasJustAdmitted(now, c.view)) {
 		return
 	}
 	if theirs != 0 && name != c.cfg.Self.Name && m.State.Live() {

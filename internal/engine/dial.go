@@ -28,7 +28,12 @@ func (e *RefusedError) Error() string { return "refused: " + e.Reason }
 const maxTCPPings = 32
 
 // dial opens a connection for the node, in the background. A ping may be skipped, because the probe also runs over UDP.
+//
+// A join is skipped while an earlier one is connected to the same address. That seed is busy, and another join would only add to its work.
 func (e *Engine) dial(d swim.Dial) {
+	if _, waits := e.openJoins.Load(d.To); waits && d.First.Join {
+		return
+	}
 	end := func(err error) { e.endDial(&d, err) }
 	if d.First.Kind == swim.FramePing && d.First.Idle == 0 {
 		if e.cfg.Dials != nil && !e.cfg.Dials(d.First.Name) {
@@ -120,6 +125,10 @@ func (e *Engine) runDial(ctx context.Context, d *swim.Dial) error {
 		e.addState(&f)
 	}
 	return e.openStream(ctx, e.cfg.Layer, probe.Peer{Name: d.Name, Addr: d.To}, &f, func(s *transport.Stream, framing seal.Framing) error {
+		if d.First.Join {
+			e.openJoins.Store(d.To, nil)
+			defer e.openJoins.Delete(d.To)
+		}
 		err := e.readReplies(s, framing, d, &f)
 		var rejected *seal.RejectedError
 		switch {

@@ -202,9 +202,6 @@ func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
 // Meeting reports whether any candidate is queued or being probed.
 func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
 
-// Queued returns the number of candidates that wait for their probe.
-func (p *Prober) Queued() int { return len(p.admission.queue) }
-
 // Joining returns the candidates that have joined through this node.
 func (p *Prober) Joining() (claims []member.Claim) {
 	for _, q := range p.probes {

@@ -33,7 +33,7 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 	}
 	k, barred := max(2*q.detour.k, p.cfg.IndirectProbes), view.Get(q.target.Name).Addr != q.target.Addr
 	switch {
-	case q.why.IsStranger() && p.isCrowded(): // in a mass start, all nodes know the same few relays
+	case q.why.IsStranger() && p.IsCrowded(): // in a mass start, all nodes know the same few relays
 		k = 0
 	case barred || q.why == StreamEnded && view.Live() > oneRelayAbove:
 		k = min(k, 1)

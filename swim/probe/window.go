@@ -3,6 +3,8 @@ package probe
 import (
 	"slices"
 	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 // Extension: the window. A join, a mass start and the end of a partition each make a node probe most members. These probes are paced by
@@ -50,9 +52,15 @@ func (p *Prober) isWindowFull() bool {
 	return waiting >= initialWindow+int(p.admission.window.growth)
 }
 
-func (p *Prober) isCrowded() bool {
+// IsCrowded reports whether many members wait for a probe out of turn.
+func (p *Prober) IsCrowded() bool {
 	a := &p.admission
 	return a.probing+len(a.queue)+len(a.disputed) > crowdAbove
+}
+
+// HasJustAdmitted reports whether a member was added within the last few round trips.
+func (p *Prober) HasJustAdmitted(now time.Duration, view member.View) bool {
+	return view.HasNewcomers(now - p.timing.shortestStage() - 1)
 }
 
 // paceByAck adapts the window to the ack of a first ping.
@@ -93,7 +101,7 @@ func (p *Prober) sampleAdmission(now, took time.Duration) {
 	}
 	t.admissions, t.lastAdmission = t.admissions+1, now
 	switch excess := min(took, 2*timeout) - t.typical; {
-	case t.admissions <= initialWindow && !p.isCrowded():
+	case t.admissions <= initialWindow && !p.IsCrowded():
 	case excess > 0:
 		t.typical += excess / 2
 	default:
@@ -109,7 +117,7 @@ func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
 	case now < overdue: // other acks have become slower since the ping
 		q.next = overdue
 		return true
-	case p.isCrowded() && w.lastAcked <= q.start && now < q.start+crowdTimeouts*timeout:
+	case p.IsCrowded() && w.lastAcked <= q.start && now < q.start+crowdTimeouts*timeout:
 		if now >= q.start+timeout && !slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed }) {
 			p.dial(now, q) // one connection shows whether only UDP is blocked
 		}

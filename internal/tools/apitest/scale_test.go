@@ -15,12 +15,12 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// A sharedCore is a processor that many nodes share. Each packet that one of them reads occupies it for a time, and each connection ten
-// times as long.
+// A sharedCore is a processor that many nodes share. Each packet that one of them reads occupies it for a time, and so does each
+// connection.
 type sharedCore struct {
-	perPacket   time.Duration
-	busy        chan struct{}
-	connections atomic.Int64 // that were accepted
+	perPacket, perConnection time.Duration
+	busy                     chan struct{}
+	connections              atomic.Int64 // that were accepted
 }
 
 func (c *sharedCore) work(d time.Duration) {
@@ -53,7 +53,7 @@ func (l listenerOnCore) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err == nil {
 		l.core.connections.Add(1)
-		l.core.work(10 * l.core.perPacket)
+		l.core.work(l.core.perConnection)
 	}
 	return c, err
 }
@@ -80,7 +80,7 @@ func TestAMassStartOnABusyCoreSlowsDown(t *testing.T) {
 	skipIfShort(t)
 	const nodes = 64
 	virtual(t, 0, nil, func(c *cluster) {
-		core := &sharedCore{perPacket: 250 * time.Microsecond, busy: make(chan struct{}, 1)}
+		core := &sharedCore{perPacket: 250 * time.Microsecond, perConnection: 2500 * time.Microsecond, busy: make(chan struct{}, 1)}
 		for range nodes {
 			c.start(core.host)
 		}
@@ -103,6 +103,19 @@ func TestAMassStartOnABusyCoreSlowsDown(t *testing.T) {
 			n.Kill()
 		}
 		time.Sleep(time.Second) // for the work in progress
+	})
+}
+
+// The seed takes 4 s to accept a connection, in which a joiner that is refused would try six times.
+func TestAJoinIsNotRepeatedWhileTheSeedWorksOnIt(t *testing.T) {
+	virtual(t, 0, nil, func(c *cluster) {
+		core := &sharedCore{perConnection: 4 * time.Second, busy: make(chan struct{}, 1)}
+		c.start(func(config *nekton.Config) { core.host(config); config.Join, config.Timing.NoIdleStreams = nil, true })
+		c.start(func(config *nekton.Config) { config.Timing.NoIdleStreams = true })
+		time.Sleep(time.Minute)
+		if got := core.connections.Load(); !c.all(2) || got > 2 {
+			c.Errorf("both list both: %v; the seed has accepted %d connections, want the join and at most one more", c.all(2), got)
+		}
 	})
 }
 
