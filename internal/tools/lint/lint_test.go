@@ -78,7 +78,7 @@ var below = map[string][]string{
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
 		"internal/wirev2", "internal/gobwire", "internal/logs", "internal/inspect", "internal/seeds", "report",
 	},
-	"internal/leak": {},
+	"internal/leak":          {},
 	"internal/tools/apitest": {}, "internal/tools/chaos": {}, "internal/tools/lint": {}, "internal/tools/mutants": {},
 	"internal/tools/perftest": {},
 }
