@@ -158,8 +158,13 @@ func (s *survey) checkNode(r *Reply, note noter) {
 		if s.failedAfterJoin[u.Name] {
 			continue // the same process has failed for another node, and this one had never met it
 		}
-		note(isUnmet, u.Name, "", diagnosis{kind: wrongAdvertise, after: " cannot join",
-			detail: "No response at the advertised address " + logs.Word(u.Addr.String()), do: fixAdvertise})
+		addr := logs.Word(u.Addr.String())
+		d := diagnosis{kind: wrongAdvertise, after: " cannot join", detail: "No response at the advertised address " + addr, do: fixAdvertise}
+		if r.Alive <= 1 { // nothing shows that the node's own probes get out
+			d = diagnosis{kind: "not joined", after: d.after, do: "check Config.Advertise of that node, and the firewalls of both hosts",
+				detail: logs.Word(r.Name) + " gets no response from " + addr + ", and has no other peer"}
+		}
+		note(isUnmet, u.Name, "", d)
 	}
 	for i := range r.Members {
 		if m := &r.Members[i]; m.Check != "" && m.Name == r.Name {

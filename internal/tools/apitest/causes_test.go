@@ -145,6 +145,17 @@ func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
 	})
 }
 
+func TestASeedThatCannotSendDoesNotBlameTheAddressesOfJoiners(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		c.Firewall(nektontest.Link{From: "n0", OneWay: true})
+		c.start(nil)
+		time.Sleep(20 * time.Second)
+		if found := c.diagnose(c.nodes[0]); !slices.Equal(kindsOf(found), []string{"not joined"}) || !slices.Contains(found[0].Members, "n1") {
+			c.Errorf("got %+v", found)
+		}
+	})
+}
+
 func TestASecondAddressIsNoWrongAdvertiseAddress(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
 		c.Host("n2")
