@@ -117,7 +117,7 @@ type Suspicion struct {
 	Declared bool          // another member has declared it dead (recheck.go)
 	Crowd    bool          // there were other suspects at the same time (history.go)
 	Crashed  bool          // it has closed its idle connection, refuses new ones, and has not pinged since (crash.go)
-	NoGossip bool          // it refuses connections, and this node receives no UDP, hence no confirmation (crash.go)
+	NoGossip bool          // no confirmation can arrive: this node receives no UDP (crash.go), or has missed them (recheck.go)
 	Disputed bool          // it is alive here, and dead in the list of another member (recheck.go)
 	CutOff   bool          // this node was isolated when it declared the member dead (history.go)
 }

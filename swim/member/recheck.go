@@ -20,6 +20,9 @@ func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) (
 		m.Suspicion = &Suspicion{Disputed: true}
 		return Change{Member: m.member(), Was: Alive, Check: true}
 	case trust == Exchange && !(c.Refused && m.suspicion().Refused > 0): // unless this node has missed the gossip about a crash
+		if t.cfg.BelieveDeaths && m.suspicion().Silent > 0 {
+			m.Suspicion.NoGossip = true // the confirmations are over, and memberlist's entries name no accuser that could count as one
+		}
 		c.State = Suspect
 		return t.applyFailure(now, m, c, trust)
 	case m.State == Alive:

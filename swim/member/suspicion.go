@@ -81,7 +81,7 @@ func (t *Table) deadline(m *entry) time.Duration {
 	n, s := len(t.ring), m.Suspicion
 	k := min(t.cfg.Confirmations, n-2) // all but the suspect and the first accuser can confirm
 	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
-	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, or receives no UDP and was refused.
+	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, receives no UDP, or has missed them.
 	k = t.expectedConfirmations(m, k)
 	end := s.Start + t.timeout(len(s.Accusers)-1, k)
 	end = t.shortenForCrash(m, end)   // crash.go: a tenth of a period after a crash, one period if its address was taken over

@@ -154,6 +154,8 @@ var swimMutants = []mutant{
 		" && !q.refusal.refused }", " }"},
 	{"recheck: an accuser accepts a gossiped refutation", "sim.TestNobodyLivesOnTheWordOfOthers", "swim/member/recheck.go",
 		" && m.suspicion().Silent == 0\n}", "\n}"},
+	{"recheck: an accuser waits for confirmations that it has missed", "perftest.TestNewcomersDelayNoVerdict/kill,_10",
+		"swim/member/recheck.go", "m.Suspicion.NoGossip = true", "m.Suspicion.NoGossip = false"},
 	{"recheck: an accuser does not probe again", "swim/member.TestAnAccuserProbesItsSuspectInEachPeriod", "swim/member/recheck.go",
 		"case accuser && s.Silent+2*period", "case false && s.Silent+2*period"},
 	{"recheck: an outdated dead update does not confirm", "swim/member.TestAnOutdatedDeadUpdateConfirms", "swim/member/recheck.go",

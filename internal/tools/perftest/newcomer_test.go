@@ -29,7 +29,7 @@ func TestNewcomersDelayNoVerdict(t *testing.T) {
 							died := c.now()
 							c.do("%s n1", death)
 							c.run(time.Duration(seed%2) * time.Second)
-							c.do("start new1..new%d through n0", tt.newcomers)
+							c.do("start x1..x%d through n0", tt.newcomers)
 							c.until(time.Minute, "nobody lists it", func() bool {
 								for i := range nodes {
 									if i != 1 && c.alive(i, 1) {
