@@ -26,6 +26,7 @@ func (n *Node) look() {
 		pause := soon
 		if !n.alone() {
 			pause = later
+			n.seeds.ForgetErrors() // they would not explain a later isolation
 		}
 		select {
 		case <-time.After(pause):

@@ -219,6 +219,13 @@ func (s *Seeds) Outcome() Outcome {
 	return o
 }
 
+// ForgetErrors makes the addresses whose latest attempt has failed count as untried.
+func (s *Seeds) ForgetErrors() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.tried, func(_ netip.AddrPort, err error) bool { return err != nil && !errors.Is(err, ErrSelf) })
+}
+
 var (
 	errNoAnswerYet = errors.New("no response yet")
 	errLookingUp   = errors.New("still resolving the seed addresses")

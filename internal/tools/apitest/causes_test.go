@@ -156,6 +156,22 @@ func TestASeedThatCannotSendDoesNotBlameTheAddressesOfJoiners(t *testing.T) {
 	})
 }
 
+func TestASeedsErrorFromBeforeTheJoinIsNotLoggedAsTheCauseOfALaterIsolation(t *testing.T) {
+	virtual(t, 0, nil, func(c *cluster) {
+		c.Host("n1")
+		c.start(func(config *nekton.Config) { config.Join = []string{"n1"} })
+		time.Sleep(100 * time.Millisecond) // n1 refuses the first attempt, and then joins by itself
+		c.start(nil)
+		time.Sleep(20 * time.Second)
+		c.Pause("n1")
+		defer c.Heal()
+		c.until(time.Minute, "a node warns", func() bool { return c.log.count("cannot reach any other member") > 1 })
+		if c.log.count("refused") > 0 {
+			c.Error("a paused member is said to refuse connections")
+		}
+	})
+}
+
 func TestASecondAddressIsNoWrongAdvertiseAddress(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
 		c.Host("n2")

@@ -46,13 +46,6 @@ func splitOff(names ...string) func(*fleet) {
 	}
 }
 
-func restartAll(c *fleet) {
-	for name := range c.Running() {
-		c.Restart(name)
-		time.Sleep(time.Second)
-	}
-}
-
 // repeat injects a fault several times, and lets the cluster heal after each.
 func repeat(c *fleet, times int, fault func(*fleet)) {
 	for range times {
