@@ -15,6 +15,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/status"
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // diagnose does what nekton doctor does.
@@ -158,14 +159,16 @@ func TestASeedThatCannotSendDoesNotBlameTheAddressesOfJoiners(t *testing.T) {
 
 func TestASeedsErrorFromBeforeTheJoinIsNotLoggedAsTheCauseOfALaterIsolation(t *testing.T) {
 	virtual(t, 0, nil, func(c *cluster) {
-		c.Host("n1")
-		c.start(func(config *nekton.Config) { config.Join = []string{"n1"} })
-		time.Sleep(100 * time.Millisecond) // n1 refuses the first attempt, and then joins by itself
 		c.start(nil)
-		time.Sleep(20 * time.Second)
-		c.Pause("n1")
+		heal := c.Break(nektontest.Link{To: "n2"}, network.Fault{Refuse: true}) // as before its process listens
+		c.start(func(config *nekton.Config) { config.Join = []string{"n0", "n2"} })
+		time.Sleep(500 * time.Millisecond)
+		heal()
+		c.start(nil)
+		time.Sleep(10 * time.Second)
+		c.Pause("n0", "n2")
 		defer c.Heal()
-		c.until(time.Minute, "a node warns", func() bool { return c.log.count("cannot reach any other member") > 1 })
+		c.until(time.Minute, "n1 and n2 warn", func() bool { return c.log.count("cannot reach any other member") >= 2 })
 		if c.log.count("refused") > 0 {
 			c.Error("a paused member is said to refuse connections")
 		}
