@@ -56,7 +56,7 @@ func groups(size sizes) []group {
 		{"cost", idle, (*bench).costRows},
 		{"values", load, func(b *bench) { b.valueRows(size.members, size.load, true) }},
 		{"large", load, func(b *bench) { b.valueRows(size.large, size.load/10, false) }},
-		{"change", load, (*bench).changeRows},
+		{"change", load, (*bench).changeRow},
 		{"keys", load, (*bench).keyRows},
 		{"broadcast", load, (*bench).broadcastRows},
 		{"ask", load, (*bench).askRows},

@@ -106,16 +106,15 @@ func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
 	}
 }
 
-// changeRows prints what one change costs each member, including the idle traffic.
-func (b *bench) changeRows() {
-	for _, period := range []time.Duration{time.Second, 10 * time.Second} {
-		var delays []float64
-		var u usage
-		b.virtual(func(t *testing.T) { delays, u = changeValues(t, kinds[1], b.size.large, period, period/2) })
-		perChange := u.bytes * period.Seconds() / float64(b.size.large)
-		b.alone(fmt.Sprintf("Metadata, %d members, each 1 change in %v: bytes per member and change; delay, p50 / p99", b.size.large, period),
-			bytes(perChange)+"; "+p50p99(delays))
-	}
+// changeRow prints what one change costs each member when changes seldom share a packet, including the idle traffic.
+func (b *bench) changeRow() {
+	const period = 10 * time.Second
+	var delays []float64
+	var u usage
+	b.virtual(func(t *testing.T) { delays, u = changeValues(t, kinds[1], b.size.large, period, period/2) })
+	perChange := u.bytes * period.Seconds() / float64(b.size.large)
+	b.alone(fmt.Sprintf("Metadata, %d members, each 1 change in %v: bytes per member and change; delay, p50 / p99", b.size.large, period),
+		bytes(perChange)+"; "+p50p99(delays))
 }
 
 // changeOneKey returns the usage per change of one key, in a cluster of four whose writer has published so many other keys.
