@@ -26,8 +26,10 @@ picture: ## update the screenshot docs/lab.png, with Chromium
 test: ## run all tests, also those that the README's short command leaves out
 	go test -tags examples ./cmd/... ./... ./memberlist/... ./metrics/...
 
+# One thread, because the race detector crashes when two threads fire timers of one synctest bubble (golang/go#78156).
+# It finds races from the order that synchronization imposes, so it needs no parallel execution.
 race: ## run all tests under the race detector
-	go test -race -tags examples ./... ./cmd/... ./memberlist/... ./metrics/...
+	go test -race -cpu 1 -tags examples ./... ./cmd/... ./memberlist/... ./metrics/...
 
 random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
