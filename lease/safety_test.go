@@ -167,7 +167,7 @@ func (tr trial) run(t *testing.T, seed uint64, length time.Duration) *referee {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Running())) {
-		c.Crash(name)
+		_ = c.Stop(name) // unlike Crash, it waits for the last term, which the referee counts
 	}
 	return judge
 }
