@@ -19,7 +19,6 @@ import (
 type Network struct {
 	began time.Time
 
-	dialed   sync.Cond  // on mu; signaled whenever a pending Dial may be over
 	mu       sync.Mutex // guards what follows, and all connections
 	net      *network.Network
 	timers   *network.Virtual // orders the callbacks of the systemClock
@@ -29,16 +28,8 @@ type Network struct {
 // NewNetwork returns an empty network.
 func NewNetwork() *Network {
 	n := &Network{began: time.Now(), timers: new(network.Virtual), nextPort: firstPort}
-	n.dialed.L = &n.mu
 	n.net = network.New(systemClock{n}, rand.New(rand.NewPCG(1, 0)))
 	return n
-}
-
-// wakeDials makes all pending Dial calls recheck their condition.
-func (n *Network) wakeDials() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.dialed.Broadcast()
 }
 
 // firstPort is the first port assigned to a node that asks for port 0.
@@ -104,6 +95,7 @@ func (n *Network) Listen(addr string) (Transport, error) {
 	defer n.mu.Unlock()
 	m := &memNode{
 		network: n, packets: make(chan packet, networkQueue), accepted: make(chan *memConn, networkQueue), closed: make(chan struct{}),
+		dialing: map[*memConn]struct{}{},
 	}
 	for tries := 0; ; tries++ {
 		at := netip.AddrPortFrom(ip.Unmap(), port)

@@ -35,7 +35,7 @@ type memConn struct {
 
 	readDeadline, writeDeadline memDeadline
 
-	changed sync.Cond // on mu; signaled whenever a blocked Read or Write may go on
+	changed sync.Cond // on mu; signaled whenever a blocked Dial, Read or Write may go on
 }
 
 var _ net.Conn = (*memConn)(nil)
@@ -65,10 +65,12 @@ func (c *memConn) wakeBothLocked() {
 func (c *memConn) dial(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer context.AfterFunc(ctx, c.wakeDials)()
+	defer context.AfterFunc(ctx, c.wake)()
+	c.node.dialing[c] = struct{}{}
+	defer delete(c.node.dialing, c)
 	c.stream = c.node.host.Dial(c.remote, c)
 	for !c.open && c.ended == nil && ctx.Err() == nil && !c.node.isClosed() {
-		c.dialed.Wait()
+		c.changed.Wait()
 	}
 	if c.open {
 		return nil
@@ -83,7 +85,7 @@ func (c *memConn) dial(ctx context.Context) error {
 // Opened implements [network.Handler].
 func (c *memConn) Opened() {
 	c.open = true
-	c.dialed.Broadcast()
+	c.changed.Broadcast()
 }
 
 // Received implements [network.Handler].
@@ -98,7 +100,6 @@ func (c *memConn) Ended(err error) {
 	if c.ended = err; err != io.EOF {
 		c.in.Reset()
 	}
-	c.dialed.Broadcast()
 	c.wakeBothLocked()
 }
 

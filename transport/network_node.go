@@ -19,7 +19,8 @@ const networkQueue = 4096
 type memNode struct {
 	network  *Network
 	host     *network.Host
-	also     []*network.Host // its other addresses; guarded by the network's mu
+	also     []*network.Host       // its other addresses; guarded by the network's mu
+	dialing  map[*memConn]struct{} // its pending Dial calls; guarded by the network's mu
 	packets  chan packet
 	accepted chan *memConn
 	counts   counters
@@ -150,7 +151,9 @@ func (m *memNode) Close() error {
 		for len(m.accepted) > 0 { // they will never be accepted
 			(<-m.accepted).stream.Reset()
 		}
-		m.network.dialed.Broadcast()
+		for c := range m.dialing {
+			c.changed.Broadcast()
+		}
 	})
 	return nil
 }
