@@ -61,14 +61,16 @@ func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
 
 // addGoodbyes adds to a packet the goodbyes of the predecessors of the processes that it announces.
 func addGoodbyes(p *swim.Packet, goodbyes map[string]goodbye, wire swim.Wire) {
-	if len(goodbyes) == 0 {
-		return
-	}
-	for _, c := range slices.Clone(p.Claims) {
+	for i := 0; i < len(p.Claims); i++ {
+		c := &p.Claims[i]
 		g, ok := goodbyes[c.Name]
-		if size := wire.ClaimSize(&g.Claim); ok && c.State == member.Alive && g.Stamp.Life.Compare(c.Stamp.Life) < 0 && size <= p.Room {
-			p.Claims = slices.Insert(p.Claims, 0, g.Claim)
-			p.Room -= size
+		if !ok || c.State != member.Alive || g.Stamp.Life.Compare(c.Stamp.Life) >= 0 {
+			continue
+		}
+		left := g.Claim // a copy, so that g does not escape to the heap for every update
+		if size := wire.ClaimSize(&left); size <= p.Room {
+			p.Claims, p.Room = slices.Insert(p.Claims, 0, left), p.Room-size
+			i++
 		}
 	}
 }
