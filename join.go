@@ -26,7 +26,6 @@ func (n *Node) look() {
 		pause := soon
 		if !n.alone() {
 			pause = later
-			n.seeds.ForgetErrors() // they would not explain a later isolation
 		}
 		select {
 		case <-time.After(pause):
@@ -66,23 +65,21 @@ func (n *Node) expectsOthers() bool {
 }
 
 // whyAlone explains why the node has no peer. It is called with the engine's lock held.
-func (n *Node) whyAlone(us *node.Node) error {
+func (n *Node) whyAlone(now time.Duration, us *node.Node) error {
 	core := us.Core()
 	if core.View().Others() > 0 {
 		return errors.New("members have responded and their metadata is still in transit; the link may be slow")
 	}
-	if found := n.seeds.Outcome(); found.Err != nil || !found.Others {
-		return found.Err
-	}
-	var aloneSince time.Duration // the seeds' successes may be older, and then show nothing
+	var aloneSince time.Duration // earlier attempts say nothing about why the last peer was lost
 	for m := range core.View().All() {
 		if m.Name != n.name {
 			aloneSince = max(aloneSince, m.Since)
 		}
 	}
+	found := n.seeds.OutcomeSince(time.Now().Add(aloneSince - now))
 	switch unmet := core.Unmet(); {
-	case core.LastAnswer() <= aloneSince:
-		return errors.New("no response from any seed")
+	case found.Err != nil || !found.Others:
+		return found.Err
 	case len(unmet) > 0 && unmet[len(unmet)-1].At > aloneSince:
 		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise")
 	}

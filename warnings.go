@@ -80,7 +80,7 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 			return
 		}
 		if n.alone() && n.expectsOthers() {
-			add("cannot reach any other member; retrying", "error", n.whyAlone(node))
+			add("cannot reach any other member; retrying", "error", n.whyAlone(now, node))
 		}
 		if rival := node.Voting.Conflict(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+

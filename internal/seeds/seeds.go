@@ -30,9 +30,15 @@ type Seeds struct {
 	resolved  chan struct{}    // nil, or closed when a look-up ends
 	refreshed time.Time
 	addrs     []netip.AddrPort
-	nameErr   error                    // why some names have no address
-	tried     map[netip.AddrPort]error // nil: another node has answered; ErrSelf: this one
-	met       bool                     // a push-pull has succeeded, with a seed or another node
+	nameErr   error                      // why some names have no address
+	tried     map[netip.AddrPort]attempt // the latest
+	met       bool                       // a push-pull has succeeded, with a seed or another node
+}
+
+// An attempt is the result of trying one address.
+type attempt struct {
+	err error // nil: another node has answered; ErrSelf: this one
+	end time.Time
 }
 
 // A host is the result of resolving one name.
@@ -44,7 +50,7 @@ type host struct {
 
 // New returns the seeds that names lists. lookUp resolves one name.
 func New(names func(context.Context) ([]string, error), lookUp func(context.Context, string) ([]netip.AddrPort, error)) *Seeds {
-	return &Seeds{names: names, lookUp: lookUp, tried: map[netip.AddrPort]error{}}
+	return &Seeds{names: names, lookUp: lookUp, tried: map[netip.AddrPort]attempt{}}
 }
 
 const (
@@ -59,7 +65,7 @@ const (
 // time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per refreshInterval.
 func (s *Seeds) Find(ctx context.Context, self netip.AddrPort, alone bool) []netip.AddrPort {
 	s.mu.Lock()
-	s.tried[self] = ErrSelf
+	s.tried[self] = attempt{err: ErrSelf}
 	due := alone || s.nameErr != nil || time.Since(s.refreshed) >= refreshInterval
 	s.mu.Unlock()
 	if due {
@@ -105,7 +111,7 @@ func (s *Seeds) refresh(ctx context.Context) {
 	}
 	slices.SortFunc(s.addrs, netip.AddrPort.Compare)
 	s.addrs, s.nameErr, s.refreshed = slices.Compact(s.addrs), nameErr, time.Now()
-	maps.DeleteFunc(s.tried, func(at netip.AddrPort, _ error) bool { return !slices.Contains(s.addrs, at) })
+	maps.DeleteFunc(s.tried, func(at netip.AddrPort, _ attempt) bool { return !slices.Contains(s.addrs, at) })
 }
 
 // awaitLookUps waits for the pending look-ups, but only briefly once there is an address to try.
@@ -177,7 +183,7 @@ func (s *Seeds) Tried(at netip.AddrPort, err error) {
 	defer s.mu.Unlock()
 	s.met = s.met || err == nil
 	if slices.Contains(s.addrs, at) { // the node also tries addresses that are not seeds
-		s.tried[at] = err
+		s.tried[at] = attempt{err, time.Now()}
 	}
 }
 
@@ -191,7 +197,10 @@ type Outcome struct {
 }
 
 // Outcome summarizes the join attempts so far.
-func (s *Seeds) Outcome() Outcome {
+func (s *Seeds) Outcome() Outcome { return s.OutcomeSince(time.Time{}) }
+
+// OutcomeSince is like Outcome, but an address counts as untried if its latest attempt has ended before a time.
+func (s *Seeds) OutcomeSince(since time.Time) Outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := Outcome{Open: s.refreshed.IsZero(), Met: s.met, Err: s.nameErr}
@@ -199,7 +208,8 @@ func (s *Seeds) Outcome() Outcome {
 		o.Err = errLookingUp
 	}
 	for _, at := range s.addrs {
-		err, tried := s.tried[at]
+		latest, tried := s.tried[at]
+		err := latest.err
 		if errors.Is(err, ErrSelf) {
 			o.Self = true
 			continue
@@ -207,7 +217,7 @@ func (s *Seeds) Outcome() Outcome {
 		o.Others = true
 		var dial *net.OpError
 		switch {
-		case !tried:
+		case !tried || latest.end.Before(since):
 			o.Open, err = true, errNoAnswerYet
 		case err == nil:
 			continue
@@ -217,13 +227,6 @@ func (s *Seeds) Outcome() Outcome {
 		o.Err = logs.JoinErrors(o.Err, fmt.Errorf("%v: %w", at, err))
 	}
 	return o
-}
-
-// ForgetErrors makes the addresses whose latest attempt has failed count as untried.
-func (s *Seeds) ForgetErrors() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.tried, func(_ netip.AddrPort, err error) bool { return err != nil && !errors.Is(err, ErrSelf) })
 }
 
 var (

@@ -160,6 +160,7 @@ func TestASeedThatCannotSendDoesNotBlameTheAddressesOfJoiners(t *testing.T) {
 func TestASeedsErrorFromBeforeTheJoinIsNotLoggedAsTheCauseOfALaterIsolation(t *testing.T) {
 	virtual(t, 0, nil, func(c *cluster) {
 		c.start(nil)
+		c.Delay(nektontest.Link{}, 20*time.Millisecond, 40*time.Millisecond)
 		heal := c.Break(nektontest.Link{To: "n2"}, network.Fault{Refuse: true}) // as before its process listens
 		c.start(func(config *nekton.Config) { config.Join = []string{"n0", "n2"} })
 		time.Sleep(500 * time.Millisecond)
