@@ -35,6 +35,11 @@ type candidate struct {
 	why    Reason
 }
 
+// startedWith reports whether a candidate has started at about the same time as this node. Only those count toward the packet budget.
+func (c *candidate) startedWith(view member.View) bool {
+	return c.target.Stamp.Life.Near(view.Self().Stamp.Life)
+}
+
 const (
 	maxProbing = 256     // admission probes in progress
 	maxQueued  = 1 << 14 // candidates; beyond that, half of them are dropped
@@ -112,7 +117,7 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 		self := view.Self()
 		i := a.search(self.Place) % len(a.queue)
 		c := a.queue[i]
-		switch m, paced := view.Get(c.target.Name), c.target.Stamp.Life.Near(self.Stamp.Life); {
+		switch m, paced := view.Get(c.target.Name), c.startedWith(view); {
 		case m.State == member.Alive && m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life:
 			a.dequeue(i) // admitted in the meantime
 			continue
@@ -184,7 +189,9 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 	ack.Life = c.target.Stamp.Life
 	if ping.Greets {
 		p.admission.dequeue(i)
-		p.admission.book(now, 1)
+		if c.startedWith(view) {
+			p.admission.book(now, 1)
+		}
 		q := p.open(now, c.target, c.why)
 		if q != nil {
 			ack.Ask = q.seq
