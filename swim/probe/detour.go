@@ -39,9 +39,11 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 		k = min(k, 1)
 	}
 	q.detour = detour{k: k, wanted: q.relays + k, barred: barred}
-	return k, view.Pick(p.rng, k, func(m member.Member) bool {
-		return m.Name == p.detours.lastRelay && m.State == member.Alive && m.Name != q.target.Name
-	})
+	last := view.Get(p.detours.lastRelay)
+	if k > 0 && last.State == member.Alive && last.Name != q.target.Name && last.Name != view.Self().Name {
+		relays = append(relays, last)
+	}
+	return k, relays
 }
 
 // wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
