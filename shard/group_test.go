@@ -196,6 +196,28 @@ func TestVotersThatHaveNotJoinedAreNamed(t *testing.T) {
 	})
 }
 
+// The warning advises on voters and quorum, which is wrong for a member that is only catching up after a fault.
+func TestOnlyCheckInsThatKeepFailingAreLogged(t *testing.T) {
+	play(t, setup{members: 4}, func(w *world) {
+		time.Sleep(stallAfter)
+		for range 3 {
+			heal := w.Cut(nektontest.Link{To: "d"})
+			time.Sleep(ttl + ttl/2)
+			heal()
+			w.await("all keys", 2*ttl, w.allRun)
+		}
+		w.expectLog("node=d", "shard keys stopped")
+		w.locked(func() {
+			if strings.Contains(w.logs.String(), "cannot check in") {
+				w.t.Error("a short fault causes the warning")
+			}
+		})
+		w.Cut(nektontest.Link{To: "d"})
+		time.Sleep(stallAfter + 2*ttl)
+		w.expectLog("node=d", "cannot check in")
+	})
+}
+
 func FuzzVoter(f *testing.F) {
 	f.Add([]byte(`{"Kind":"in","Session":7,"Voters":["a"]}`))
 	f.Add([]byte(`{"Kind":"out","Session":7,"Voters":["a"]}`))

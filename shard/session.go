@@ -46,7 +46,8 @@ type session struct {
 // keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
 func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
-	accepted, began := make(chan time.Time), time.Now()
+	var failingSince atomic.Pointer[time.Time] // nil while check-ins succeed
+	accepted := make(chan time.Time)
 	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
 	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
 		spawn(&tasks, func() {
@@ -55,11 +56,14 @@ func (s *session) keep(ctx, parent context.Context) {
 				_, err = s.askVoters(ctx, &tasks, request{Kind: checkIn, Session: s.id})
 			}
 			if err == nil {
+				failingSince.Store(nil)
 				select {
 				case accepted <- sent:
 				case <-ctx.Done():
 				}
-			} else if ctx.Err() == nil && time.Since(began) > stallAfter && !s.tenure.Load().check() && s.pace.Due("check-in") {
+			} else if now, since := time.Now(), failingSince.Load(); since == nil {
+				failingSince.Store(&now) // not sent, which can be from before a pause
+			} else if ctx.Err() == nil && now.Sub(*since) > stallAfter && s.pace.Due("check-in") {
 				s.log.Warn("nekton: shard member cannot check in, and runs no keys", "error", err)
 			}
 		})
