@@ -77,7 +77,7 @@ func (n *Node) check() {
 			case err = <-result: // it honored the timeout
 			case <-n.ctx.Done():
 			case <-time.After(checkTime / 10):
-				n.publishProblem(fmt.Sprintf("its Check has not returned within %v; does the program hang?", checkTime))
+				n.publishProblem(fmt.Sprintf("its Check has not returned within %v, so the program may hang", checkTime))
 				select {
 				case err = <-result:
 				case <-n.ctx.Done():
