@@ -52,7 +52,7 @@ micro: ## run the micro-benchmarks
 bench: ## benchmark nekton against its peers, idle and under load; under 10 minutes
 	@cd bench && go run . -chart ../docs/benchmarks.png
 
-bench-large: ## print the table of growth for 300 and 1,000 members
+bench-large: ## print the table of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
 	@cd bench && go run . -rows growth -sizes 300,1000
 
 bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
