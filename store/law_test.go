@@ -72,6 +72,11 @@ func TestReplicasReachTheOwnersMap(t *testing.T) {
 			replicas = append(replicas, &observer{Store: s})
 			all = append(all, s)
 		}
+		if rapid.Bool().Draw(t, "starts full") { // otherwise few runs have enough keys to forget a deletion
+			for letter := 'a'; letter <= 'z'; letter++ {
+				set(t, owner, string(letter)+strings.Repeat("-", 250), "")
+			}
+		}
 		var sent [][]byte
 		for range rapid.IntRange(10, 150).Draw(t, "steps") {
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
@@ -116,8 +121,8 @@ func TestReplicasReachTheOwnersMap(t *testing.T) {
 				}
 			}
 			check(t, owner)
+			forgotten = forgotten || owner.own.floor > 0
 		}
-		forgotten = forgotten || owner.own.floor > 0
 		for _, s := range replicas {
 			life, _, _ := owner.Version("o")
 			s.Begin("o", life) // the protocol tells the life, also of a member that publishes nothing
