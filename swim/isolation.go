@@ -67,7 +67,8 @@ func (c *Core) noteResponse(now time.Duration) {
 // isWithheld reports whether a change about a member must not be disseminated. An isolated node speaks only for itself.
 func (c *Core) isWithheld(name string) bool { return c.CutOff() && name != c.cfg.Self.Name }
 
-// isWithheldDeath reports whether only this node has declared a member dead, while it was isolated. The member need not refute that.
+// isWithheldDeath reports whether a member is dead in the list of a node that is isolated, or was when it declared that. The member is
+// not told, and need not refute it.
 func (c *Core) isWithheldDeath(m *member.Member) bool {
-	return m.State == member.Dead && m.From == "" && !c.cfg.BelieveDeaths
+	return m.State == member.Dead && (m.From == "" || c.CutOff()) && !c.cfg.BelieveDeaths
 }
