@@ -153,7 +153,7 @@ func (w *world) checkPromptEvent(p *process, e nekton.Event) {
 func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 	peer := p.peer(other)
 	peer.lastUnlisted = w.now()
-	if name, applies := w.accuracy(); applies && w.isRunning(other, settling) {
+	if name, applies := w.accuracy(); applies && w.isRunning(other, settling) && !other.succeeds(m) {
 		w.verify(name, false, "%s sees %s as %v, although it runs: %v", p, other, m.State, m.Why)
 	}
 	if other.ended == never || other.killed || other.isOld() || peer.met > other.ended || !w.wasHealthy(other.ended) {
@@ -164,6 +164,12 @@ func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 		name = massLeaveSeen
 	}
 	w.check(name, m.State == nekton.Left, "%s sees %s as %v, although it has shut down: %v", p, other, m.State, m.Why)
+}
+
+// succeeds reports whether m is known to be an earlier process with the name of p. Without TCP, p may not have replaced it for a long time.
+func (p *process) succeeds(m nekton.Member) bool {
+	self, _ := p.Member(m.Name)
+	return self.Instance != 0 && m.Instance != 0 && self.Instance != m.Instance
 }
 
 // accuracy returns the case of no-false-positive that applies now, if one does.
