@@ -36,7 +36,7 @@ func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
 		c.addOwnUpdate(p)
 		p.Room = min(p.Room, greetingRoom)
 		return false
-	case peer.State == member.Unknown || c.CutOff() && peer.State.Live(): // an isolated node still tells the dead, so that they refute
+	case peer.State == member.Unknown || c.CutOff() && peer.State.Live(): // for the dead, see isWithheldDeath
 		p.Room = 0
 		return false
 	}

@@ -18,7 +18,7 @@ import (
 //	a ── ack ──────────────▶ b     b lists a
 //
 // Candidates wait in a queue, which the acks pace (window.go). However fast those are, a node of a mass start sends at most 500 packets
-// per second, with which 1,000 nodes converge in five seconds.
+// per second, with which 1,000 nodes converge within six seconds.
 type admission struct {
 	queue    []*candidate  // in ring order
 	probing  int           // admission probes in progress
