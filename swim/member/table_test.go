@@ -408,3 +408,19 @@ func TestTheCauseOfADeathIsRecorded(t *testing.T) {
 		t.Errorf("recorded %+v, want the suspicion by accuser from 1s", why)
 	}
 }
+
+// On memberlist's wire protocol, a dead entry of a push-pull names no accuser, and shows that no more confirmations will come.
+func TestAnAccuserDoesNotWaitForConfirmationsThatItHasMissed(t *testing.T) {
+	tab := table("m", "a", "b", "c", "d")
+	tab.cfg.BelieveDeaths = true
+	own, dead := claim("m", Suspect, 2), claim("m", Dead, 2)
+	own.From, dead.From = "self", ""
+	tab.Apply(time.Second, own, Own)
+	tab.Apply(2*time.Second, dead, Exchange)
+	for now := 2 * time.Second; now <= 7*time.Second; now += 100 * time.Millisecond {
+		tab.Expire(now)
+	}
+	if state := tab.View().Get("m").State; state != Dead {
+		t.Errorf("it is %v after the shortest timeout", state)
+	}
+}

@@ -2,6 +2,7 @@ package values
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -189,5 +190,28 @@ func TestDuplicatesEndTheGossipOfAChange(t *testing.T) {
 		if sent != want {
 			t.Errorf("after %d duplicates, a change is sent %d times, want %d", duplicates, sent, want)
 		}
+	}
+}
+
+// The keys of a burst that gossip had no room for are left to a push-pull, also if no duplicate ends that gossip.
+func TestABurstDoesNotFillThePacketsOfLaterChanges(t *testing.T) {
+	a := newPeer(t, "a", 10)
+	change := func(keys int) (left int) {
+		for i := range keys {
+			if err := a.store.Set(time.Time{}, types.StoreKey(fmt.Sprint(keys, "-", i)), make([]byte, 100)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		a.Publish()
+		for left = 1400; a.queue.Has("a"); {
+			p := swim.Packet{Room: 1400}
+			a.Piggyback(a.view, &p, nil)
+			left = min(left, p.Room)
+		}
+		return left
+	}
+	change(500)
+	if left := change(1); left < 1200 {
+		t.Errorf("a change of 100 bytes takes %d", 1400-left)
 	}
 }
