@@ -5,7 +5,7 @@ go 1.23
 require (
 	github.com/golang/snappy v1.0.0
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/nekton-go/nekton v0.0.0-20261227050911-7dc7e3319a70
+	github.com/nekton-go/nekton v0.0.0-20261227063958-9d20e2bd9b73
 )
 
 require (

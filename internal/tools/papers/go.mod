@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/tools/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261227050911-7dc7e3319a70
+	github.com/nekton-go/nekton v0.0.0-20261227063958-9d20e2bd9b73
 	gonum.org/v1/plot v0.17.0
 )
 
