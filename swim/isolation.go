@@ -41,8 +41,11 @@ func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
 
 // checkReconnected probes a member whose traffic arrives during an isolation. Only its ack shows that the reverse path works too.
 func (c *Core) checkReconnected(now time.Duration, name string) {
-	if c.CutOff() && name != c.cfg.Self.Name && c.view.Get(name).State.Live() {
-		c.probeFor(now, c.view.Get(name), probe.Doubt)
+	if !c.CutOff() || name == c.cfg.Self.Name {
+		return
+	}
+	if m := c.view.Get(name); m.State.Live() || c.isWithheldDeath(&m) {
+		c.probeFor(now, m, probe.Doubt)
 	}
 }
 

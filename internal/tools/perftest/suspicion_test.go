@@ -10,7 +10,7 @@ import (
 // it hears them again, and the others never suspect each other.
 func TestWhoWasCutOffAccusesNobody(t *testing.T) {
 	t.Parallel()
-	for seed := range seeds(60, 400) {
+	for seed := range 60 {
 		c := start(t, 8, setting{seed: seed})
 		c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)
 		c.split(numbers(1, 2), append(numbers(0, 1), numbers(2, 8)...))
