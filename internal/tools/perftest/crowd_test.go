@@ -61,7 +61,7 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 		{64, 0, 500 * time.Millisecond, 180, 5, 250},
 		{64, 200 * time.Millisecond, 2 * time.Second, 180, 10, 250},
 		{300, 0, 2 * time.Second, 550, 5, 500},
-		{1000, 0, 6 * time.Second, 1700, 7, 500},
+		{1000, 0, 5 * time.Second, 1700, 7, 500},
 	} {
 		if test.nodes > 300 && !long() {
 			continue
