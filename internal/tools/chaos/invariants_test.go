@@ -153,7 +153,7 @@ func (w *world) checkPromptEvent(p *process, e nekton.Event) {
 func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 	peer := p.peer(other)
 	peer.lastUnlisted = w.now()
-	if name, applies := w.accuracy(); applies && w.isRunning(other, settling) && !other.succeeds(m) {
+	if name, applies := w.accuracy(); applies && w.isRunning(other, settling) && !other.isSuccessorOf(m) {
 		w.verify(name, false, "%s sees %s as %v, although it runs: %v", p, other, m.State, m.Why)
 	}
 	if other.ended == never || other.killed || other.isOld() || peer.met > other.ended || !w.wasHealthy(other.ended) {
@@ -166,8 +166,8 @@ func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 	w.check(name, m.State == nekton.Left, "%s sees %s as %v, although it has shut down: %v", p, other, m.State, m.Why)
 }
 
-// succeeds reports whether m is known to be an earlier process with the name of p. Without TCP, p may not have replaced it for a long time.
-func (p *process) succeeds(m nekton.Member) bool {
+// isSuccessorOf reports whether m is known to be an earlier process with the name of p. A peer can list that one while p has no TCP.
+func (p *process) isSuccessorOf(m nekton.Member) bool {
 	self, _ := p.Member(m.Name)
 	return self.Instance != 0 && m.Instance != 0 && self.Instance != m.Instance
 }
