@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -38,6 +39,7 @@ func main() {
 		if err == nil {
 			fmt.Printf("| %d nodes with %d bytes of state join | memberlist | nekton |\n| --- | ---: | ---: |\n", *nodes, *size)
 			row("CPU per join, ms", costs, func(c cost) float64 { return c.CPU })
+			row("Allocated per join, MB", costs, func(c cost) float64 { return c.Allocated })
 			row("States merged per join", costs, func(c cost) float64 { return c.States })
 			row("Convergence time, s", costs, func(c cost) float64 { return c.Took })
 		}
@@ -50,9 +52,10 @@ func main() {
 
 // A cost is what it takes until all know all.
 type cost struct {
-	CPU    float64 // milliseconds per join
-	States float64 // that were merged, per join
-	Took   float64 // seconds
+	CPU       float64 // milliseconds per join
+	Allocated float64 // megabytes per join
+	States    float64 // that were merged, per join
+	Took      float64 // seconds
 }
 
 // compare measures both libraries in turn.
@@ -78,14 +81,20 @@ func compare(runs int, args ...string) (costs [2][]cost, err error) {
 func row(what string, costs [2][]cost, of func(cost) float64) {
 	fmt.Printf("| %s |", what)
 	for _, all := range costs {
-		figures := make([]float64, len(all))
-		for i, c := range all {
-			figures[i] = of(c)
-		}
-		slices.Sort(figures)
-		fmt.Printf(" %.3g (%.3g–%.3g) |", figures[len(figures)/2], figures[0], figures[len(figures)-1])
+		least, median, most := spread(all, of)
+		fmt.Printf(" %.3g (%.3g–%.3g) |", median, least, most)
 	}
 	fmt.Println()
+}
+
+// spread returns the minimum, median and maximum of a figure.
+func spread(runs []cost, of func(cost) float64) (least, median, most float64) {
+	figures := make([]float64, len(runs))
+	for i, c := range runs {
+		figures[i] = of(c)
+	}
+	slices.Sort(figures)
+	return figures[0], figures[len(figures)/2], figures[len(figures)-1]
 }
 
 // A program has a state that never changes.
@@ -119,7 +128,7 @@ func join(nodes, size int, together bool) (c cost, err error) {
 		}
 		all = append(all, m)
 	}
-	cpu, began, seed := used(), time.Now(), all[0].LocalNode().Address()
+	heap, cpu, began, seed := allocated(), used(), time.Now(), all[0].LocalNode().Address()
 	var group errgroup.Group
 	if !together {
 		group.SetLimit(1)
@@ -137,7 +146,17 @@ func join(nodes, size int, together bool) (c cost, err error) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	joins := float64(nodes - 1)
-	return cost{(used() - cpu) / joins * 1000, float64(p.merged.Load()) / joins, time.Since(began).Seconds()}, nil
+	return cost{
+		CPU: (used() - cpu) / joins * 1000, Allocated: (allocated() - heap) / joins / 1e6,
+		States: float64(p.merged.Load()) / joins, Took: time.Since(began).Seconds(),
+	}, nil
+}
+
+// allocated is the number of bytes that this process has allocated.
+func allocated() float64 {
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.TotalAlloc)
 }
 
 // used is the CPU time of this process, in seconds.

@@ -1,28 +1,28 @@
 package main
 
-import (
-	"math"
-	"testing"
-)
+import "testing"
 
-// Nodes with large states cost no more CPU than with memberlist when they join. Other work on the machine only adds to the cost, so
-// the cheapest run counts, and the test takes more runs before it fails.
+// Nodes with large states cost no more than with memberlist when they join. The test compares medians: a run's CPU time depends on its
+// page faults and garbage collections, so the cheapest run would favor the library with the wider spread. Allocations hardly vary, and
+// one more copy of the state exceeds their bound.
 func TestLargeStatesCostNoMoreThanWithMemberlist(t *testing.T) {
-	least := [2]float64{math.Inf(1), math.Inf(1)}
-	for range 6 {
-		costs, err := compare(5, "-nodes", "16", "-state", "1048576")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range costs {
-			for _, c := range costs[i] {
-				least[i] = min(least[i], c.CPU)
-			}
-		}
-		t.Logf("memberlist %.1f ms, nekton %.1f ms", least[0], least[1])
-		if least[1] <= 1.1*least[0] {
-			return
+	costs, err := compare(21, "-nodes", "16", "-state", "1048576")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, figure := range []struct {
+		unit  string
+		of    func(cost) float64
+		ratio float64
+	}{
+		{"ms of CPU", func(c cost) float64 { return c.CPU }, 1.1},
+		{"MB of allocations", func(c cost) float64 { return c.Allocated }, 0.7},
+	} {
+		_, memberlist, _ := spread(costs[0], figure.of)
+		_, nekton, _ := spread(costs[1], figure.of)
+		t.Logf("a join with 1 MB of state takes %.1f %s, and %.1f with memberlist", nekton, figure.unit, memberlist)
+		if nekton > figure.ratio*memberlist {
+			t.Errorf("%s: %.2f times memberlist's, want at most %.1f", figure.unit, nekton/memberlist, figure.ratio)
 		}
 	}
-	t.Errorf("a join with 1 MB of state takes %.1f ms of CPU, and %.1f ms with memberlist", least[1], least[0])
 }
