@@ -18,7 +18,7 @@ import (
 //	a ── ack ──────────────▶ b     b lists a
 //
 // Candidates wait in a queue, which the acks pace (window.go). However fast those are, a node of a mass start sends at most 500 packets
-// per second, with which 1,000 nodes converge within six seconds.
+// per second, with which 1,000 nodes converge within five seconds.
 type admission struct {
 	queue    []*candidate  // in ring order
 	probing  int           // admission probes in progress
@@ -45,10 +45,10 @@ const (
 	maxQueued  = 1 << 14 // candidates; beyond that, half of them are dropped
 	maxJoining = 1024    // candidates that are passed on to a joining node
 
-	// Candidates that have started together with this node get a burst of 150 packets, and then one per packetCost.
-	packetCost   = 3400 * time.Microsecond
-	packetBurst  = 150 * packetCost
-	pacingPeriod = 30 * packetCost
+	// Candidates that have started together with this node get a burst of 115 packets, and then one per packetCost.
+	packetCost   = 2950 * time.Microsecond
+	packetBurst  = 115 * packetCost
+	pacingPeriod = 15 * packetCost
 )
 
 // search returns the index of the first candidate at or after a place.
