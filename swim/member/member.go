@@ -51,11 +51,12 @@ func (c *Claim) Says() netip.AddrPort {
 	return c.Addr
 }
 
-// At returns the same update for a member that is reached at addr. The advertised address stays.
+// At returns the same update for a member that is reached at addr. The advertised address stays, unless it is unspecified: the
+// member did not know its address yet, and learns it without raising its incarnation.
 func (c Claim) At(addr netip.AddrPort) Claim {
 	advertised := c.Says()
 	c.Addr, c.Named = addr, nil
-	if advertised != addr {
+	if advertised != addr && !advertised.Addr().IsUnspecified() {
 		named := advertised // a copy, so that only this rare case allocates
 		c.Named = &named
 	}

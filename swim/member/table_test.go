@@ -47,6 +47,20 @@ func TestAMemberIsListedAfterItResponds(t *testing.T) {
 	}
 }
 
+// A joiner that listens on all addresses may send packets before the seed's answer has told it its address. No later update corrects them.
+func TestAnUnspecifiedAddressIsReplacedByTheOneThatResponds(t *testing.T) {
+	for _, unspecified := range []string{"0.0.0.0:7946", "[::]:7946"} {
+		tab, joiner := table(), claim("new", Alive, 1)
+		source := joiner.Addr
+		joiner.Addr = netip.MustParseAddrPort(unspecified)
+		tab.Spoke("new", netip.AddrPortFrom(source.Addr(), 0))
+		tab.Met(0, tab.Apply(0, joiner, Gossip).Member.Claim, true)
+		if m := tab.View().Get("new"); m.State != Alive || m.Addr != source || m.Says() != source {
+			t.Errorf("the joiner at %v is %v at %v, and advertises %v", source, m.State, m.Addr, m.Says())
+		}
+	}
+}
+
 // A leave can overtake the join. Other members may list the member, and need the leave.
 func TestTheLeaveOfAnUnlistedMemberIsForwarded(t *testing.T) {
 	tab := table()
