@@ -15,7 +15,7 @@ func TestLargeStatesCostNoMoreThanWithMemberlist(t *testing.T) {
 		of    func(cost) float64
 		ratio float64
 	}{
-		{"ms of CPU", func(c cost) float64 { return c.CPU }, 1.1},
+		{"ms of CPU", func(c cost) float64 { return c.CPU }, 1},
 		{"MB of allocations", func(c cost) float64 { return c.Allocated }, 0.7},
 	} {
 		_, memberlist, _ := spread(costs[0], figure.of)
