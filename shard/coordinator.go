@@ -34,7 +34,7 @@ func (g *Group) serveAsVoter() {
 		j := newJudge(g.config.Grace)
 		for pause(ctx, tick) && g.isVoter(g.node.Name()) {
 			if g.node.InMajority() {
-				latest.Store(j.observe(g.view.Load()))
+				latest.Store(j.observe(g.view.Load(), g.registry.checkIns(time.Now())))
 			} else {
 				latest.Store(nil)
 			}
@@ -57,6 +57,9 @@ func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict])
 				isFirst = isFirst && err != nil
 			}
 		}
+		if err == nil && g.view.Load().isUnheard() {
+			err = errUnheard
+		}
 		if err == nil {
 			worked = time.Now()
 		} else if ctx.Err() == nil && time.Since(worked) > stallAfter {
@@ -66,6 +69,23 @@ func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict])
 			return
 		}
 	}
+}
+
+var errUnheard = errors.New("most members do not acknowledge the roster: large packets may not get through from this voter")
+
+// isUnheard reports whether most of the listed sessions that are alive have yet to acknowledge the roster.
+func (v *view) isUnheard() bool {
+	var behind, current int
+	for _, l := range v.Sessions {
+		switch p := v.peers[l.Name]; {
+		case p.Term.Session != l.Term.Session:
+		case p.Seen < v.Number:
+			behind++
+		default:
+			current++
+		}
+	}
+	return behind > current
 }
 
 // admissible returns one tenure for each member that has begun one, by session.
@@ -163,10 +183,22 @@ func (g *Group) takeCensus(ctx context.Context) (map[uint64]string, error) {
 		if err := json.Unmarshal(body, &r); err != nil {
 			return nil, fmt.Errorf("a voter's census: %w", err)
 		}
-		if r.Roster > g.view.Load().Number {
+		if r.Roster > g.view.Load().Number && g.mayStillArrive(r.Roster) {
 			return nil, fmt.Errorf("roster %d has not reached this voter", r.Roster)
 		}
 		entries = append(entries, r.Sessions...)
 	}
 	return liveSessions(entries, took), nil
+}
+
+// mayStillArrive reports whether this voter has known of a roster that it lacks for less than a TTL. The next roster should follow from
+// the latest, but one that only its issuer has must not hold up all others. Safety does not depend on it.
+func (g *Group) mayStillArrive(number int64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if number > g.missing {
+		g.missing = number
+		g.missingSince = time.Now()
+	}
+	return time.Since(g.missingSince) < ttl
 }

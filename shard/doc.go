@@ -25,7 +25,8 @@
 // A member keeps its keys while it is down for less than [Config.Grace], and meanwhile they do not run. Its downtime adds up until it
 // has been well for two minutes, and includes the time in which it fails its [nekton.Config.Check] or loses most packets. At Grace it is
 // excluded until it has been well for two minutes, so a member that flaps loses its keys once. A fault that most members share is not
-// counted. Changes that come within seconds of each other are applied together.
+// counted, and neither is a planned stop. Changes that come within seconds of each other are applied together: when one member loses its
+// keys, so do all others that are down, or some keys would wait for Grace twice.
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
 package shard

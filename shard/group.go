@@ -21,6 +21,14 @@ import (
 // ErrConfig means that an argument is invalid, the node has no voters, or a call was made twice. Retrying does not help.
 var ErrConfig = errors.New("invalid configuration")
 
+// The causes with which the context of a call ends, unless Run itself is ending: see [context.Cause]. Both wrap [context.Canceled].
+var (
+	// ErrMoved means that the key moves to another member as planned. That member waits for the call, so there is time to flush.
+	ErrMoved = fmt.Errorf("the key moves to another member: %w", context.Canceled)
+	// ErrLost means that this node has lost contact with a quorum of voters. The key may start elsewhere in half a second.
+	ErrLost = fmt.Errorf("the key was lost, for lack of a quorum of voters: %w", context.Canceled)
+)
+
 const (
 	ttl          = 5 * time.Second        // of check-ins and of the group's leases
 	tick         = 250 * time.Millisecond // how often a voter judges the members
@@ -70,6 +78,11 @@ type Group struct {
 	stats   Stats
 	endRun  func() // ends the latest Run, and waits for it
 	isEnded bool   // no further Run may begin
+
+	peers        map[string]peer // for the next view
+	peersChanged chan struct{}   // capacity 1
+	missing      int64           // the highest roster that a census has reported before it arrived
+	missingSince time.Time
 }
 
 // Join makes a node follow a group. The node owns keys only while it calls [Group.Run]. Every voter must join each group, even one that
@@ -86,10 +99,13 @@ func Join(node *nekton.Node, leases *lease.Leases, c Config) (*Group, error) {
 	if err := node.Set(c.key("status"), g.own); err != nil {
 		return nil, fmt.Errorf("shard: join %q: %w", c.Name, err)
 	}
+	g.peers = map[string]peer{}
+	g.peersChanged = make(chan struct{}, 1)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.view.Store(&view{placement: &Placement{}, replaced: make(chan struct{})})
 	node.Handle(c.key("voter"), g.handle)
 	spawn(&g.tasks, g.follow)
+	spawn(&g.tasks, g.refreshViews)
 	spawn(&g.tasks, g.serveAsVoter)
 	return g, nil
 }
@@ -193,6 +209,14 @@ func (g *Group) set(kind string, value any) {
 func spawn(tasks *sync.WaitGroup, f func()) {
 	tasks.Add(1)
 	go func() { defer tasks.Done(); f() }()
+}
+
+// signal wakes the receiver of a channel with capacity 1, without waiting for it.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // pause waits for d, and reports whether ctx is still live.

@@ -33,6 +33,7 @@ type world struct {
 	handoff time.Duration // the longest time from a call's return to the key's start on another member
 	slow    map[string]time.Duration
 	sick    map[string]bool
+	causes  map[string]error // by key: why its latest call was canceled
 	logs    bytes.Buffer
 }
 
@@ -40,6 +41,8 @@ type setup struct {
 	members int // a, b, c and so on; the first three are the voters
 	grace   time.Duration
 	routers string // the members that do not call Run
+
+	stopTime time.Duration // how long every canceled call takes to return
 }
 
 type callRecord struct {
@@ -67,6 +70,7 @@ func play(t *testing.T, s setup, test func(w *world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, setup: s, calls: map[string]*callRecord{}, slow: map[string]time.Duration{}, sick: map[string]bool{}}
+		w.causes = map[string]error{}
 		for i := range 60 {
 			w.keys = append(w.keys, fmt.Sprint("key-", i))
 		}
@@ -85,6 +89,7 @@ func play(t *testing.T, s setup, test func(w *world)) {
 }
 
 func (w *world) start(c nekton.Config) (*app, error) {
+	c.Name, _, _ = strings.Cut(c.Name, ".") // the host d.2 runs a member named d
 	c.Voters, c.Logger = []string{"a", "b", "c"}, slog.New(slog.NewTextHandler(w, nil)).With("node", c.Name)
 	if a := w.anyApp(); a != nil {
 		c.Voters = a.VoterList().Names
@@ -134,8 +139,10 @@ func (w *world) Write(line []byte) (int, error) {
 	return w.logs.Write(line)
 }
 
-func (w *world) work(ctx, alive context.Context, member, key string, token int64) {
+// begin checks and records the start of a call.
+func (w *world) begin(member, key string, token int64) (returned func()) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	if last := w.calls[key]; last != nil {
 		if last.returned.IsZero() {
 			w.t.Errorf("%s starts on %s while it runs on %s", key, member, last.member)
@@ -149,15 +156,22 @@ func (w *world) work(ctx, alive context.Context, member, key string, token int64
 	}
 	record := &callRecord{member: member, token: token}
 	w.calls[key] = record
-	w.mu.Unlock()
+	return func() { w.locked(func() { record.returned = time.Now() }) }
+}
+
+func (w *world) work(ctx, alive context.Context, member, key string, token int64) {
+	returned := w.begin(member, key, token)
+	defer returned()
 	<-ctx.Done()
 	w.mu.Lock()
-	w.stops += count(alive.Err() == nil)
+	if alive.Err() == nil {
+		w.stops++
+	}
+	w.causes[key] = context.Cause(ctx)
 	slow := w.slow[key]
 	delete(w.slow, key)
 	w.mu.Unlock()
-	time.Sleep(slow)
-	w.locked(func() { record.returned = time.Now() })
+	time.Sleep(max(slow, w.stopTime))
 }
 
 func (w *world) locked(f func()) {

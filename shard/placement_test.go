@@ -103,3 +103,10 @@ func TestInvalidMembersAreRejected(t *testing.T) {
 		t.Errorf("an empty placement has the owners %v", owners)
 	}
 }
+
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

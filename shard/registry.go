@@ -19,6 +19,8 @@ type request struct {
 	Kind    string
 	Session uint64   `json:",omitempty"`
 	Voters  []string // the sender's voter list
+
+	IsStopping bool `json:",omitempty"` // the session is ending as planned. Release 0.4 does not send it
 }
 
 const checkIn, checkOut, census = "in", "out", "census" // the kinds of requests
@@ -35,10 +37,12 @@ type entry struct {
 	Session uint64
 	Age     time.Duration // since its latest check-in, at the time of the reply
 	IsOut   bool          `json:",omitempty"`
-	at      time.Time
+
+	at         time.Time
+	isStopping bool
 }
 
-// A registry is a voter's record of the sessions that have checked in. docs/shard-safety.md rests on its rules V1 and V2.
+// A registry is a voter's record of the sessions that have checked in. docs/shard-safety.md rests on its rules V1 to V3.
 type registry struct {
 	mu        sync.Mutex // guards what follows
 	began     time.Time
@@ -83,9 +87,12 @@ func (x *registry) answer(now time.Time, voters nekton.VoterList, v *view, from 
 		return reply{}, fmt.Errorf("unexpected request %.20q", r.Kind)
 	case r.Session == 0 || sender.Term.Session != r.Session || sender.Seen < x.due: // it would delay every start in the group
 		return reply{}, errors.New("the sender's metadata is out of date there: gossip does not get through")
+	case v.isStalled && !isKnown && sender.Term.Tenure == 0: // V3
+		return reply{}, errors.New("it accepts no new session until those that have crashed have expired")
 	default:
 		e.Name, e.Session, e.at = from, r.Session, now
 	}
+	e.isStopping = e.isStopping || r.IsStopping
 	x.entries[r.Session] = e
 	return reply{}, nil
 }
@@ -103,6 +110,24 @@ func (x *registry) live(now time.Time) map[uint64]string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return liveSessions(x.listLocked(now), 0)
+}
+
+// checkIns is what the judge needs to know of a registry, by session.
+type checkIns struct {
+	live     map[uint64]string
+	stopping map[uint64]bool
+}
+
+func (x *registry) checkIns(now time.Time) checkIns {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	seen := checkIns{live: liveSessions(x.listLocked(now), 0), stopping: map[uint64]bool{}}
+	for id, e := range x.entries {
+		if e.isStopping {
+			seen.stopping[id] = true
+		}
+	}
+	return seen
 }
 
 // liveSessions returns the members' names by session, for the entries of a census that took so long.

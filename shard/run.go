@@ -27,6 +27,9 @@ const gatherTime = 20 * time.Millisecond
 // voters, and when Run ends. f then has to stop all work on the key before it returns. A call that is slow to return delays only its own
 // key, unless the node is cut off: see the package's documentation. The token is a fencing token for the key, and is below 2^53.
 //
+// [context.Cause] tells f why its context has ended: [ErrMoved], [ErrLost], or the reason why Run ends. It is the first cause, so a node
+// can still be cut off after ErrMoved.
+//
 // If f returns nil early, the key stays with this node, and f is not called for it again until the key has been lost and regained. If f
 // returns an error early, Run ends with that error. What f returns after its context has ended is ignored.
 //
@@ -91,11 +94,20 @@ type runner struct {
 type call struct {
 	key         string
 	token       int64
-	tenure      uint64
-	cancel      context.CancelFunc
+	tenure      *tenure
+	cancel      context.CancelCauseFunc
 	isCanceled  bool
 	hasReturned atomic.Bool
 }
+
+// A keyError is the error of a call, which ends Run.
+type keyError struct {
+	key string
+	err error
+}
+
+func (e *keyError) Error() string { return fmt.Sprintf("key %q: %v", e.key, e.err) }
+func (e *keyError) Unwrap() error { return e.err }
 
 // loop runs until ctx has ended and all calls have returned.
 func (r *runner) loop(ctx context.Context) {
@@ -140,9 +152,8 @@ func (r *runner) stopLost(v *view, t *tenure) (busy []uint32) {
 	r.roster = v.roster
 	listing, isAdmitted := v.admission(r.term)
 	for key, c := range r.calls {
-		// A token below From means that a roster has left the tenure out, which a process with frozen clocks does not notice otherwise.
-		if !r.owned[key] || !isAdmitted || c.tenure != r.term.Tenure || c.token < listing.From {
-			c.cancel()
+		if cause := r.whyCancel(c, listing, isAdmitted); cause != nil {
+			c.cancel(cause)
 			c.isCanceled = true
 		}
 		if c.isCanceled && c.hasReturned.Load() {
@@ -153,6 +164,21 @@ func (r *runner) stopLost(v *view, t *tenure) (busy []uint32) {
 	}
 	slices.Sort(busy)
 	return busy
+}
+
+// whyCancel returns the reason to cancel a call, or nil. The listing is that of the current tenure.
+func (r *runner) whyCancel(c *call, l listing, isAdmitted bool) error {
+	switch {
+	case c.tenure.ctx.Err() != nil:
+		return context.Cause(c.tenure.ctx)
+	case !isAdmitted:
+		return ErrLost
+	case c.token < l.From: // a roster has left the tenure out, which a process with frozen clocks does not notice otherwise
+		return ErrLost
+	case !r.owned[c.key]:
+		return ErrMoved
+	}
+	return nil
 }
 
 // reassign finds the keys that a new placement gives to this node.
@@ -183,11 +209,10 @@ func (r *runner) startOwned(v *view, t *tenure) {
 		if l.Term.Session == r.id {
 			continue
 		}
-		other := v.peers[l.Name]
-		if other.Term.Session != l.Term.Session || other.Seen != v.Number {
+		if !v.hasAcknowledged(l) {
 			return
 		}
-		for _, hash := range other.Busy {
+		for _, hash := range v.peers[l.Name].Busy {
 			isBusy[hash] = true
 		}
 	}
@@ -199,14 +224,14 @@ func (r *runner) startOwned(v *view, t *tenure) {
 }
 
 func (r *runner) start(key string, token int64, t *tenure) {
-	ctx, cancel := context.WithCancel(t.ctx)
-	c := &call{key: key, token: token, tenure: t.number, cancel: cancel}
+	ctx, cancel := context.WithCancelCause(t.ctx)
+	c := &call{key: key, token: token, tenure: t, cancel: cancel}
 	r.calls[key] = c
 	go func() {
 		defer r.wake()
 		defer c.hasReturned.Store(true)
 		if err := r.f(ctx, key, token); err != nil && ctx.Err() == nil {
-			r.fail(fmt.Errorf("key %q: %w", key, err))
+			r.fail(&keyError{key, err})
 		}
 	}()
 }

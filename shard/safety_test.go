@@ -5,6 +5,7 @@ package shard
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"testing"
@@ -162,16 +163,16 @@ func TestRegistry(t *testing.T) {
 		request    request
 		isAccepted bool
 	}{
-		{"a check-in counts from the start", 0, nekton.VoterList{Names: abc}, request{checkIn, 7, abc}, true},
-		{"a check-in with other voters", time.Hour, stable, request{checkIn, 7, abc[:2]}, false},
-		{"a check-in during a conflict", time.Hour, nekton.VoterList{Names: abc, Conflict: abc[:1]}, request{checkIn, 7, abc}, false},
-		{"a check-in of a session that the member has not published", time.Hour, stable, request{checkIn, 8, abc}, false},
-		{"a checkout of an unknown session", time.Hour, stable, request{checkOut, 7, abc}, false},
-		{"a census", lease.MaxTerm, stable, request{census, 0, abc}, true},
-		{"a census after a restart", lease.MaxTerm - 1, stable, request{census, 0, abc}, false},
-		{"a census after a voter change", time.Hour, changed, request{census, 0, abc}, false},
-		{"a census with other voters", time.Hour, stable, request{census, 0, abc[:2]}, false},
-		{"a request of a later release", time.Hour, stable, request{"other", 7, abc}, false},
+		{"a check-in counts from the start", 0, nekton.VoterList{Names: abc}, request{checkIn, 7, abc, false}, true},
+		{"a check-in with other voters", time.Hour, stable, request{checkIn, 7, abc[:2], false}, false},
+		{"a check-in during a conflict", time.Hour, nekton.VoterList{Names: abc, Conflict: abc[:1]}, request{checkIn, 7, abc, false}, false},
+		{"a check-in of a session that the member has not published", time.Hour, stable, request{checkIn, 8, abc, false}, false},
+		{"a checkout of an unknown session", time.Hour, stable, request{checkOut, 7, abc, false}, false},
+		{"a census", lease.MaxTerm, stable, request{census, 0, abc, false}, true},
+		{"a census after a restart", lease.MaxTerm - 1, stable, request{census, 0, abc, false}, false},
+		{"a census after a voter change", time.Hour, changed, request{census, 0, abc, false}, false},
+		{"a census with other voters", time.Hour, stable, request{census, 0, abc[:2], false}, false},
+		{"a request of a later release", time.Hour, stable, request{"other", 7, abc, false}, false},
 	} {
 		v := &view{peers: map[string]peer{"d": {status: status{Term: term{Session: 7}}}}}
 		if _, err := newRegistry(start).answer(start.Add(c.age), c.voters, v, "d", c.request); (err == nil) != c.isAccepted {
@@ -185,5 +186,18 @@ func TestASlowCensusListsOlderSessions(t *testing.T) {
 	entries := []entry{{Name: "d", Session: 7, Age: ttl + time.Second}}
 	if fast, slow := liveSessions(entries, time.Second), liveSessions(entries, time.Second+1); len(fast) != 0 || len(slow) != 1 {
 		t.Errorf("got %v and %v", fast, slow)
+	}
+}
+
+func TestOnlyTenuresThatHaveBegunAreAdmitted(t *testing.T) {
+	v := &view{
+		roster: roster{Sessions: []listing{{Name: "replaced", Term: term{1, 1}}, {Name: "unseen", Term: term{2, 4}}}},
+		peers: map[string]peer{
+			"replaced": {status: status{Term: term{3, 2}}},
+			"starting": {status: status{Term: term{Session: 4}}},
+		},
+	}
+	if got, want := v.admissible(), (map[uint64]uint64{2: 4, 3: 2}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

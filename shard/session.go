@@ -18,7 +18,7 @@ const (
 type tenure struct {
 	number uint64
 	ctx    context.Context // the parent of its calls
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 	since  atomic.Pointer[time.Time] // when the latest check-in that a quorum accepted was sent
 }
 
@@ -30,7 +30,7 @@ func (t *tenure) left() time.Duration { return usable - elapsed(*t.since.Load())
 // check ends the tenure if it has expired, and reports whether it goes on. t may be nil.
 func (t *tenure) check() bool {
 	if t != nil && t.left() <= 0 {
-		t.cancel()
+		t.cancel(ErrLost)
 	}
 	return t != nil && t.ctx.Err() == nil
 }
@@ -43,6 +43,13 @@ type session struct {
 	changed chan struct{}          // see wake; capacity 1
 }
 
+// request returns a check-in or a checkout. The session runs keys until running ends.
+func (s *session) request(running context.Context, kind string) request {
+	var failure *keyError
+	isPlanned := running.Err() != nil && !errors.As(context.Cause(running), &failure)
+	return request{Kind: kind, Session: s.id, IsStopping: isPlanned}
+}
+
 // keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
 func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
@@ -53,7 +60,7 @@ func (s *session) keep(ctx, parent context.Context) {
 		spawn(&tasks, func() {
 			sent, err := time.Now(), errors.New("this node has no quorum")
 			if s.node.InMajority() {
-				_, err = s.askVoters(ctx, &tasks, request{Kind: checkIn, Session: s.id})
+				_, err = s.askVoters(ctx, &tasks, s.request(parent, checkIn))
 			}
 			if err == nil {
 				failingSince.Store(nil)
@@ -73,7 +80,7 @@ func (s *session) keep(ctx, parent context.Context) {
 	tasks.Wait()
 	last, cancel := context.WithTimeout(context.Background(), ttl/10)
 	defer cancel()
-	_, _ = s.askVoters(last, &tasks, request{Kind: checkOut, Session: s.id}) // without it, the session expires
+	_, _ = s.askVoters(last, &tasks, s.request(parent, checkOut)) // without it, the session expires
 	tasks.Wait()
 }
 
@@ -99,7 +106,7 @@ func (s *session) watch(ctx, parent context.Context, accepted <-chan time.Time) 
 		case t == nil && !sent.IsZero():
 			number++
 			t = &tenure{number: number}
-			t.ctx, t.cancel = context.WithCancel(parent)
+			t.ctx, t.cancel = context.WithCancelCause(parent)
 			t.since.Store(&sent)
 			s.tenure.Store(t)
 			context.AfterFunc(t.ctx, s.wake)
@@ -109,9 +116,4 @@ func (s *session) watch(ctx, parent context.Context, accepted <-chan time.Time) 
 }
 
 // wake makes the runner look at its calls, the tenure and the view again.
-func (s *session) wake() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-}
+func (s *session) wake() { signal(s.changed) }

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/logs"
@@ -19,6 +20,35 @@ type view struct {
 	placement *Placement      // of the roster, with Member.Down
 	peers     map[string]peer // the live members that have joined the group, this node included
 	replaced  chan struct{}   // closed when there is a later view
+
+	blockedSince time.Time // since when no roster has had the acknowledgments of all its sessions; zero if this one has
+	isStalled    bool      // that had lasted for a TTL when a roster arrived, so one crash does not explain it
+}
+
+// batchTime is how long changes of the members' status are collected for the next view, for each member. Every member acknowledges
+// every roster, and a view for each acknowledgment would cost every node time in proportion to the square of the members.
+const batchTime = 200 * time.Microsecond
+
+// hasAcknowledged reports whether a listed session has acknowledged the roster.
+func (v *view) hasAcknowledged(l listing) bool {
+	p := v.peers[l.Name]
+	return p.Term.Session == l.Term.Session && p.Seen == v.Number
+}
+
+// noteBlockage works out for how long starts have been blocked, given the previous view.
+func (v *view) noteBlockage(old *view) {
+	isBlocked := slices.ContainsFunc(v.Sessions, func(l listing) bool { return !v.hasAcknowledged(l) })
+	if !isBlocked {
+		return
+	}
+	v.blockedSince = old.blockedSince
+	if v.blockedSince.IsZero() {
+		v.blockedSince = time.Now()
+	}
+	v.isStalled = old.isStalled
+	if v.Number != old.Number && time.Since(v.blockedSince) >= ttl {
+		v.isStalled = true
+	}
 }
 
 type peer struct {
@@ -74,17 +104,32 @@ func (g *Group) readStatus(e nekton.Event) error {
 	p := peer{s, e.Member.Problem(), e.Member.State != nekton.Alive}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	v := g.view.Load()
-	if old, was := v.peers[name]; was == ok && (!ok || reflect.DeepEqual(old, p)) {
+	if old, was := g.peers[name]; was == ok && (!ok || reflect.DeepEqual(old, p)) {
 		return err
 	}
-	peers := map[string]peer{}
-	maps.Copy(peers, v.peers)
-	if peers[name] = p; !ok {
-		delete(peers, name)
+	if ok {
+		g.peers[name] = p
+	} else {
+		delete(g.peers, name)
 	}
-	g.replaceLocked(v.roster, v.placement, peers)
+	signal(g.peersChanged)
 	return err
+}
+
+// refreshViews installs one view for each batch of changes that readStatus has made.
+func (g *Group) refreshViews() {
+	for {
+		select {
+		case <-g.peersChanged:
+		case <-g.ctx.Done():
+			return
+		}
+		pause(g.ctx, time.Duration(len(g.view.Load().peers))*batchTime)
+		g.mu.Lock()
+		v := g.view.Load()
+		g.replaceLocked(v.roster, v.placement)
+		g.mu.Unlock()
+	}
 }
 
 func (g *Group) readRoster(e nekton.Event) error {
@@ -115,7 +160,7 @@ func (g *Group) adopt(r roster) error {
 	if g.isVoter(g.node.Name()) {
 		g.set("roster", r)
 	}
-	g.replaceLocked(r, p, old.peers)
+	g.replaceLocked(r, p)
 	for _, name := range slices.Sorted(maps.Keys(r.Excluded)) {
 		if old.Excluded[name] == "" {
 			g.log.Warn("nekton: shard member excluded", "member", name, "reason", r.Excluded[name])
@@ -128,7 +173,8 @@ func (g *Group) adopt(r roster) error {
 }
 
 // replaceLocked installs the next view. The placement stays the same pointer while nothing in it changes.
-func (g *Group) replaceLocked(r roster, p *Placement, peers map[string]peer) {
+func (g *Group) replaceLocked(r roster, p *Placement) {
+	peers := maps.Clone(g.peers)
 	next, old := *p, g.view.Load()
 	next.members = p.Members()
 	isListed := map[term]bool{}
@@ -142,7 +188,9 @@ func (g *Group) replaceLocked(r roster, p *Placement, peers map[string]peer) {
 	if p = &next; slices.Equal(next.members, old.placement.members) {
 		p = old.placement
 	}
-	g.view.Store(&view{r, p, peers, make(chan struct{})})
+	v := &view{roster: r, placement: p, peers: peers, replaced: make(chan struct{})}
+	v.noteBlockage(old)
+	g.view.Store(v)
 	close(old.replaced)
 }
 
@@ -158,7 +206,7 @@ func describeChange(old, next roster) string {
 		if next.Excluded[m.Name] != "" {
 			changes = append(changes, m.Name+" excluded")
 		} else if _, stays := slices.BinarySearchFunc(next.Members, m, byName); !stays {
-			changes = append(changes, m.Name+" drained")
+			changes = append(changes, m.Name+" drained or stopped")
 		}
 	}
 	return logs.Cut(strings.Join(changes, ", "), 200)

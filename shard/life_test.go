@@ -1,0 +1,193 @@
+//go:build go1.25
+
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+func TestEveryCellOfTheTable(t *testing.T) {
+	for _, mostlyFaulty := range []bool{false, true} {
+		for _, noHealthy := range []bool{false, true} {
+			for _, failingOver := range []bool{false, true} {
+				group := situation{mostlyFaulty, noHealthy, failingOver}
+				for s, want := range map[standing]bool{
+					healthy: true, ailing: true, unfit: mostlyFaulty, neverHealthy: noHealthy, away: !failingOver, gone: false, draining: false,
+				} {
+					if got := ownsKeys(s, group); got != want {
+						t.Errorf("standing %d in %+v: got %v", s, group, got)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestStandings(t *testing.T) {
+	const grace = time.Minute
+	for _, c := range []struct {
+		name   string
+		record record
+		want   standing
+	}{
+		{"a newcomer without a fault", record{}, healthy},
+		{"a newcomer with a fault", record{fault: "x"}, neverHealthy},
+		{"a newcomer that has fallen ill", record{fault: "x", wasHealthy: true}, unfit},
+		{"a newcomer that is down", record{absent: tick}, gone},
+		{"an owner with a recent fault", record{isPlaced: true, fault: "x", downtime: grace - 1}, ailing},
+		{"an owner with a lasting fault", record{isPlaced: true, fault: "x", downtime: grace}, unfit},
+		{"a member on probation", record{downtime: grace}, unfit},
+		{"an owner that restarts", record{isPlaced: true, absent: grace - 1}, away},
+		{"an owner that stays down", record{isPlaced: true, absent: grace}, gone},
+		{"an owner whose outages add up", record{isPlaced: true, absent: tick, outage: tick, downtime: grace - tick}, gone},
+		{"an owner that drains", record{isPlaced: true, isDraining: true}, draining},
+	} {
+		if got := c.record.standing(grace); got != c.want {
+			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestABadRolloutTakesNoKeys(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 3}, func(w *world) {
+		for _, name := range []string{"d", "e", "f", "g"} {
+			w.locked(func() { w.sick[name] = true })
+			w.Start(name)
+		}
+		time.Sleep(2 * defaultGrace)
+		w.expect(0, 0)
+	})
+}
+
+func TestKeysWaitForGraceOnce(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 7}, func(w *world) {
+		began := time.Now()
+		for _, name := range []string{"d", "e", "f"} {
+			w.Crash(name)
+			time.Sleep(8 * time.Second)
+		}
+		w.await("all keys", defaultGrace+maxSettle+2*time.Second-time.Since(began), w.allRun)
+	})
+}
+
+func TestAPlannedStopEarnsNoProbation(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4}, func(w *world) {
+		own := len(w.keysOf("d"))
+		_ = w.Stop("d")
+		w.await("the move", defaultGrace+2*ttl, w.allRun)
+		if excluded := w.group("a").Stats().Excluded; len(excluded) > 0 {
+			w.t.Errorf("excluded: %v", excluded)
+		}
+		w.Start("d")
+		w.await("its return", 2*ttl, func() bool { return len(w.keysOf("d")) == own })
+	})
+}
+
+func TestARunThatFailsIsNoPlannedStop(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, routers: "d"}, func(w *world) {
+		_ = w.group("d").Run(w.t.Context(), w.keys, func(context.Context, string, int64) error {
+			time.Sleep(time.Second)
+			return errors.New("broken")
+		})
+		w.await("all keys", defaultGrace+2*ttl, w.allRun)
+		w.expectLog("node=a", "shard member excluded", "member=d")
+	})
+}
+
+func TestTheFirstWorkersShareTheKeys(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, routers: "abc", grace: time.Second}, func(w *world) {
+		_ = w.Stop("d")
+		time.Sleep(2 * ttl)
+		for _, name := range []string{"e", "f", "g"} {
+			w.Start(name)
+			time.Sleep(2 * time.Second)
+		}
+		w.await("all keys", 2*ttl, w.allRun)
+		time.Sleep(2 * ttl)
+		w.expect(len(w.keys), 0) // each has moved once, from d
+	})
+}
+
+// Each loop crashes its process, and starts the next a second later. Meanwhile a healthy member restarts again and again.
+func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
+	skipIfShort(t)
+	for _, periods := range [][]int{{3}, {2, 3, 7}} { // seconds
+		for _, hasNewNames := range []bool{false, true} {
+			t.Run(fmt.Sprint(periods, hasNewNames), func(t *testing.T) {
+				play(t, setup{members: 4}, func(w *world) {
+					bound := 2 * time.Duration(10+6*len(periods)) * time.Second // as in docs/sharding.md, for a member that starts
+					names := make([]string, len(periods))
+					restarted, restarts := time.Now(), 0
+					for second := range 100 {
+						for i, period := range periods {
+							switch second % period {
+							case 0:
+								names[i] = fmt.Sprint("loop-", i)
+								if hasNewNames {
+									names[i] += fmt.Sprint("-", second)
+								}
+								w.Start(names[i])
+							case period - 1:
+								w.Crash(names[i])
+							}
+						}
+						if len(w.keysOf("d")) > 0 {
+							w.Restart("d")
+							restarted = time.Now()
+							restarts++
+						} else if time.Since(restarted) > bound {
+							w.t.Fatalf("the keys of d have waited for %v", time.Since(restarted))
+						}
+						time.Sleep(time.Second)
+					}
+					w.t.Log(restarts, "restarts")
+				})
+			})
+		}
+	}
+}
+
+func TestACoordinatorWhoseRostersReachNobodyIsReplaced(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 16}, func(w *world) {
+		w.LimitMTU(nektontest.Link{To: w.coordinator()}, 1252)
+		w.Restart("d")
+		w.await("the keys of a restarted member", 2*time.Minute, w.allRun)
+	})
+}
+
+func TestACallCanTellWhyItWasCanceled(t *testing.T) {
+	play(t, setup{members: 4}, func(w *world) {
+		own := w.keysOf("d")
+		expect := func(want, not error) {
+			w.locked(func() {
+				for _, key := range own {
+					if got := w.causes[key]; !errors.Is(got, want) || errors.Is(got, not) {
+						w.t.Errorf("%s: the cause is %v, want %v", key, got, want)
+					}
+				}
+			})
+		}
+		heal := w.Cut(nektontest.Link{To: "d"})
+		time.Sleep(ttl)
+		expect(ErrLost, ErrMoved)
+		heal()
+		w.await("its keys", 3*ttl, func() bool { return slices.Equal(w.keysOf("d"), own) })
+		if err := w.group("d").Drain(w.t.Context()); err != nil {
+			w.t.Fatal(err)
+		}
+		expect(ErrMoved, ErrLost)
+	})
+}

@@ -1,0 +1,156 @@
+package shard
+
+import "time"
+
+const (
+	probation  = 2 * time.Minute // how long a member must be well for its downtime to be forgotten
+	maxOutages = 6               // an outage costs at least Grace/maxOutages, so that a loop of quick restarts adds up too
+	// minLossy is how long a member's health score must be high to count as a fault. Probes of failed members raise the scores of
+	// healthy ones too, until the failures have been detected.
+	minLossy = 3 * ttl
+)
+
+// A record is a member's recent history, as one voter has seen it.
+type record struct {
+	Member
+	isPlaced   bool   // the roster has it among its members
+	isDraining bool   // it has called Drain
+	wasHealthy bool   // it has been without a fault, or placed, at some time
+	session    uint64 // the latest that could run keys
+	admitted   term   // its latest tenure that a roster has admitted
+	fault      string // what is wrong with it now, or empty
+	reason     string // the fault that has cost it the keys, or empty
+
+	present time.Duration // for how long it has been able to run keys
+	absent  time.Duration // for how long it has been unable to
+	lossy   time.Duration // rises while its health score is high, and falls otherwise
+
+	isStopped bool          // its current absence began with a planned stop
+	outage    time.Duration // what its current absence will add to the downtime, unless that turns out to be planned
+	downtime  time.Duration // the sum of its faults since it was last well for the probation
+	well      time.Duration
+}
+
+// standing names the member's state.
+func (r *record) standing(grace time.Duration) standing {
+	switch {
+	case r.isDraining:
+		return draining
+	case r.absent > 0:
+		return r.standingWhileAbsent(grace)
+	case r.downtime >= grace:
+		return unfit
+	case r.fault == "":
+		return healthy
+	case r.isPlaced:
+		return ailing
+	case r.wasHealthy:
+		return unfit
+	}
+	return neverHealthy
+}
+
+func (r *record) standingWhileAbsent(grace time.Duration) standing {
+	hasGraceLeft := max(r.absent, r.downtime+r.outage) < grace
+	if r.isPlaced && hasGraceLeft {
+		return away
+	}
+	return gone
+}
+
+// examine finds the member's current fault. It ignores suspicions, because a member that loses packets suspects healthy ones.
+func (r *record) examine(v *view, seen checkIns, grace time.Duration) {
+	p := v.peers[r.Name]
+	isPlaced := v.placement.has(r.Name)
+	if isPlaced && !r.isPlaced {
+		r.downtime = 0 // the coordinator has ended its probation, which may have begun later on this voter
+	}
+	r.isPlaced = isPlaced
+	r.isDraining = p.Draining
+	if _, isAdmitted := v.admission(p.Term); isAdmitted {
+		r.admitted = p.Term
+	}
+	if seen.stopping[r.session] {
+		r.isStopped = true
+		r.outage = 0
+	}
+	if r.canRunKeys(v, seen) {
+		r.endAbsence(grace)
+		r.notePresence(p)
+	} else {
+		r.noteAbsence()
+	}
+	if r.fault == "" || r.isPlaced {
+		r.wasHealthy = true
+	}
+}
+
+// canRunKeys reports whether the member has a tenure that this group's voters know of. A member that has lost a voter conflict publishes
+// a tenure too, but has checked in with other voters.
+func (r *record) canRunKeys(v *view, seen checkIns) bool {
+	t := v.peers[r.Name].Term
+	switch _, isAdmitted := v.admission(t); {
+	case isAdmitted:
+		return true
+	case t.Tenure == 0:
+		return false
+	case t == r.admitted: // a census has missed it since
+		return false
+	}
+	return r.isPlaced || seen.live[t.Session] != ""
+}
+
+func (r *record) noteAbsence() {
+	r.present = 0
+	r.absent += tick
+	r.fault = "it is down, or cut off from the voters"
+	if r.isStopped {
+		r.fault = ""
+	}
+}
+
+func (r *record) endAbsence(grace time.Duration) {
+	if r.outage > 0 {
+		r.downtime += max(r.outage, grace/maxOutages)
+	}
+	r.outage = 0
+	r.absent = 0
+	r.isStopped = false
+}
+
+func (r *record) notePresence(p peer) {
+	r.present += tick
+	r.session = p.Term.Session
+	if p.Lossy {
+		r.lossy = min(r.lossy+tick, 2*minLossy)
+	} else {
+		r.lossy = max(r.lossy-tick, 0)
+	}
+	switch {
+	case p.problem != "":
+		r.fault = "its Check fails: " + p.problem
+	case p.Lossy && r.lossy >= minLossy:
+		r.fault = "it misses most acks: packet loss or overload"
+	default:
+		r.fault = ""
+	}
+}
+
+// charge adds a tick to the member's downtime or to its probation. A fault that most members share is not held against any of them.
+func (r *record) charge(isCommon bool) {
+	if r.fault == "" || isCommon {
+		r.well += tick
+		if r.well >= probation {
+			r.downtime = 0
+		}
+		return
+	}
+	r.well = 0
+	switch {
+	case !r.isPlaced:
+	case r.absent > 0:
+		r.outage += tick
+	default:
+		r.downtime += tick
+	}
+}

@@ -1,0 +1,49 @@
+package shard
+
+// A standing is the state of a member, as far as it decides whether the member owns keys.
+type standing int
+
+const (
+	healthy      standing = iota // it can run keys, has no fault, and is not on probation
+	ailing                       // it is placed and can run keys, but has had a fault for less than Grace
+	unfit                        // it can run keys, but is on probation, or has a fault and is not placed
+	neverHealthy                 // it can run keys, but is not placed, and has had a fault since it was first seen
+	away                         // it is placed, and has been unable to run keys for less than Grace
+	gone                         // it cannot run keys, and is not placed or has used up its Grace
+	draining
+)
+
+// A situation is the state of the group as a whole.
+type situation struct {
+	isMostlyFaulty bool // most members that can run keys have a fault or are on probation, leaving out the never healthy
+	hasNoHealthy   bool // no member is healthy or away
+	isFailingOver  bool // a placed member is about to lose its keys without having drained
+}
+
+// ownsKeys reports whether a member belongs in the next placement.
+//
+//	standing        owns keys
+//	healthy         always
+//	ailing          always
+//	unfit           if most members are faulty [1]
+//	neverHealthy    if no member is healthy [2]
+//	away            unless the group is failing over [3]
+//	gone            never
+//	draining        never
+//
+// [1] The cause is probably a shared one, and the few other members would get all keys.
+// [2] A bad rollout takes no keys from healthy members, however many new ones it starts.
+// [3] Some of the keys that move would be hashed onto it, and wait for Grace a second time.
+func ownsKeys(s standing, group situation) bool {
+	switch s {
+	case healthy, ailing:
+		return true
+	case unfit:
+		return group.isMostlyFaulty
+	case neverHealthy:
+		return group.hasNoHealthy
+	case away:
+		return !group.isFailingOver
+	}
+	return false
+}
