@@ -1,0 +1,253 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/shard"
+)
+
+// The life of a sharded service with default settings. The network and the three voters stay healthy, and the workers are deployed,
+// scaled and crashed. So availability is checked throughout, and not only after a fault.
+
+const (
+	keyStarts       invariant = "key-starts"
+	healthyKeepKeys invariant = "healthy-keep-keys"
+
+	serviceKeys = 24
+)
+
+func TestAServiceLivesThroughItsDeployments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	first, count := *firstSeed, *seedCount
+	if *onlySeed != 0 {
+		first, count = *onlySeed, 1
+	}
+	began := time.Now()
+	for seed := first; *budget == 0 && seed < first+count || time.Since(began) < *budget; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &service{random: rand.New(rand.NewPCG(seed, 0)), history: history{began: time.Now(), checked: map[invariant]int{}}}
+				s.live(seed)
+				for _, v := range s.violations {
+					t.Errorf("seed %d violates %q: %s\n%s", seed, v.invariant, v.what, s.text(v.lines))
+				}
+			})
+		})
+	}
+}
+
+// A service is one run. Only the goroutine of the test draws random numbers, and changes the list of workers.
+type service struct {
+	history
+	network nektontest.Network
+	random  *rand.Rand
+	workers []*pod
+	names   int // how many have been made up
+	tasks   sync.WaitGroup
+
+	mu     sync.Mutex // guards what follows, and the changing fields of pods
+	pods   []*pod     // all that ever ran, beginning with the voters
+	keys   [serviceKeys]serviceKey
+	faulty int // how many members the current event crashes
+}
+
+type serviceKey struct {
+	runsOn    *pod // nil while it does not run
+	token     int64
+	owner     *pod // the healthy owner that has not started it, or nil
+	waitsFrom time.Duration
+}
+
+// A pod is a process of the service.
+type pod struct {
+	podSpec
+	node   *nekton.Node
+	group  *shard.Group
+	began  time.Duration
+	ended  bool // it has crashed, or begun to shut down
+	killed bool
+}
+
+func (p *pod) isHealthy() bool { return !p.ended && !p.isSick }
+
+type podSpec struct {
+	name     string
+	isSick   bool          // its Check never passes
+	stopTime time.Duration // of its calls
+}
+
+func (s *service) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *service) upTo(d time.Duration) time.Duration {
+	return time.Duration(s.random.Int64N(int64(d)))
+}
+
+// live plays two events. The first depends on the seed's remainder, so that a few seeds cover all.
+func (s *service) live(seed uint64) {
+	oneWay := s.upTo(25 * time.Millisecond)
+	s.network.Delay(nektontest.Link{}, oneWay/2, oneWay)
+	for _, name := range []string{"v0", "v1", "v2"} {
+		s.start(podSpec{name: name})
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	s.tasks.Go(func() {
+		for sleep(ctx, time.Second/4) {
+			s.locked(s.checkStarts)
+		}
+	})
+	s.workers = s.scaleUp(3+s.random.IntN(3), false)
+	time.Sleep(lease.MaxTerm + 10*time.Second)
+	events := s.events()
+	for _, e := range []event{events[seed%uint64(len(events))], events[s.random.IntN(len(events))]} {
+		s.note("EVENT: %s", e.name)
+		e.play()
+		time.Sleep(time.Minute) // Grace, the longest settling time and the slowest call
+		s.locked(func() {
+			s.faulty = 0
+			idle := slices.IndexFunc(s.keys[:], func(k serviceKey) bool { return k.runsOn == nil })
+			s.check(everyKeyIsOwned, idle < 0, "key %d does not run", idle)
+		})
+	}
+	stop()
+	for _, p := range s.pods {
+		s.crash(p)
+	}
+	s.tasks.Wait()
+}
+
+func (s *service) start(spec podSpec) *pod {
+	s.note("starts %+v", spec)
+	voters := []string{"v0", "v1", "v2"}
+	c := nekton.Config{Name: spec.name, Join: voters, Voters: voters, Network: s.network.Host(spec.name)}
+	c.Logger = slog.New(slog.DiscardHandler)
+	if spec.isSick {
+		c.Check = func(context.Context) error { return errors.New("no database") }
+	}
+	p := &pod{podSpec: spec, began: s.now()}
+	var err error
+	if p.node, err = nekton.Start(c); err != nil {
+		panic(err)
+	}
+	if p.group, err = shard.Join(p.node, lease.New(p.node), shard.Config{}); err != nil {
+		panic(err)
+	}
+	s.locked(func() { s.pods = append(s.pods, p) })
+	if !slices.Contains(voters, spec.name) {
+		s.tasks.Go(func() { s.work(p) })
+	}
+	return p
+}
+
+func (s *service) work(p *pod) {
+	var keys []string
+	for i := range serviceKeys {
+		keys = append(keys, fmt.Sprint(i))
+	}
+	_ = p.group.Run(context.Background(), keys, func(ctx context.Context, name string, token int64) error {
+		key := &s.keys[slices.Index(keys, name)]
+		s.locked(func() { s.checkStart(p, name, key, token) })
+		<-ctx.Done()
+		time.Sleep(p.stopTime)
+		s.locked(func() {
+			if key.runsOn == p {
+				key.runsOn = nil
+			}
+		})
+		return nil
+	})
+}
+
+func (s *service) crash(p *pod) {
+	s.note("%s crashes", p.name)
+	s.locked(func() {
+		p.ended = true
+		p.killed = true
+		for i := range s.keys {
+			if s.keys[i].runsOn == p {
+				s.keys[i].runsOn = nil
+			}
+		}
+	})
+	p.node.Kill()
+}
+
+func (s *service) shutDown(pods ...*pod) {
+	var closing sync.WaitGroup
+	for _, p := range pods {
+		s.note("%s shuts down", p.name)
+		s.locked(func() { p.ended = true })
+		closing.Go(func() {
+			p.group.Close()
+			_ = p.node.Close()
+		})
+	}
+	closing.Wait()
+}
+
+// checkStart: a key has one owner and growing tokens, and does not start on a sick member while a healthy one runs keys.
+func (s *service) checkStart(p *pod, name string, key *serviceKey, token int64) {
+	if p.killed {
+		return
+	}
+	s.check(oneOwner, key.runsOn == nil, "key %s starts on %s while it runs elsewhere", name, p.name)
+	s.check(keyTokensGrow, token > key.token, "key %s starts on %s with token %d after %d", name, p.name, token, key.token)
+	hasHealthyOwner := slices.ContainsFunc(s.keys[:], func(k serviceKey) bool { return k.runsOn != nil && k.runsOn.isHealthy() })
+	s.check(healthyKeepKeys, !p.isSick || !hasHealthyOwner, "key %s starts on %s, whose Check has never passed", name, p.name)
+	*key = serviceKey{runsOn: p, token: token}
+}
+
+// checkStarts: a key whose owner is healthy starts within the bound of docs/sharding.md, unless its previous call is still running.
+func (s *service) checkStarts() {
+	placement := s.pods[0].group.Placement()
+	for i := range s.keys {
+		key := &s.keys[i]
+		owner := s.healthyOwner(placement, fmt.Sprint(i))
+		if key.runsOn != nil {
+			owner = nil
+		}
+		if owner != key.owner {
+			key.owner = owner
+			key.waitsFrom = s.now()
+		}
+		if owner == nil {
+			continue
+		}
+		bound := time.Duration(10+6*s.faulty) * time.Second
+		if hasJustStarted := key.waitsFrom-owner.began < bound; hasJustStarted {
+			bound *= 2
+		}
+		waited := s.now() - key.waitsFrom
+		s.check(keyStarts, waited <= bound, "key %d has waited for %v on %s, which is healthy", i, waited, owner.name)
+	}
+}
+
+func (s *service) healthyOwner(placement *shard.Placement, key string) *pod {
+	for _, owner := range placement.Owners(key, 1) {
+		for _, p := range s.pods {
+			if p.name == owner.Name && p.isHealthy() {
+				return p
+			}
+		}
+	}
+	return nil
+}
