@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/carrier"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
@@ -48,6 +49,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
 		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
 	}
+	n.attached = attach.New()
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices

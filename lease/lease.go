@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 )
 
 // MaxTerm is the longest TTL of a lease. It is also the quiet period: for this long after its start or a change of its voter list, a
@@ -38,10 +39,15 @@ type shared struct {
 	leadWarnAt time.Duration // the same, for tokens that are ahead of the clock
 }
 
-// New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it once, right after
-// [nekton.Start]: a second call forgets the node's grants and starts another quiet period.
-func New(node *nekton.Node) *Leases { return newLeases(node, systemClock()) }
+// New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it right after [nekton.Start],
+// because the first call starts the quiet period.
+//
+// Further calls for the same node, even concurrent ones, share the state of the first: they keep its grants and start no quiet period.
+func New(node *nekton.Node) *Leases {
+	return attach.Leases(node.AttachPoint(), func() *Leases { return newLeases(node, systemClock()) })
+}
 
+// newLeases starts without grants, and takes over the node's lease requests.
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
 	l := &Leases{node: node, clock: clock, shared: &shared{lender: newLender(clock())}}
 	node.Handle(topic, l.handle)

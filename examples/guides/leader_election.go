@@ -17,7 +17,7 @@ func serve(ctx context.Context, config nekton.Config, schedule func(ctx context.
 	if err != nil {
 		return err
 	}
-	leases := lease.New(node) // once on every voter and every candidate
+	leases := lease.New(node) // on every voter and every candidate; further calls share the state of the first
 
 	err = leases.Campaign(ctx, "scheduler", 5*time.Second, schedule) // schedule must return when its context ends
 	if errors.Is(err, context.Canceled) {

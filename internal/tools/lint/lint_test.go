@@ -32,6 +32,7 @@ var below = map[string][]string{
 	"swim/repair":      {"swim/member"},
 	"internal/dialect": {"swim/member", "swim/repair"},
 	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
+	"internal/attach":  {},
 	"internal/codec":   {},
 	"internal/fields":  {},
 	"internal/inbox":   {},
@@ -67,11 +68,11 @@ var below = map[string][]string{
 	"internal/tools/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},
-	"lease":                   {""}, // so it shows what a program can do with the public API
+	"lease":                   {"", "internal/attach"}, // the protocol itself needs only the public API
 	"shard":                   {"", "lease", "swim/member", "internal/logs"},
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach",
 		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
