@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
@@ -69,19 +70,30 @@ func (c *Config) validateHandlers() (errs []error) {
 }
 
 // register replaces the handler of a topic. Queued messages move to the new one.
-func (n *Node) register(topic string, h Handler) {
+//
+// Calling remove ends this handler and waits for its goroutines. Unless another has replaced it, queued requests are told that the topic
+// has no handler.
+func (n *Node) register(topic string, h Handler) (remove func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ctx.Err() != nil {
-		return
+		return func() {}
 	}
-	next := n.capacityFor(topic).calls.Read(n.ctx, topic)
+	next, removeReader := n.capacityFor(topic).calls.Read(n.ctx, topic)
+	var running sync.WaitGroup
 	for range max(1, h.Concurrency) {
-		n.spawn(func() { runHandler(next, h.Func) })
+		running.Add(1)
+		n.spawn(func() { defer running.Done(); runHandler(next, h.Func) })
+	}
+	return func() {
+		for _, c := range removeReader() {
+			c.answer <- reply{err: errors.New(noHandler(topic))}
+		}
+		running.Wait()
 	}
 }
 
-// runHandler calls f for queued messages, until the handler is replaced or the node is closed.
+// runHandler calls f for queued messages, until the handler is replaced or removed, or the node is closed.
 func runHandler(next func() (call, bool), f func(Message) ([]byte, error)) {
 	for c, ok := next(); ok; c, ok = next() {
 		answer, err := f(c.message)

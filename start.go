@@ -49,7 +49,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
 		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
 	}
-	n.attached = attach.New()
+	n.attached = attach.New(n.register)
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/lease"
 )
@@ -70,6 +71,7 @@ type Group struct {
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup
 	closing  sync.Once
+	unhandle func() // removes this group's handler, and never that of a later one
 	registry *registry
 	view     atomic.Pointer[view]
 
@@ -103,7 +105,7 @@ func Join(node *nekton.Node, leases *lease.Leases, c Config) (*Group, error) {
 	g.peersChanged = make(chan struct{}, 1)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.view.Store(&view{placement: &Placement{}, replaced: make(chan struct{})})
-	node.Handle(c.key("voter"), g.handle)
+	g.unhandle = attach.Handle(node.AttachPoint(), c.key("voter"), nekton.Handler{Func: g.handle})
 	spawn(&g.tasks, g.follow)
 	spawn(&g.tasks, g.refreshViews)
 	spawn(&g.tasks, g.serveAsVoter)
@@ -141,6 +143,7 @@ func (g *Group) Close() {
 	endRun() // first, because a session has to follow the rosters until its calls have returned
 	g.cancel()
 	g.tasks.Wait()
+	g.unhandle()
 	g.closing.Do(func() { // the node may have joined the group again since an earlier call
 		g.mu.Lock()
 		defer g.mu.Unlock()

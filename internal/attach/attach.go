@@ -9,12 +9,24 @@ import "sync"
 type Point struct{ state *state }
 
 type state struct {
+	register any // a func(string, H) func(), where H is nekton.Handler, which this package cannot import
+
 	once   sync.Once
 	leases any
 }
 
-// New returns the Point of a new node.
-func New() Point { return Point{&state{}} }
+// New returns the Point of a new node, given the function that registers its handlers.
+func New[H any](register func(topic string, h H) (remove func())) Point {
+	return Point{&state{register: register}}
+}
+
+// Handle registers h, which must be a valid nekton.Handler, in place of any previous handler of the topic.
+//
+// Calling remove ends the handler, and answers its queued requests as if the topic had none. It waits for running calls, so the handler
+// must not call it. It may be called again, and never affects a later handler of the topic.
+func Handle[H any](p Point, topic string, h H) (remove func()) {
+	return p.state.register.(func(string, H) func())(topic, h)
+}
 
 // Leases returns the node's state of package lease. The first call creates it, and concurrent calls wait for that.
 func Leases[T any](p Point, create func() T) T {

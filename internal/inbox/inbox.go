@@ -39,7 +39,7 @@ type queue[T any] struct {
 	broadcasts, requests []entry[T]
 	backlog              int           // bytes of broadcasts
 	taken                uint64        // broadcasts so far
-	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another
+	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another, or none
 }
 
 type entry[T any] struct {
@@ -90,7 +90,10 @@ func (in *Inbox[T]) AddRequest(topic string, message T, size int) error {
 
 // Read returns the reader of a topic: a function that waits for the next message, and that any number of goroutines may share. Its ok is
 // false once ctx has ended, or a later call of Read has taken over the topic with its queued messages.
-func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (message T, ok bool)) {
+//
+// Calling remove also ends the reader. It leaves the topic without one, and returns the requests that were waiting; broadcasts are dropped.
+// It does nothing if the reader has already been removed or replaced.
+func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (message T, ok bool), remove func() (requests []T)) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q, wake := in.queues[topic], make(chan struct{}, 1)
@@ -100,7 +103,7 @@ func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (messag
 		close(q.wake)
 	}
 	in.queues[topic], q.wake = q, wake
-	return func() (message T, ok bool) {
+	next = func() (message T, ok bool) {
 		for isCurrent := true; isCurrent && ctx.Err() == nil; {
 			if message, ok = in.take(q, wake); ok {
 				break
@@ -112,6 +115,25 @@ func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (messag
 		}
 		return message, ok
 	}
+	return next, func() []T { return in.remove(topic, q, wake) }
+}
+
+// remove deletes a queue and returns its requests, if wake belongs to its current reader.
+func (in *Inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (requests []T) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if q.wake != wake {
+		return nil
+	}
+	for _, e := range q.requests {
+		requests = append(requests, e.message)
+		in.requestRoom += e.bytes
+	}
+	in.backlogs -= q.backlog
+	delete(in.queues, topic)
+	close(wake)
+	*q = queue[T]{}
+	return requests
 }
 
 // take removes the next message of a queue, if there is one and wake belongs to its current reader.

@@ -18,7 +18,7 @@ func fill(in *Inbox[int], topic string) (count int) {
 
 // take returns the next count messages of a topic, which must be there.
 func take(in *Inbox[int], topic string, count int) (messages []int) {
-	next := in.Read(context.Background(), topic)
+	next, _ := in.Read(context.Background(), topic)
 	for range count {
 		m, _ := next()
 		messages = append(messages, m)
@@ -77,11 +77,11 @@ func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	if err := in.AddRequest("t", 0, 1); err != ErrNoReader {
 		t.Errorf("without a reader: %v", err)
 	}
-	previous := in.Read(context.Background(), "t")
+	previous, _ := in.Read(context.Background(), "t")
 	if first, second := in.AddRequest("t", 1, 6), in.AddRequest("t", 2, 6); first != nil || second != ErrFull {
 		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
 	}
-	current := in.Read(context.Background(), "t")
+	current, _ := in.Read(context.Background(), "t")
 	if m, ok := previous(); ok {
 		t.Errorf("the previous reader got %d", m)
 	}
@@ -90,5 +90,29 @@ func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	}
 	if err := in.AddRequest("t", 3, 10); err != nil {
 		t.Errorf("a request that was taken still counts: %v", err)
+	}
+}
+
+func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
+	in := New[int](2)
+	_, removeReplaced := in.Read(context.Background(), "t")
+	next, remove := in.Read(context.Background(), "t")
+	_, _, _ = in.AddRequest("t", 1, 1), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1)
+	if got := removeReplaced(); got != nil {
+		t.Errorf("a replaced reader removes %v", got)
+	}
+	if got := remove(); !slices.Equal(got, []int{1, 3}) || in.backlogs != 0 {
+		t.Errorf("the requests are %v, and %d bytes of broadcasts remain", got, in.backlogs)
+	}
+	if m, ok := next(); ok {
+		t.Errorf("a removed reader gets %d", m)
+	}
+	if err := in.AddRequest("t", 4, 1); err != ErrNoReader {
+		t.Errorf("after the removal: %v", err)
+	}
+	in.Read(context.Background(), "t")
+	remove()
+	if err := in.AddRequest("t", 5, 2); err != nil {
+		t.Errorf("a later reader, with all the room: %v", err)
 	}
 }

@@ -69,7 +69,7 @@ var below = map[string][]string{
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},
 	"lease":                   {"", "internal/attach"}, // the protocol itself needs only the public API
-	"shard":                   {"", "lease", "swim/member", "internal/logs"},
+	"shard":                   {"", "lease", "swim/member", "internal/attach", "internal/logs"},
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach",
