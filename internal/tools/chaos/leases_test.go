@@ -137,6 +137,9 @@ func (w *world) checkEnd(h *holder, lost bool) {
 	if reached < 2*lease.MaxTerm || w.lastOld != longAgo && !(w.wasHealthy(w.now()) && w.since(w.lastChurn) > settling) {
 		return
 	}
+	if w.ttl < 25*w.roundTrip && w.wasJustSilenced(p) {
+		return
+	}
 	name := leaseKept
 	if w.lastFault > h.began {
 		name = leaseKeptThroughFaults
@@ -146,15 +149,41 @@ func (w *world) checkEnd(h *holder, lost bool) {
 	}
 }
 
+// wasJustSilenced reports whether a firewall has forgotten the connections between p and one of its voters within the last two TTLs.
+// The first renewal to meet such a connection is sent within one TTL, and the lease that it fails to renew ends within another.
+func (w *world) wasJustSilenced(p *process) bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		last := max(w.path(p.machine, m).lastSilenced, w.path(m, p.machine).lastSilenced)
+		return slices.Contains(p.observed.voters, m.name) && w.since(last) <= 2*w.ttl
+	})
+}
+
+// hasLossyCompetitor reports whether another candidate for the lease loses packets on its connections to a voter. A release is tried
+// once, for TTL/10, so that candidate can leave grants that last a TTL.
+func (w *world) hasLossyCompetitor(p *process, name string) bool {
+	for _, other := range w.running() {
+		for _, m := range w.machines {
+			if other == p || other.candidates[name] == 0 || m == other.machine || !slices.Contains(other.observed.voters, m.name) {
+				continue
+			}
+			if slices.ContainsFunc(w.faults, func(f *fault) bool { _, tcp := f.hits(other.machine.host, m.host); return f.lossy && tcp }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // checkTakeover: while a lease has no holder, and a candidate with quorum reaches a quorum of voters, some candidate acquires it within
-// 1.5 TTL. That counts as checked once it has waited for half of a TTL.
+// 1.5 TTL. That counts as checked once it has waited for half of a TTL. The time starts when no competing candidate loses packets.
 func (w *world) checkTakeover() {
 	const loserWait = 14 * time.Second // for the leases of a shorter list to end
 	awaitsLoser := w.since(w.lastConflict) < lease.MaxTerm && w.since(max(w.lastDisagree, w.lastChange)) < loserWait
 	for _, p := range w.current() {
 		for name, waiting := range p.candidates {
 			held := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.lease == name })
-			if waiting == 0 || held || awaitsLoser || !p.observed.quorum || w.since(w.quorumSince(p, false)) < 5*time.Second {
+			hasQuorum := p.observed.quorum && w.since(w.quorumSince(p, false)) >= 5*time.Second
+			if waiting == 0 || held || awaitsLoser || !hasQuorum || w.hasLossyCompetitor(p, name) {
 				delete(p.waitedFrom, name)
 				continue
 			}

@@ -26,6 +26,7 @@ type fault struct {
 	links    []nektontest.Link
 	side     []string // if it is a partition
 	stateful bool     // it spares the connections that the other end has dialed
+	lossy    bool     // it drops a share of the packets
 	apply    func() (undo func())
 	undo     func()
 }

@@ -152,7 +152,9 @@ func (p *planner) loseAtHost() *fault {
 }
 
 func (p *planner) drop(l nektontest.Link, share float64) *fault {
-	return onLinks(fmt.Sprintf("%.0f %% loss", 100*share), impaired, func(l nektontest.Link) func() { return p.cluster.Drop(l, share) }, l)
+	f := onLinks(fmt.Sprintf("%.0f %% loss", 100*share), impaired, func(l nektontest.Link) func() { return p.cluster.Drop(l, share) }, l)
+	f.lossy = true
+	return f
 }
 
 func (p *planner) duplicatePackets() *fault {
