@@ -167,7 +167,7 @@ func TestEachReleaseStopsAtAVoterConflictWithTheOther(t *testing.T) {
 	})
 }
 
-// Only today's members repair broadcasts over TCP. What passes between them must arrive, and nothing may be repeated or reordered.
+// Members of 0.4 and later repair broadcasts over TCP. What passes between them must arrive, and nothing may be repeated or reordered.
 func TestAMemberWithoutUDPDisturbsNeitherRelease(t *testing.T) {
 	bothWays(t, func(c *cluster, first, second release) {
 		c.faulty = true
@@ -198,9 +198,9 @@ func TestAMemberWithoutUDPDisturbsNeitherRelease(t *testing.T) {
 			}
 		}
 		check(func(from, to string) bool {
-			return from != "a" && to != "a" || c.nodes[from].release == current && c.nodes[to].release == current
+			return from != "a" && to != "a" || !lacksFixes(c.nodes[from].release) && !lacksFixes(c.nodes[to].release)
 		})
-		heal() // within the retention, so released members catch up too
+		heal() // within the retention, so members of 0.3 catch up too
 		time.Sleep(time.Minute)
 		check(func(string, string) bool { return true })
 		c.agree()
@@ -215,8 +215,8 @@ func TestLeaseHintsCrossABrokenLink(t *testing.T) {
 		e.awaitLeader("a")
 		time.Sleep(10 * time.Second)
 		c.agree()
-		if releases[0] == old || releases[1] == old && releases[2] == old {
-			return // a released node neither passes on features nor reads those that are passed on
+		if lacksFixes(releases[0]) || lacksFixes(releases[1]) && lacksFixes(releases[2]) {
+			return // a node of 0.3 neither passes on features nor reads those that are passed on
 		}
 		for name, m := range c.nodes {
 			if hint := leaseHint(m.node); hint.Holder != "a" {
