@@ -4,6 +4,7 @@ package shard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -200,4 +201,22 @@ func TestOnlyTenuresThatHaveBegunAreAdmitted(t *testing.T) {
 	if got, want := v.admissible(), (map[uint64]uint64{2: 4, 3: 2}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+}
+
+// An issuer may have missed the latest roster, so only the lease can order their numbers.
+func TestARosterIsNumberedByTheLease(t *testing.T) {
+	play(t, setup{members: 3}, func(w *world) {
+		time.Sleep(time.Second)
+		var rival int64
+		g := w.group("a")
+		err := w.group("b").leases.Hold(w.t.Context(), g.config.key("roster"), ttl, func(_ context.Context, token int64) error {
+			rival = token
+			return nil
+		})
+		v := g.view.Load()
+		err = errors.Join(err, g.issue(w.t.Context(), v, &verdict{members: v.Members}))
+		if got := g.view.Load().Number; err != nil || got <= rival {
+			w.t.Errorf("roster %d follows the token %d: %v", got, rival, err)
+		}
+	})
 }

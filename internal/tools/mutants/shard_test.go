@@ -30,7 +30,7 @@ var shardMutants = []mutant{
 		"!slices.Equal(r.Voters, voters.Names) ||", "slices.Contains(r.Voters, \"\") ||"},
 	{"rule R1: a roster admits a tenure that has not begun", "shard.TestOnlyTenuresThatHaveBegun", "shard/coordinator.go",
 		"tenures[t.Session] = t.Tenure", "tenures[t.Session] = t.Tenure + 1"},
-	{"rule R2: an issuer numbers its rosters itself", "shard.TestRivalIssuers", "shard/coordinator.go",
+	{"rule R2: an issuer numbers its rosters itself", "shard.TestARosterIsNumbered", "shard/coordinator.go",
 		"r.Number = token", "r.Number = v.Number + 1"},
 	{"rule M1: an acknowledgment omits the calls that are stopping", "shard.TestEveryEndOfRun", "shard/run.go",
 		"r.term, v.Number, busy", "r.term, v.Number, nil"},
