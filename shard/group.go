@@ -47,6 +47,7 @@ type Config struct {
 	Weight int
 	// Grace is how long a member may be down before its keys move. If zero, the default of 30 s is used; negative values are an error.
 	// Any positive value is safe, but the keys of a crashed member never start elsewhere in less than about 5 s. Only the voters use it.
+	// A member that is down when another one's Grace ends loses its keys at the same time, so that no key waits twice.
 	Grace time.Duration
 }
 
