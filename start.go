@@ -30,7 +30,7 @@ import (
 
 func start(c Config, protocol swim.Config) (*Node, error) {
 	if err := c.check(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -49,7 +49,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
 		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
 	}
-	n.attached = attach.New(n.register)
+	n.attached = attach.New(attach.Node{Register: n.register, SingleProcess: c.SingleProcess, MayVoteFor: n.mayVoteFor})
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
@@ -102,6 +102,10 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 		return err
 	}
 	us.Quorum.Start(quorum.StartConfig{})
+	n.config.Voters, err = n.config.initialVoters(n.name)
+	if err != nil {
+		return err
+	}
 	us.Vote(0, n.config.Voters)
 	values, err := n.config.initialValues()
 	if err != nil {

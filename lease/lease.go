@@ -20,7 +20,8 @@ const MaxTerm = 10 * time.Second
 var ErrLost = errors.New("the lease was lost")
 
 // ErrConfig means that an argument of [Leases.Hold] or [Leases.Campaign] is invalid, or the node has no voters. Retrying does not help.
-var ErrConfig = errors.New("invalid configuration")
+// It is the same error as [nekton.ErrConfig].
+var ErrConfig = nekton.ErrConfig
 
 // Leases is one node's part in leader election: it grants leases if the node is a voter, and acquires them with [Leases.Hold]. Its
 // methods may be called concurrently.
@@ -40,7 +41,7 @@ type shared struct {
 }
 
 // New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it right after [nekton.Start],
-// because the first call starts the quiet period.
+// because the first call starts the quiet period. A node with [nekton.Config.SingleProcess] has none.
 //
 // Further calls for the same node, even concurrent ones, share the state of the first: they keep its grants and start no quiet period.
 func New(node *nekton.Node) *Leases {
@@ -50,12 +51,21 @@ func New(node *nekton.Node) *Leases {
 // newLeases starts without grants, and takes over the node's lease requests.
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
 	l := &Leases{node: node, clock: clock, shared: &shared{lender: newLender(clock())}}
+	if attach.IsSingleProcess(node.AttachPoint()) {
+		l.lender.skipQuietPeriod()
+	} else if len(node.VoterList().Names) > 0 {
+		node.Logger().Info("nekton: a new cluster holds its first election once a quorum of voters has run for the quiet period",
+			"quiet_period", MaxTerm)
+	}
 	node.Handle(topic, l.handle)
 	return l
 }
 
 // handle answers a request.
 func (l *Leases) handle(m nekton.Message) ([]byte, error) {
+	if err := attach.MayVoteFor(l.node.AttachPoint(), m.From); err != nil {
+		return nil, err
+	}
 	var r request
 	if err := json.Unmarshal(m.Body, &r); err != nil {
 		return nil, err

@@ -23,11 +23,21 @@ type lender struct {
 	released []string      // IDs of the latest releases, oldest first: a release can overtake a request of the same candidate
 	sweepAt  time.Duration // when to delete expired grants
 	readyAt  time.Duration // when all grants of an earlier process have expired
+	isSingle bool          // see nekton.Config.SingleProcess
 }
 
 // quietFor returns what is left of the quiet period.
 func (l *lender) quietFor(now moment, voters nekton.VoterList) time.Duration {
+	if l.isSingle {
+		return 0
+	}
 	return max(l.readyAt-now.steady, MaxTerm-voters.StableFor)
+}
+
+// skipQuietPeriod is for a voter that serves only its own process, whose earlier grants have therefore ended with their holders.
+func (l *lender) skipQuietPeriod() {
+	l.isSingle = true
+	l.readyAt = 0
 }
 
 // A leaseKey is a lease's name as a request has it.
