@@ -101,7 +101,7 @@ func isSame(a, b *Member) bool {
 			return false
 		}
 	}
-	return a.Addr == b.Addr && a.State == b.State && a.Release == b.Release
+	return a.Addr == b.Addr && a.State == b.State && a.Release == b.Release && a.Zone == b.Zone
 }
 
 // replace lists m instead of was. It is called with the lock held.

@@ -22,7 +22,7 @@ type Event struct {
 }
 
 // String returns a line such as "web-2 joined". If the member is not Alive, its state follows, as in "web-2 gone: failed". An
-// update lists what changed (state, address, version or metadata keys), as in "web-2 updated: alive". A name with spaces is quoted.
+// update lists what changed (state, address, version, zone or metadata keys), as in "web-2 updated: alive". A name with spaces is quoted.
 func (e Event) String() string {
 	text := fmt.Sprintf("%s %v", logs.Word(e.Member.Name), e.Kind)
 	if e.Member.State != Alive {
@@ -51,6 +51,9 @@ func (e Event) news() (list []string) {
 	if e.Was.Release != e.Member.Release {
 		list = append(list, "runs "+e.Member.Release)
 	}
+	if e.Was.Zone != e.Member.Zone {
+		list = append(list, "in zone "+logs.Word(e.Member.Zone))
+	}
 	var keys []string
 	for key := range e.Member.values.Changed(e.Was.values) {
 		if isHintKey(key) {
@@ -75,7 +78,7 @@ type EventKind int
 
 const (
 	Joined         EventKind = iota + 1 // a member joined; its metadata is present unless that takes several seconds to arrive
-	Updated                             // its metadata, address or version changed, or it became Suspect or Alive again
+	Updated                             // its metadata, address, version or zone changed, or it became Suspect or Alive again
 	Gone                                // it failed or left; Member.State says which
 	MajorityGained                      // this node gained quorum
 	MajorityLost                        // this node lost quorum

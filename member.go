@@ -32,6 +32,10 @@ type Member struct {
 	// It is empty for a member that runs 0.1.
 	Release string
 
+	// Zone is the member's [Config.Zone]. It is empty if the member has none, and for a departure that this node has missed. If only
+	// relays of release 0.4 or earlier reach the member, it is empty until another path works.
+	Zone string
+
 	// Why is the reason why the member is Suspect or Failed, and nil in other states. Its String method gives a summary.
 	// Do not modify it: copies of this Member share it.
 	Why *report.Why
@@ -115,10 +119,11 @@ func (m Member) MarshalJSON() ([]byte, error) {
 		Instance uint64         `json:"instance,omitempty"`
 		Failures int            `json:"failures,omitempty"`
 		Release  string         `json:"release,omitempty"`
+		Zone     string         `json:"zone,omitempty"`
 		Why      *report.Why    `json:"why,omitempty"`
 		Problem  string         `json:"problem,omitempty"`
 		Values   map[string]any `json:"values"`
-	}{m.Name, m.Addr, m.State.String(), m.Since, m.Instance, m.Failures(), m.Release, m.Why, m.Problem(), m.shown()})
+	}{m.Name, m.Addr, m.State.String(), m.Since, m.Instance, m.Failures(), m.Release, m.Zone, m.Why, m.Problem(), m.shown()})
 }
 
 // String returns a text such as "web-2 at 10.0.0.7:7946, alive". A name with spaces is quoted.

@@ -95,6 +95,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
 		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints, Protocol: protocol,
+		Zone:          n.config.Zone,
 		Store:         store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
 	})

@@ -17,7 +17,9 @@
 //	probe/health.go        Lifeguard §IV-A               the local health multiplier
 //	buddy.go               Lifeguard §IV-C               the buddy system
 //
-// Types and plumbing are in config.go, message.go, packet.go, probe/message.go, member/member.go, member/view.go and member/rules.go.
+// Types and plumbing are in config.go, message.go, packet.go, probe/message.go, member/member.go, member/view.go, member/ring.go and
+// member/rules.go.
+//
 // Some exported names differ from the papers' terms: a Claim is a membership update, a Table is the membership list, a Life is an
 // instance ID, a Verdict is the result of a probe, and a stream is a TCP connection. Dead is the paper's "confirmed faulty".
 //
@@ -47,6 +49,7 @@
 //	life.go          instance IDs tell a restart from a refutation
 //	leave.go         a leave is acknowledged
 //	rounds.go        dedicated gossip packets, unless GossipInterval is zero; early and along a graph only under nekton's rules
+//	zones.go         rounds without membership updates stay within a zone, if the caller has named the zones
 //	together.go      all packets of a round carry the same gossiped broadcasts
 //	fingerprint.go   a hash of the list is piggybacked on pings and acks
 //	repair.go        lists that differ are reconciled by a push-pull (rows.go); under the papers' rules only after PushPullInterval

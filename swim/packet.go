@@ -16,7 +16,7 @@ func (c *Core) newPacket(to probe.Peer, msg probe.Message) *Packet {
 	p := &c.ready.Packets[last]
 	*p = Packet{To: to, From: c.cfg.Self.Name, ReplyTo: c.view.Self().Addr, Probe: msg, Claims: p.Claims[:0]}
 	p.Print = c.dialect.Sent(c.view.Fingerprint())
-	p.Room = c.cfg.Budget - c.cfg.Wire.PacketSize(p)
+	p.Room = c.cfg.Budget - c.cfg.Wire.PacketSize(p) - c.zoneRoom(&msg)
 	return p
 }
 

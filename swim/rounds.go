@@ -20,7 +20,7 @@ func (c *Core) nextRound() time.Duration {
 
 func (c *Core) gossipRound(now time.Duration) {
 	if now >= c.nextRound() {
-		first, _ := c.rounds.Round(now, c.view)
+		first := c.startRound(now)
 		for _, m := range c.chooseMembers(c.cfg.GossipNodes, first...) {
 			c.send(peerOf(m), probe.Message{})
 		}

@@ -10,14 +10,15 @@ import (
 )
 
 // An account is what a member says about itself: the payload of an ack over UDP, or an entry over TCP. Most acks have only the
-// features. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does. In an ack that
-// a relay forwards, parts are the relay's, and the rest is about the probed member.
+// features and the zone. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does. In an ack
+// that a relay forwards, parts are the relay's, and the rest is about the probed member.
 //
 //	parts │ count │ address │ address … │ kind │ field │ kind │ field …
 type account struct {
 	parts    Part
 	addrs    []netip.AddrPort // the member's additional addresses
 	release  string
+	zone     string
 	isFull   bool   // life and voters are set
 	life     uint32 // see swim.Mark
 	voters   voters.Version
@@ -31,6 +32,7 @@ type target struct {
 	name  string
 	life  member.Life
 	parts Part
+	zone  string
 }
 
 // isForwarded reports whether an account has come with a relay's ack. Released relays announce only some of their features there.
@@ -42,7 +44,8 @@ const (
 	releaseField = 1
 	votersField  = 2 // life 4 │ number 4 │ hash 8
 	pingField    = 3 // seq 4 │ life
-	targetField  = 4 // parts │ life │ name
+	targetField  = 4 // parts │ life │ name │ zone, if it has one
+	zoneField    = 5
 
 	maxField = 64 // bytes
 )
@@ -54,6 +57,9 @@ func (a *account) append(b []byte) []byte {
 	}
 	if a.release != "" {
 		b = fields.Append(append(b, releaseField), a.release)
+	}
+	if a.zone != "" {
+		b = fields.Append(append(b, zoneField), a.zone)
 	}
 	if a.isFull {
 		b = binary.BigEndian.AppendUint32(append(b, votersField, 16), a.life)
@@ -68,17 +74,21 @@ func (a *account) append(b []byte) []byte {
 	if t := &a.target; t.name != "" {
 		field := binary.AppendUvarint(nil, uint64(t.parts))
 		field = binary.AppendUvarint(binary.AppendUvarint(field, t.life.Generation), t.life.Boot)
-		b = fields.Append(append(b, targetField), fields.Append(field, t.name))
+		field = fields.Append(field, t.name)
+		if t.zone != "" {
+			field = fields.Append(field, t.zone)
+		}
+		b = fields.Append(append(b, targetField), field)
 	}
 	return b
 }
 
-// parseAccount reads an account, as far as it is well formed. Link-local addresses get the zone in which they came.
-func parseAccount(b []byte, zone string) (a account) {
+// parseAccount reads an account, as far as it is well formed. Link-local addresses get the IPv6 zone in which they came.
+func parseAccount(b []byte, ipZone string) (a account) {
 	r := fields.Reader{B: b}
 	a.parts = Part(r.Number())
 	for n := r.Count(); n > 0 && !r.Bad; n-- {
-		a.addrs = append(a.addrs, fields.WithZone(r.Addr(), zone))
+		a.addrs = append(a.addrs, fields.WithZone(r.Addr(), ipZone))
 	}
 	if r.Bad {
 		return account{parts: a.parts}
@@ -89,6 +99,8 @@ func parseAccount(b []byte, zone string) (a account) {
 			if len(field) < maxField && member.Printable(field) {
 				a.release = field
 			}
+		case zoneField:
+			a.zone = validZone(field)
 		case votersField:
 			r := fields.Reader{B: []byte(field)}
 			a.life, a.voters = r.Uint32(), voters.Version{Number: r.Uint32(), Hash: r.Uint64()}
@@ -103,9 +115,18 @@ func parseAccount(b []byte, zone string) (a account) {
 			r := fields.Reader{B: []byte(field)}
 			t := target{parts: Part(r.Number()), life: member.Life{Generation: r.Number(), Boot: r.Number()}, name: r.Text()}
 			if !r.Bad && t.name != "" {
+				t.zone = validZone(r.Text())
 				a.target = t
 			}
 		}
 	}
 	return a
+}
+
+// validZone returns a zone that a member can be configured with, or else "".
+func validZone(zone string) string {
+	if len(zone) > member.MaxZone || !member.Printable(zone) {
+		return ""
+	}
+	return zone
 }

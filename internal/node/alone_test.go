@@ -24,7 +24,7 @@ type parts struct {
 // newParts returns those of the member self, which lists the members with the one-letter names in all. Each has announced all features.
 func newParts(self, all string) *parts {
 	p := &parts{Table: member.New(member.Config{MaxMembers: 100, TombstoneTTL: time.Hour}, peerRow(self).Claim)}
-	p.announced = newAnnouncements(p.View(), ours, "v0.4.0")
+	p.announced = newAnnouncements(p.View(), ours, "v0.4.0", "")
 	p.idle = idleRing{view: p.View(), announced: &p.announced, rng: rand.New(rand.NewPCG(1, 2)), interval: time.Second,
 		slots: map[int]idleStream{}}
 	p.departures = departures{self: self, view: p.View(), announced: &p.announced, askDelay: time.Second, missed: map[string]Departure{}}

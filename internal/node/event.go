@@ -16,7 +16,7 @@ type Kind uint8
 // The kinds of events, each with the fields that it sets besides Name.
 const (
 	Changed   Kind = iota + 1 // a member's state has changed. Change, Left
-	Published                 // a member's metadata or version has changed
+	Published                 // a member's metadata, version or zone has changed
 	Status                    // the quorum status of this node, or of one that the application has named. Quorum
 	Message                   // a broadcast. Text
 	Pinged                    // the result of a ping, such as Node.Ping. Ping
@@ -50,6 +50,7 @@ func (n *Node) followCore(now time.Duration) {
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
 	n.announced.commonIsValid = false
+	n.core.SetZone(m.Name, n.Zone(m.Name))
 	n.emitMissed(n.departures.follow(now, &m))
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed

@@ -4,7 +4,7 @@
 //	packet, frame, time ──▶ swim.Core ──changes──▶ values         metadata (package store)
 //	                                               broadcast      the application's messages
 //	                                               voters         voter lists, for the count in package quorum
-//	                                               parts.go       the features that members announce
+//	                                               parts.go       the features and zones that members announce
 //	                                               idle.go        idle connections, which reveal crashes
 //	                                               departures.go  failures and leaves that this node has missed
 //
@@ -51,6 +51,7 @@ type Wire interface {
 type Config struct {
 	Name     string
 	Domain   string // its failure domain, for quorum
+	Zone     string // the zone that it announces, for routing; only on wire protocol v2
 	Release  string // the version of nekton that it announces
 	Store    store.Config
 	Protocol swim.Config // Open sets Self, Rand and Wire
@@ -157,7 +158,7 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
 	n.run = run{
 		open: true, core: core, coreInputs: core, values: values.New(cfg, n.Values),
-		announced: newAnnouncements(core.View(), n.cfg.parts(wire), n.cfg.Release),
+		announced: newAnnouncements(core.View(), n.cfg.parts(wire), n.cfg.Release, n.cfg.Zone),
 		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
 			HasSequences: n.announced.having(broadcastSequences), TakesCalls: n.announced.having(repairsOverTCP), RoundTrip: core.RoundTrip}),
 		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},

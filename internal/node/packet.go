@@ -29,10 +29,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	n.departures.watch(now, p)
 	solicited := len(p.Probe.Payload) > 0 // the core clears the payload of an ack that answers no ping of ours
 	if told.isForwarded() {
-		isNew := n.announced.learnFromRelay(told.target, solicited)
-		if isNew {
-			n.recountAt = now
-		}
+		n.learnFromRelay(now, told.target, solicited)
 	} else if solicited {
 		n.learn(now, p.From, &told)
 	}

@@ -42,6 +42,7 @@ type announcements struct {
 	view    member.View
 	parts   Part
 	release string
+	zone    string
 
 	brief        []byte   // the payload of most acks
 	capabilities []byte   // the same as an entry, if this node keeps idle connections: see memberlist.go
@@ -57,11 +58,15 @@ type knowledge struct {
 	life    member.Life
 	parts   Part
 	release string
+	zone    string
 }
 
-func newAnnouncements(view member.View, parts Part, release string) announcements {
-	a := announcements{view: view, parts: parts, release: release, known: map[string]knowledge{}}
+func newAnnouncements(view member.View, parts Part, release, zone string) announcements {
+	a := announcements{view: view, parts: parts, release: release, zone: zone, known: map[string]knowledge{}}
 	a.brief = binary.AppendUvarint(nil, uint64(parts))
+	if zone != "" {
+		a.brief = slices.Clip((&account{parts: parts, zone: zone}).append(nil))
+	}
 	if parts&idleStreams != 0 {
 		a.capabilities = slices.Clip(entries.Append(nil, entries.Account, a.brief))
 	}
@@ -71,7 +76,7 @@ func newAnnouncements(view member.View, parts Part, release string) announcement
 // own returns this node's full account, with the version of its voter list.
 func (a *announcements) own(list voters.Version) *account {
 	self := a.view.Self()
-	return &account{parts: a.parts, addrs: a.view.OtherAddrs(), release: a.release, isFull: true,
+	return &account{parts: a.parts, addrs: a.view.OtherAddrs(), release: a.release, zone: a.zone, isFull: true,
 		life: swim.Mark(self.Name, self.Stamp.Life), voters: list}
 }
 
@@ -81,8 +86,8 @@ func (a *announcements) appendOwn(state []byte, list voters.Version) []byte {
 }
 
 // unpack parses the account in a probe, and copies what the core needs into the probe's own fields.
-func (a *announcements) unpack(m *probe.Message, zone string) account {
-	told := parseAccount(m.Payload, zone)
+func (a *announcements) unpack(m *probe.Message, ipZone string) account {
+	told := parseAccount(m.Payload, ipZone)
 	m.OtherAddrs = told.addrs
 	switch {
 	case m.Kind == probe.Ack && told.pingSeq != 0:
@@ -94,13 +99,13 @@ func (a *announcements) unpack(m *probe.Message, zone string) account {
 	return told
 }
 
-// payloadOf returns this node's account for an ack. A forwarded ack gets the addresses and features of the probed member instead.
+// payloadOf returns this node's account for an ack. A forwarded ack describes the probed member instead.
 func (a *announcements) payloadOf(ack *probe.Message, list voters.Version) []byte {
 	switch {
 	case ack.Name == "":
 		forwarded := account{parts: a.parts, addrs: ack.OtherAddrs}
 		if k := a.of(ack.Target); k.parts != 0 {
-			forwarded.target = target{ack.Target, k.life, k.parts}
+			forwarded.target = target{ack.Target, k.life, k.parts, k.zone}
 		}
 		return forwarded.append(nil)
 	case slices.Contains(a.firstPings, ack.Seq):
@@ -140,26 +145,36 @@ func (a *announcements) allHave(part Part) bool {
 	return part&^a.common == 0
 }
 
-// learn notes what a member has said about itself, unless another process has its name by now.
-func (a *announcements) learn(m *member.Member, told *account) (ok, isNewRelease bool) {
+// learn notes what a member has said about itself, unless another process has its name by now. isNews reports a new release or zone.
+func (a *announcements) learn(m *member.Member, told *account) (ok, isNews bool) {
 	if m.State == member.Unknown || told.isFull && told.life != swim.Mark(m.Name, m.Stamp.Life) {
 		return false, false
 	}
 	before := a.of(m.Name)
-	k := knowledge{m.Stamp.Life, told.parts, cmp.Or(told.release, before.release)}
+	k := knowledge{m.Stamp.Life, told.parts, cmp.Or(told.release, before.release), cmp.Or(told.zone, before.zone)}
 	a.known[m.Name], a.commonIsValid = k, a.commonIsValid && k.parts == before.parts
-	return true, k.release != before.release
+	return true, k.release != before.release || k.zone != before.zone
 }
 
-// learnFromRelay notes the features of a process that has answered a relay. If the ack is solicited, the process may still be a
-// candidate for admission. Otherwise another relay was faster, which may have been of a release that passes on no features.
+// learnFromRelay notes the features and the zone of a process that has answered a relay. If the ack is solicited, the process may still
+// be a candidate for admission. Otherwise another relay was faster, which may have been of a release that passes on less.
 func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
 	order := t.life.Compare(a.view.Get(t.name).Stamp.Life)
-	isNew = t.name != "" && a.known[t.name].life != t.life && (order == 0 || order > 0 && solicited)
-	if isNew {
-		a.known[t.name], a.commonIsValid = knowledge{life: t.life, parts: t.parts}, false
+	isCurrent := order == 0 || order > 0 && solicited
+	k := a.known[t.name]
+	switch {
+	case t.name == "" || !isCurrent:
+		return false
+	case k.life != t.life:
+		k = knowledge{life: t.life, parts: t.parts, zone: t.zone}
+	case k.zone == "" && t.zone != "":
+		k.zone = t.zone
+	default:
+		return false
 	}
-	return isNew
+	a.known[t.name] = k
+	a.commonIsValid = false
+	return true
 }
 
 // learnCapabilities records what a member announces in a state on memberlist's wire protocol.
@@ -188,9 +203,9 @@ func (n *Node) Release(name string) string {
 // learn passes on what a member has said about itself.
 func (n *Node) learn(now time.Duration, name string, told *account) {
 	m := n.core.View().Get(name)
-	ok, isNewRelease := n.announced.learn(&m, told)
-	if isNewRelease {
-		n.emit(now, Event{Kind: Published, Name: name})
+	ok, isNews := n.announced.learn(&m, told)
+	if isNews {
+		n.publishAnnouncement(now, name)
 	}
 	var list *voters.Version
 	if told.isFull {
@@ -199,4 +214,29 @@ func (n *Node) learn(now time.Duration, name string, told *account) {
 	if ok {
 		n.Voting.Learn(now, &m, told.parts&tellsVoters != 0, list)
 	}
+}
+
+// learnFromRelay passes on what a relay has said about a member.
+func (n *Node) learnFromRelay(now time.Duration, t target, solicited bool) {
+	isNew := n.announced.learnFromRelay(t, solicited)
+	if isNew {
+		n.recountAt = now
+	}
+	if isNew && n.Zone(t.name) != "" {
+		n.publishAnnouncement(now, t.name)
+	}
+}
+
+// Zone returns the zone that a member has announced, or "".
+func (n *Node) Zone(name string) string {
+	if name == n.cfg.Name {
+		return n.cfg.Zone
+	}
+	return n.announced.of(name).zone
+}
+
+// publishAnnouncement tells the core and the owner that a member's release or zone has become known.
+func (n *Node) publishAnnouncement(now time.Duration, name string) {
+	n.core.SetZone(name, n.Zone(name))
+	n.emit(now, Event{Kind: Published, Name: name})
 }

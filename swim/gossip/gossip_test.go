@@ -120,7 +120,7 @@ func TestTheGraphReachesAllMembers(t *testing.T) {
 			for _, o := range claims {
 				t.Apply(0, o, member.Own)
 			}
-			next[c.Name] = NewRounds(time.Second, 3, rand.New(rand.NewPCG(1, 2))).successors(t.View())
+			next[c.Name] = NewRounds(time.Second, 3, rand.New(rand.NewPCG(1, 2))).aliveSuccessors(t.View().Ring(), t.View().Position())
 		}
 		know, hops := map[string]bool{"0": true}, 0
 		for ; len(know) < n && hops < n; hops++ {

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -84,28 +83,45 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 	if now < r.Next() {
 		return nil, false
 	}
+	followsGraph := r.begin(now)
+	if followsGraph && isGraphUsable(view) {
+		targets = r.aliveSuccessors(view.Ring(), view.Position())
+	}
+	return targets, true
+}
+
+// begin books a round, and reports whether it has new updates for the graph.
+func (r *Rounds) begin(now time.Duration) (followsGraph bool) {
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
-	if (r.fresh || r.leftOver) && r.Rules == member.Nekton && isGraphUsable(view) {
-		targets = r.successors(view)
-	}
-	r.fresh, r.churn, r.leftOver, r.last = false, false, false, now
-	return targets, true
+	followsGraph = (r.fresh || r.leftOver) && r.Rules == member.Nekton
+	r.fresh, r.churn, r.leftOver = false, false, false
+	r.last = now
+	return followsGraph
 }
 
 func isGraphUsable(view member.View) bool { return view.Suspects() < 2 }
 
-// successors returns this node's alive successors in a graph on the shared ring of n members: position i sends to the positions k·i to
-// k·i + k - 1, modulo n, where k is the fanout. Its diameter is ⌈log_k n⌉ (Imase and Itoh 1981; for n = k^m it is the de Bruijn graph).
-func (r *Rounds) successors(view member.View) (targets []member.Member) {
-	i, k := view.Position(), r.fanout
-	targets = make([]member.Member, 0, min(k, view.Live()))
-	for j := range k {
-		distance := k*i + j - i
-		m := view.At(distance)
-		isNew := distance%view.Live() != 0 && !slices.ContainsFunc(targets, func(o member.Member) bool { return o.Name == m.Name })
-		if isNew && m.State == member.Alive {
+func isAlive(m member.Member) bool { return m.State == member.Alive }
+
+// successors returns the successors of position i in a graph on a shared ring of n: the positions k·i to k·i + k - 1, modulo n, where k
+// is the fanout. Its diameter is ⌈log_k n⌉ (Imase and Itoh 1981; for n = k^m it is the de Bruijn graph).
+func (r *Rounds) successors(i, n int) []int {
+	positions := make([]int, 0, 4) // on the stack, for a usual fanout
+	for j := range min(r.fanout, n) {
+		if to := (r.fanout*i + j) % n; to != i%n {
+			positions = append(positions, to)
+		}
+	}
+	return positions
+}
+
+// aliveSuccessors returns the alive members among the successors of a position.
+func (r *Rounds) aliveSuccessors(ring member.Ring, position int) []member.Member {
+	targets := make([]member.Member, 0, min(r.fanout, ring.Len()))
+	for _, to := range r.successors(position, ring.Len()) {
+		if m := ring.At(to); isAlive(m) {
 			targets = append(targets, m)
 		}
 	}

@@ -47,6 +47,7 @@ type Table struct {
 	lives       lives
 	newcomers   newcomers
 	timers      timers
+	zones       zones
 }
 
 // New returns a list with one member, self.
@@ -83,6 +84,7 @@ func (t *Table) setState(now time.Duration, m *entry, c Claim) Change {
 	t.noteArrival(now, m, &was)
 	t.recordHistory(m, &was)
 	t.rehashEntry(m, &was)
+	t.rezoneEntry(m, &was)
 	t.forgetSource(m)
 
 	change := Change{Member: m.member(), Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, c.Meta)}

@@ -115,27 +115,7 @@ func (v View) filter(ok func(*entry) bool) iter.Seq[Member] {
 
 // Pick returns up to k random live members, other than this node, that satisfy ok.
 func (v View) Pick(rng *rand.Rand, k int, ok func(Member) bool) (picked []Member) {
-	n := len(v.t.ring)
-	if n == 0 {
-		return nil
-	}
-	first, step := rng.IntN(n), 1+rng.IntN(n)
-	for gcd(step, n) > 1 { // or the walk would skip members
-		step = 1 + rng.IntN(n)
-	}
-	for i := 0; i < n && len(picked) < k; i++ {
-		if m := v.t.ring[(first+i*step)%n]; m != v.t.self && ok(m.member()) {
-			picked = append(slices.Grow(picked, min(k, n)-len(picked)), m.member())
-		}
-	}
-	return picked
-}
-
-func gcd(a, b int) int {
-	for b > 0 {
-		a, b = b, a%b
-	}
-	return a
+	return v.Ring().pickExcept(v.t.self, rng, k, ok)
 }
 
 // Hash is FNV-1a with the finalizer of SplitMix64. It is part of the wire protocol.

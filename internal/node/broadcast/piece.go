@@ -15,6 +15,8 @@ import (
 //	3 │ 3 request │ ID 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
 //	3 │ 4 floor   │ ID 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
 //
+// Data with the scope withinZone or acrossZones has 5 or 6 in place of the 0. It goes only to members that have announced a zone.
+//
 // An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
 // is the age of the oldest message that the requester may be owed, or 0 if that is not told.
 type piece struct {
@@ -24,6 +26,7 @@ type piece struct {
 	age      time.Duration
 	clock    uint64 // see sendTime
 	limit    uint64 // the receiver forwards the message to the members between itself and this ring position
+	scope    scope
 	sender   string
 	text     []byte
 	more     []uint64 // the numbers of a request after seq
@@ -38,6 +41,10 @@ const (
 	kindPoll
 	kindRequest
 	kindFloor
+
+	// These occur only on the wire, for kindData with a scope.
+	kindDataWithinZone
+	kindDataAcrossZones
 )
 
 const (
@@ -50,9 +57,19 @@ const (
 
 func (p *piece) sendTime(now time.Duration) sendTime { return sendTime{now - p.age, p.clock} }
 
+func (p *piece) wireKind() byte {
+	switch p.scope {
+	case withinZone:
+		return kindDataWithinZone
+	case acrossZones:
+		return kindDataAcrossZones
+	}
+	return p.kind
+}
+
 func (p *piece) encode() []byte {
 	b := make([]byte, 0, 48+len(p.sender)+len(p.text)+len(p.more))
-	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, sequenceKind, p.kind), p.sequence), p.seq)
+	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, sequenceKind, p.wireKind()), p.sequence), p.seq)
 	if p.kind == kindHead || p.kind == kindPoll {
 		return b
 	}
@@ -86,6 +103,12 @@ func parsePiece(b []byte) (p piece, ok bool) {
 	}
 	r.Byte()
 	p.kind, p.sequence, p.seq = r.Byte(), r.Uint64(), number()
+	switch p.kind {
+	case kindDataWithinZone:
+		p.kind, p.scope = kindData, withinZone
+	case kindDataAcrossZones:
+		p.kind, p.scope = kindData, acrossZones
+	}
 	if p.kind != kindHead && p.kind != kindPoll {
 		p.age = time.Duration(number()) * time.Microsecond
 	}

@@ -55,7 +55,7 @@ func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.D
 		o.queue = dropFirst(o.queue)
 		b.deliver(now, e)
 		o.shareAt = now + o.charge(now, e.size())*time.Duration(len(b.heads.active))
-		b.forward(view, e.piece(now), view.Self().Place)
+		b.originate(view, e.piece(now))
 	}
 	return member.Never
 }
@@ -76,7 +76,7 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *sequen
 		return
 	}
 	if !s.isBackfill() {
-		b.forward(view, *p, p.limit)
+		b.forward(view, *p)
 		b.sender.charge(now, len(p.text)+entryOverhead)
 	}
 	b.accept(now, s, p.seq, sent, p.text)
@@ -86,29 +86,48 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *sequen
 	}
 }
 
-// forward passes a message to the members after this node on the ring, up to but excluding the position limit. It splits them into
-// fanOut ranges, and sends it to the first member of each, with the start of the next range as its limit (El-Ansary et al. 2003).
+// forwardToMembers passes a message to the members after the position self on a ring, up to but excluding its limit. It splits them
+// into fanOut arcs, and sends it to the first member of each, with the start of the next arc as its limit (El-Ansary et al. 2003).
 //
 //	self │ a b c │ d e f │ g h i │ j k l │ limit      a gets the limit d, and j gets limit
 //
-// Ranges never overlap, so no member gets a message twice, even if the relays' member lists differ. Suspects and members without
-// sequences are passed over.
-func (b *Broadcaster) forward(view member.View, p piece, limit uint64) {
-	self, first := view.Self().Place, view.Live()-view.Others() // a node that has left is not on the ring
-	count := sort.Search(view.Others(), func(i int) bool { return view.At(first+i).Place-self-1 >= limit-self-1 })
-	for child := range fanOut {
-		start, end := child*count/fanOut, (child+1)*count/fanOut
-		for i := start; i < end; i++ {
-			if m := view.At(first + i); b.canRelay(m) {
-				p.limit = limit
-				if end < count {
-					p.limit = view.At(first + end).Place
-				}
-				b.post(m, p.encode())
-				break
-			}
+// Arcs never overlap, so no member gets a message twice, even if the relays' member lists differ.
+func (b *Broadcaster) forwardToMembers(ring member.Ring, self uint64, p piece) {
+	first := ring.Search(self + 1)
+	for _, a := range split(self, p.limit, ring.Len(), func(i int) uint64 { return ring.At(first + i).Place }) {
+		p.limit = a.limit
+		b.postToFirstRelay(ring, first+a.start, a.end-a.start, &p)
+	}
+}
+
+// An arc is the part of a ring for which one child is responsible. It may be empty.
+type arc struct {
+	start, end int // indexes
+	limit      uint64
+}
+
+// split divides the places after self and before limit. placeAt returns the n places of the ring, beginning with the first after self.
+func split(self, limit uint64, n int, placeAt func(int) uint64) (arcs [fanOut]arc) {
+	count := sort.Search(n, func(i int) bool { return placeAt(i)-self-1 >= limit-self-1 })
+	for child := range arcs {
+		a := arc{start: child * count / fanOut, end: (child + 1) * count / fanOut, limit: limit}
+		if a.end < count {
+			a.limit = placeAt(a.end)
+		}
+		arcs[child] = a
+	}
+	return arcs
+}
+
+// postToFirstRelay sends a message to the first of count members from an index on. It passes over suspects and members without sequences.
+func (b *Broadcaster) postToFirstRelay(ring member.Ring, start, count int, p *piece) (sent bool) {
+	for i := range count {
+		if m := ring.At(start + i); b.canRelay(m) {
+			b.post(m, p.encode())
+			return true
 		}
 	}
+	return false
 }
 
 func (b *Broadcaster) canRelay(m member.Member) bool {
