@@ -10,6 +10,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/logs"
 )
 
 // MaxTerm is the longest TTL of a lease. It is also the quiet period: for this long after its start or a change of its voter list, a
@@ -34,10 +35,10 @@ type Leases struct {
 
 // shared is the state that all views of a node's Leases have in common.
 type shared struct {
-	mu         sync.Mutex // guards what follows
-	lender     *lender
-	warnAt     time.Duration // the earliest time of the next warning
-	leadWarnAt time.Duration // the same, for tokens that are ahead of the clock
+	pace logs.Pace
+
+	mu     sync.Mutex // guards what follows
+	lender *lender
 }
 
 // New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it right after [nekton.Start],

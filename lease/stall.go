@@ -5,12 +5,8 @@ import (
 	"time"
 )
 
-const (
-	// stallAfter is how long attempts must fail before the log says why. It outlasts the voters' quiet period.
-	stallAfter = MaxTerm + MaxTerm/4
-	// warnInterval is the shortest time between two such warnings of a node, however many leases it waits for.
-	warnInterval = time.Minute
-)
+// stallAfter is how long attempts must fail before the log says why. It outlasts the voters' quiet period.
+const stallAfter = MaxTerm + MaxTerm/4
 
 // A stall tells a Hold that cannot succeed from one that waits for the current holder. The zero value has seen no failure.
 type stall struct {
@@ -32,26 +28,14 @@ func (s *stall) note(now time.Duration, err error) bool {
 	return now-s.first >= stallAfter
 }
 
-// warnOfStall logs why a lease cannot be acquired.
+// warnOfStall logs why a lease cannot be acquired, once a minute for all leases together.
 func (l *Leases) warnOfStall(name string, err error) {
 	switch {
-	case !l.takeTurn(&l.warnAt):
+	case !l.pace.Due("stall"):
 	case errors.Is(err, ErrUnhealthy):
 		l.node.Logger().Warn("nekton: not standing for a lease until this node's Check passes", "lease", name, "error", err)
 	default:
 		l.node.Logger().Warn("nekton: cannot acquire a lease, retrying; a quorum of voters must be reachable and have called lease.New",
 			"lease", name, "error", err)
 	}
-}
-
-// takeTurn reports whether a warning is due, given the earliest time for it. If so, it postpones the next one.
-func (l *Leases) takeTurn(earliest *time.Duration) bool {
-	now := l.clock().steady
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now < *earliest {
-		return false
-	}
-	*earliest = now + warnInterval
-	return true
 }

@@ -68,7 +68,7 @@ var below = map[string][]string{
 	"internal/tools/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},
-	"lease":                   {"", "internal/attach"}, // the protocol itself needs only the public API
+	"lease":                   {"", "internal/attach", "internal/logs"},
 	"shard":                   {"", "lease", "swim/member", "internal/attach", "internal/logs"},
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
