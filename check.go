@@ -3,7 +3,6 @@ package nekton
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -16,10 +15,6 @@ import (
 
 // checkKey is the reserved key under which a node publishes the result of its Config.Check. Member.Values omits it.
 const checkKey types.StoreKey = "\x00check"
-
-// ErrReservedKey is returned for an attempt to set or delete the key "\x00check", which holds the result of [Config.Check], or a key
-// that begins with "\x00lease ", which holds a [LeaseHint].
-var ErrReservedKey = errors.New("the key is reserved for nekton's own metadata")
 
 // notChecked is the problem of a node whose first Check has not returned.
 const notChecked = "its first Check has not passed yet"
@@ -37,14 +32,6 @@ func (m Member) Problem() (text string) {
 		text, _ = codec.Decode[string](b)
 	}
 	return text
-}
-
-// validateKey rejects a key that the application may not set or delete.
-func validateKey(key string) error {
-	if isReservedKey(types.StoreKey(key)) {
-		return ErrReservedKey
-	}
-	return nil
 }
 
 // initialValues returns the metadata that the node joins with. It includes the pending Check, so that no member sees the node as

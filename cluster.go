@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/hints"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
@@ -63,7 +64,7 @@ func (c *cluster) set(m Member) {
 		}
 	}
 	if isSame(&m, was) {
-		if m.Why != was.Why || m.Instance != was.Instance || m.failures != was.failures || hintsDiffer(m.values, was.values) {
+		if m.Why != was.Why || m.Instance != was.Instance || m.failures != was.failures || hints.Differ(m.values, was.values) {
 			c.replace(was, &m) // these changes cause no event
 		}
 		return
@@ -97,7 +98,7 @@ func (c *cluster) setMissed(m Member) {
 // isSame reports whether a and b are equal in all that causes an event.
 func isSame(a, b *Member) bool {
 	for key := range a.values.Changed(b.values) {
-		if !isHintKey(key) {
+		if !hints.IsKey(key) {
 			return false
 		}
 	}

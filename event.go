@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/hints"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/types"
 )
@@ -56,7 +57,7 @@ func (e Event) news() (list []string) {
 	}
 	var keys []string
 	for key := range e.Member.values.Changed(e.Was.values) {
-		if isHintKey(key) {
+		if hints.IsKey(key) {
 			continue
 		}
 		if key == checkKey {

@@ -75,7 +75,7 @@ func (n *Node) show(us *node.Node, name string) {
 		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Instance: m.Stamp.Boot, Release: us.Release(name),
 		Zone: us.Zone(name), Why: inspect.Why(us, &m), values: us.Values.Map(types.NodeId(name)), failures: n.inspector.Failures(name),
 	}
-	n.hints.update(shown, us.Voting.IsOutranked(name))
+	n.hints.Update(name, shown.values, shown.State == Alive && !us.Voting.IsOutranked(name))
 	n.cluster.set(shown)
 	n.logMember(listed, shown)
 }

@@ -165,7 +165,7 @@ func (n *Node) encodedValues(name string) iter.Seq2[string, inspect.Value] {
 	m, _ := n.Member(name)
 	return func(yield func(string, inspect.Value) bool) {
 		for key, b := range m.values.All() {
-			if !isReservedKey(key) && !yield(string(key), lazyValue(b)) {
+			if !isHiddenKey(key) && !yield(string(key), lazyValue(b)) {
 				return
 			}
 		}

@@ -86,7 +86,7 @@ func (e *noValue) Unwrap() error { return ErrNoValue }
 func (m Member) Values() map[string]any {
 	values := map[string]any{}
 	for key, b := range m.values.All() {
-		if isReservedKey(key) {
+		if isHiddenKey(key) {
 			continue
 		}
 		value, err := codec.DecodeAny(b)

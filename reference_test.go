@@ -130,7 +130,7 @@ func TestReferenceListsEveryRejectionReason(t *testing.T) {
 
 func TestReferenceListsEveryLogMessage(t *testing.T) {
 	want := map[string]string{}
-	for _, dir := range []string{".", "lease", "internal/engine", "internal/logs", "internal/carrier", "internal/seal"} {
+	for _, dir := range []string{".", "lease", "internal/hints", "internal/engine", "internal/logs", "internal/carrier", "internal/seal"} {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {
 				level, message := logStatement(dir, n)

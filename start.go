@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/carrier"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
@@ -49,14 +48,14 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
 		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
 	}
-	n.attached = attach.New(attach.Node{Register: n.register, SingleProcess: c.SingleProcess, MayVoteFor: n.mayVoteFor})
 	n.config.Logger = n.lines.Before(c.Logger)
-	n.changes, n.leases = logs.NewSummarizer(n.config.Logger), newOwnLeases()
+	n.changes = logs.NewSummarizer(n.config.Logger)
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
 	n.seeds = seeds.New(n.names, n.lookUpSeed)
 	_ = setKeys(&n.keys, c.Keys) // already validated by check
 	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
+	n.initAttachments()
 	if err := n.run(t, protocol); err != nil {
 		n.end(err)
 		return nil, errors.Join(err, t.Close())
@@ -136,7 +135,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.spawn(func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
 	n.spawn(n.look)
 	n.spawn(n.warn)
-	n.spawn(n.maintainAnnouncements)
+	n.spawn(n.leases.Maintain)
 	if n.config.Check != nil {
 		n.spawn(n.check)
 	}

@@ -84,7 +84,7 @@ func (n *Node) Stats() Stats {
 	}
 	s.TCPBytesSent, s.TCPBytesReceived, s.Asks = n.engine.SentOnStreams(), n.engine.ReceivedOnStreams(), n.asks.read()
 	s.Leases = n.LeaseHints()
-	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.counts()
+	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.Counts()
 	return s
 }
 

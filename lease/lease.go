@@ -46,7 +46,7 @@ type shared struct {
 //
 // Further calls for the same node, even concurrent ones, share the state of the first: they keep its grants and start no quiet period.
 func New(node *nekton.Node) *Leases {
-	return attach.Leases(node.AttachPoint(), func() *Leases { return newLeases(node, systemClock()) })
+	return attach.State(node.AttachPoint(), func() *Leases { return newLeases(node, systemClock()) })
 }
 
 // newLeases starts without grants, and takes over the node's lease requests.

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/attach"
 )
 
 // serveAsVoter judges the members and stands for coordinator whenever this node is a voter. All voters judge, so that a new coordinator
@@ -41,7 +43,7 @@ func (g *Group) serveAsVoter() {
 		}
 		cancel()
 		campaign.Wait()
-		_ = g.node.Delete(g.config.key("roster")) // fails only if the node is closed
+		_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
 	}
 }
 

@@ -99,7 +99,7 @@ func Join(node *nekton.Node, leases *lease.Leases, c Config) (*Group, error) {
 	c.Grace = cmp.Or(c.Grace, defaultGrace)
 	g := &Group{node: node, leases: leases, config: c, log: node.Logger().With("group", c.Name), registry: newRegistry(time.Now())}
 	g.own, g.stats, g.endRun = status{Zone: c.Zone, Weight: max(c.Weight, 1)}, Stats{Name: c.Name}, func() {}
-	if err := node.Set(c.key("status"), g.own); err != nil {
+	if err := attach.Set(node.AttachPoint(), c.key("status"), g.own); err != nil {
 		return nil, fmt.Errorf("shard: join %q: %w", c.Name, err)
 	}
 	g.peers = map[string]peer{}
@@ -148,7 +148,7 @@ func (g *Group) Close() {
 	g.closing.Do(func() { // the node may have joined the group again since an earlier call
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		_ = g.node.Delete(g.config.key("status")) // fails only if the node is closed
+		_ = attach.Delete(g.node.AttachPoint(), g.config.key("status")) // fails only if the node is closed
 	})
 }
 
@@ -205,7 +205,7 @@ func (g *Group) publish(change func(*status)) {
 }
 
 func (g *Group) set(kind string, value any) {
-	if err := g.node.Set(g.config.key(kind), value); err != nil && !errors.Is(err, net.ErrClosed) {
+	if err := attach.Set(g.node.AttachPoint(), g.config.key(kind), value); err != nil && !errors.Is(err, net.ErrClosed) {
 		g.log.Error("nekton: cannot publish shard metadata", "key", g.config.key(kind), "error", err)
 	}
 }

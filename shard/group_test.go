@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -169,10 +170,10 @@ func TestInvalidMetadataIsLoggedAndIgnored(t *testing.T) {
 			{"d", "status", status{Weight: -1, Term: term{1, 1}}, "weight -1"},
 		} {
 			node, key := w.Running()[c.member], Config{}.key(c.kind)
-			_ = node.Set(key, c.value)
+			_ = attach.Set(node.AttachPoint(), key, c.value)
 			time.Sleep(time.Second)
 			w.expectLog("node=a", "invalid shard metadata", "member="+c.member, c.error)
-			_ = node.Delete(key)
+			_ = attach.Delete(node.AttachPoint(), key)
 			time.Sleep(time.Second)
 		}
 		w.expect(0, 0)

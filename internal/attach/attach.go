@@ -1,9 +1,14 @@
-// Package attach gives nekton's own packages what the public API of a node does not offer.
+// Package attach is the seam between a node and nekton's own packages, such as lease and shard. It gives them what the public API does
+// not offer: state per node, removable handlers, goroutines that end with the node, and metadata that the application cannot change.
 //
 // A Point has no exported fields or methods. So an application, which cannot import this package, can do nothing with one.
 package attach
 
-import "sync"
+import (
+	"context"
+	"reflect"
+	"sync"
+)
 
 // A Point is where packages attach to one node. Its copies refer to the same state. It is safe for concurrent use.
 type Point struct{ state *state }
@@ -11,13 +16,15 @@ type Point struct{ state *state }
 type state struct {
 	Node
 
-	once   sync.Once
-	leases any
+	states sync.Map // a func() T for each reflect.Type T: see State
 }
 
 // A Node is what a node provides for the functions of this package.
 type Node struct {
 	Register      any // a func(string, H) func(), where H is nekton.Handler, which this package cannot import
+	Go            func(func(context.Context)) bool
+	Set           func(key string, value any) error
+	Delete        func(key string) error
 	SingleProcess bool
 	MayVoteFor    func(sender string) error
 }
@@ -40,8 +47,17 @@ func Handle[H any](p Point, topic string, h H) (remove func()) {
 	return p.state.Register.(func(string, H) func())(topic, h)
 }
 
-// Leases returns the node's state of package lease. The first call creates it, and concurrent calls wait for that.
-func Leases[T any](p Point, create func() T) T {
-	p.state.once.Do(func() { p.state.leases = create() })
-	return p.state.leases.(T)
+// State returns the node's one value of type T. The first call creates it, and concurrent calls wait for that.
+func State[T any](p Point, create func() T) T {
+	get, _ := p.state.states.LoadOrStore(reflect.TypeFor[T](), sync.OnceValue(create))
+	return get.(func() T)()
 }
+
+// Go calls f in a goroutine, unless the node is closed. Closing the node ends the context of f, and waits for it.
+func Go(p Point, f func(context.Context)) (started bool) { return p.state.Go(f) }
+
+// Set is the node's Set, but accepts reserved keys.
+func Set(p Point, key string, value any) error { return p.state.Set(key, value) }
+
+// Delete is the node's Delete, but accepts reserved keys.
+func Delete(p Point, key string) error { return p.state.Delete(key) }

@@ -33,6 +33,7 @@ var below = map[string][]string{
 	"internal/dialect": {"swim/member", "swim/repair"},
 	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
 	"internal/attach":  {},
+	"internal/hints":   {"types", "store", "internal/attach", "internal/codec", "internal/logs"},
 	"internal/codec":   {},
 	"internal/fields":  {},
 	"internal/inbox":   {},
@@ -72,7 +73,7 @@ var below = map[string][]string{
 	"shard":                   {"", "lease", "swim/member", "internal/attach", "internal/logs"},
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach", "internal/hints",
 		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {

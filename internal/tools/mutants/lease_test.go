@@ -52,8 +52,8 @@ var leaseMutants = []mutant{
 	{"an unhealthy node campaigns", "lease.TestAnUnhealthyLeaderIsReplaced", "lease/candidate.go", "c.checkHealth(), ", ""},
 	{"a holder never withdraws its announcement", "lease.TestAHintEndsSoonAfterTheLease", "lease/announce.go",
 		"		withdraw(lost)\n", "		_ = withdraw\n"},
-	{"a suspect is named as the holder", "lease.TestAHintEndsSoonAfterTheLease", "leasehint.go",
-		"m.State == Alive && hasHints", "living(m) && hasHints"},
+	{"a suspect is named as the holder", "lease.TestAHintEndsSoonAfterTheLease", "follow.go",
+		"shown.State == Alive &&", "living(shown) &&"},
 	{"Campaign retries on the ErrLost of another lease", "lease.TestCampaignStandsAgainOnlyAfterALoss", "lease/lease.go",
 		"ttl, f); !isLost {", "ttl, f); !isLost && !errors.Is(err, ErrLost) {"},
 }

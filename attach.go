@@ -1,0 +1,77 @@
+package nekton
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/hints"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/types"
+)
+
+// AttachPoint is for nekton's own packages, such as lease. An application can do nothing with the result.
+func (n *Node) AttachPoint() attach.Point { return n.attached }
+
+// initAttachments creates what packages lease and shard use of a new node.
+func (n *Node) initAttachments() {
+	n.attached = attach.New(attach.Node{
+		Register:      n.register,
+		Go:            n.spawnIfRunning,
+		Set:           n.set,
+		Delete:        n.delete,
+		SingleProcess: n.config.SingleProcess,
+		MayVoteFor:    n.mayVoteFor,
+	})
+	n.leases = hints.NewAnnouncer(hints.Node{
+		Point:       n.attached,
+		Context:     n.ctx,
+		Log:         n.config.Logger,
+		Changes:     n.changes,
+		OlderMember: func() (string, bool) { return n.memberWithout(node.HidesLeaseHints) },
+	})
+}
+
+// spawnIfRunning implements attach.Go.
+func (n *Node) spawnIfRunning(f func(context.Context)) (started bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ctx.Err() != nil {
+		return false
+	}
+	n.spawn(func() { f(n.ctx) })
+	return true
+}
+
+// memberWithout returns a live peer that has not announced a feature, if there is one.
+func (n *Node) memberWithout(feature node.Part) (name string, found bool) {
+	n.engine.Read(func(_ time.Duration, us *node.Node) {
+		if us.AllKnow(feature) {
+			return
+		}
+		for m := range n.cluster.list().All() {
+			if m.Name != n.name && !us.Knows(m.Name, feature) {
+				name, found = m.Name, true
+				return
+			}
+		}
+	})
+	return name, found
+}
+
+// ErrReservedKey is returned for an attempt to set or delete a key that belongs to nekton: "\x00check", which holds the result of
+// [Config.Check], and those that begin with "\x00lease " or "nekton/shard/", which hold a [LeaseHint] or the state of package shard.
+var ErrReservedKey = errors.New("the key is reserved for nekton's own metadata")
+
+// validateKey rejects a key that the application may not set or delete. It may read those of package shard.
+func validateKey(key string) error {
+	if isHiddenKey(types.StoreKey(key)) || strings.HasPrefix(key, "nekton/shard/") {
+		return ErrReservedKey
+	}
+	return nil
+}
+
+// isHiddenKey reports whether a key is left out of the metadata that the application sees.
+func isHiddenKey(key types.StoreKey) bool { return key == checkKey || hints.IsKey(key) }
