@@ -38,6 +38,7 @@ func shardMetrics(s shard.Stats) []shardMetric {
 		{"shard_keys_owned", "Keys that the placement gives to this node.", single(s.Owned)},
 		{"shard_keys_running", "Owned keys that this node has started.", single(s.Running)},
 		{"shard_key_moves_total", "Keys that have moved to or from this node.", single(s.Moves)},
+		{"shard_key_failures_total", "Calls of Serve that have returned an error.", single(s.Failures)},
 	}
 }
 

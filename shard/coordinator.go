@@ -18,33 +18,51 @@ import (
 // serveAsVoter judges the members and stands for coordinator whenever this node is a voter. All voters judge, so that a new coordinator
 // knows the members' history.
 func (g *Group) serveAsVoter() {
-	for ok := true; ok; ok = pause(g.ctx, ttl/4) {
-		if !g.isVoter(g.node.Name()) {
-			continue
+	for g.ctx.Err() == nil {
+		if g.isVoter(g.node.Name()) {
+			g.judgeMembers()
+			_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
 		}
-		ctx, cancel := context.WithCancel(g.ctx)
-		var campaign sync.WaitGroup
-		var latest atomic.Pointer[verdict]
-		spawn(&campaign, func() {
-			for ok := true; ok; ok = pause(ctx, ttl/4) { // after resigning, it gives the others a turn
-				_ = g.leases.Campaign(ctx, g.config.key("coordinator"), ttl, func(ctx context.Context, _ int64) error {
-					g.coordinate(ctx, &latest)
-					return nil
-				})
-			}
-		})
-		j := newJudge(g.config.Grace)
-		for pause(ctx, tick) && g.isVoter(g.node.Name()) {
-			if g.node.InMajority() {
-				latest.Store(j.observe(g.view.Load(), g.registry.checkIns(time.Now())))
-			} else {
-				latest.Store(nil)
-			}
-		}
-		cancel()
-		campaign.Wait()
-		_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
+		pause(g.ctx, ttl/4)
 	}
+}
+
+// judgeMembers keeps a verdict ready for the coordinator, for as long as this node is a voter.
+func (g *Group) judgeMembers() {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, cancel := context.WithCancel(g.ctx)
+	defer cancel()
+	var latest atomic.Pointer[verdict]
+	spawn(&tasks, func() { g.campaign(ctx, &latest) })
+	j := g.newJudge()
+	for pause(ctx, tick) && g.isVoter(g.node.Name()) {
+		if g.node.InMajority() {
+			latest.Store(j.observe(g.view.Load(), g.registry.checkIns(time.Now())))
+		} else {
+			j.suspend()
+			latest.Store(nil)
+		}
+	}
+}
+
+func (g *Group) campaign(ctx context.Context, latest *atomic.Pointer[verdict]) {
+	for ctx.Err() == nil {
+		_ = g.leases.Campaign(ctx, g.config.key("coordinator"), ttl, func(ctx context.Context, _ int64) error {
+			g.coordinate(ctx, latest)
+			return nil
+		})
+		pause(ctx, ttl/4) // after resigning, it gives the others a turn
+	}
+}
+
+func (g *Group) newJudge() *judge {
+	j := newJudge(cmp.Or(g.config.Grace, defaultGrace))
+	j.isSingleProcess = g.isSingleProcess()
+	if g.isAutomatic {
+		j.runGrace = 0
+	}
+	return j
 }
 
 // coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try.
@@ -52,9 +70,12 @@ func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict])
 	isFirst := true // a new coordinator publishes a roster under its own name, since the other copies may be those of former voters
 	for worked := time.Now(); pause(ctx, tick); {
 		var err error
-		if v, verdict := g.view.Load(), latest.Load(); verdict != nil && verdict.basis == v.Number {
+		v := g.view.Load()
+		if verdict := latest.Load(); verdict != nil && verdict.basis == v.Number {
 			var isOutdated bool
-			if isOutdated, err = g.isOutdated(ctx, v, verdict); err == nil && (isOutdated || isFirst) {
+			isOutdated, err = g.isOutdated(ctx, v, verdict)
+			isDue := isOutdated || isFirst
+			if err == nil && isDue {
 				err = g.issue(ctx, v, verdict)
 				isFirst = isFirst && err != nil
 			}
@@ -92,21 +113,39 @@ func (v *view) isUnheard() bool {
 
 // admissible returns one tenure for each member that has begun one, by session.
 func (v *view) admissible() map[uint64]uint64 {
-	terms, tenures := map[string]term{}, map[uint64]uint64{}
+	terms := map[string]term{}
 	for _, l := range v.Sessions { // a member that this voter has lost sight of keeps running
 		if l.Term.Tenure != 0 {
 			terms[l.Name] = l.Term
 		}
 	}
 	for name, p := range v.peers {
-		if old := terms[name]; p.Term.Tenure != 0 && (p.Term.Session != old.Session || p.Term.Tenure > old.Tenure) {
+		old := terms[name]
+		isLater := p.Term.Session != old.Session || p.Term.Tenure > old.Tenure
+		if p.Term.Tenure != 0 && isLater {
 			terms[name] = p.Term
 		}
 	}
+	tenures := map[uint64]uint64{}
 	for _, t := range terms {
 		tenures[t.Session] = t.Tenure
 	}
 	return tenures
+}
+
+// policies returns those of the members, for the next roster.
+func (v *view) policies(members []Member) map[string]policy {
+	policies := map[string]policy{}
+	for _, m := range members {
+		latest := v.Policies[m.Name]
+		if p := v.peers[m.Name]; p.Term.Session != 0 {
+			latest = p.policy()
+		}
+		if latest != (policy{}) {
+			policies[m.Name] = latest
+		}
+	}
+	return policies
 }
 
 // isOutdated reports whether the roster has other members than the verdict, lists a session that has ended, or fails to admit a tenure.
@@ -115,17 +154,20 @@ func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool
 	if !slices.Equal(v.Members, verdict.members) || !maps.Equal(v.Excluded, verdict.excluded) {
 		return true, nil
 	}
-	listed, wanted := map[uint64]uint64{}, v.admissible()
+	wanted := v.admissible()
+	listed := map[uint64]uint64{}
 	for _, l := range v.Sessions {
 		id := l.Term.Session
-		if listed[id] = l.Term.Tenure; wanted[id] == 0 {
+		listed[id] = l.Term.Tenure
+		if _, isAdmissible := wanted[id]; !isAdmissible {
 			wanted[id] = 0 // it stays listed, without admission
 		}
 	}
 	live := g.registry.live(time.Now())
 	if slices.ContainsFunc(slices.Collect(maps.Keys(wanted)), func(id uint64) bool { return live[id] == "" }) {
 		var err error
-		if live, err = g.takeCensus(ctx); err != nil {
+		live, err = g.takeCensus(ctx)
+		if err != nil {
 			return false, err
 		}
 	}
@@ -138,7 +180,7 @@ func (g *Group) issue(ctx context.Context, v *view, verdict *verdict) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*ttl)
 	defer cancel()
 	tenures := v.admissible()
-	r := roster{Members: verdict.members, Excluded: verdict.excluded}
+	r := roster{Members: verdict.members, Excluded: verdict.excluded, Policies: v.policies(verdict.members)}
 	err := g.leases.Hold(ctx, g.config.key("roster"), ttl, func(_ context.Context, token int64) error {
 		r.Number = token
 		return nil

@@ -1,32 +1,40 @@
 // Package shard spreads keys over the members of a cluster, and runs a function for each key on exactly one of them. A key is whatever
 // needs a single owner: a queue, a tenant, a partition of the data.
 //
-//	group, err := shard.Join(node, lease.New(node), shard.Config{Zone: zone}) // on every voter, owner and router
+//	group, err := shard.Join(node, lease.New(node), shard.Config{})
 //	if err != nil {
 //		return err
 //	}
 //	defer group.Close()
-//	return group.Run(ctx, queues, func(ctx context.Context, queue string, token int64) error {
+//	if err := group.SetKeys(queues); err != nil { // and again whenever they change
+//		return err
+//	}
+//	return group.Serve(ctx, func(ctx context.Context, queue string, token int64) error {
 //		return consume(ctx, queue, token) // returns when ctx ends
 //	})
+//
+// [Group.Serve] retries a key that fails, and hands its keys over when ctx ends. [Group.Do] runs a request under a key's ownership.
+// [Group.Run] is for members that keep their keys through a restart. Every voter calls [Join] too, or [Vote], as nekton agent does.
 //
 // Any node finds a key's owner and replicas with [Group.Placement]. [NewPlacement] is the same rule as a pure function, without voters.
 //
 // # Safety
 //
-// Under the assumptions of package lease, a key never runs on two members at once, and each call for a key has a higher fencing token
+// Under the assumptions of package lease, a key never runs on two members at once, and each owner of a key has a higher fencing token
 // than the one before. No setting affects that. When a key moves between members that are in contact with the voters, the new call starts
 // after the old one has returned, however long that takes. A member that is cut off from the voters cancels its calls, and they have half
-// a second to return. A paused process cannot do that, so send the token with every write, and have the storage system reject any token
-// lower than the highest it has seen for that key. The repository's docs/shard-safety.md has the argument.
+// a second to return. A paused process cannot do that. So store the token before the first read, send it with every write, and have the
+// storage system reject any token lower than the highest it has seen for that key. The repository's docs/shard-safety.md has the argument.
 //
 // # When keys move
 //
-// A member keeps its keys while it is down for less than [Config.Grace], and meanwhile they do not run. Its downtime adds up until it
-// has been well for two minutes, and includes the time in which it fails its [nekton.Config.Check] or loses most packets. At Grace it is
-// excluded until it has been well for two minutes, so a member that flaps loses its keys once. A fault that most members share is not
-// counted, and neither is a planned stop. Changes that come within seconds of each other are applied together: when one member loses its
-// keys, so do all others that are down, or some keys would wait for Grace twice.
+// By default, a member in Serve loses its keys as soon as it is down. Otherwise it keeps them while it is down for less than
+// [Config.Grace], and meanwhile they do not run. Its downtime adds up until it has been well for two minutes, and includes the time in
+// which it fails its [nekton.Config.Check] or loses most packets; without a Grace, 30 s of those are allowed.
+//
+// A member that has lost its keys through a fault is excluded until it has been well for two minutes, so one that flaps loses them once. A
+// fault that most members share is not counted, and neither is a planned stop. Changes that come within seconds of each other are applied
+// together: when one member loses its keys, so do all others that are down, or some keys would wait for Grace twice.
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
 package shard

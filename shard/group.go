@@ -22,12 +22,14 @@ import (
 // ErrConfig means that an argument is invalid, the node has no voters, or a call was made twice. Retrying does not help.
 var ErrConfig = errors.New("invalid configuration")
 
-// The causes with which the context of a call ends, unless Run itself is ending: see [context.Cause]. Both wrap [context.Canceled].
+// The causes with which the context of a call ends, unless Serve or Run itself is ending: see [context.Cause]. All wrap [context.Canceled].
 var (
 	// ErrMoved means that the key moves to another member as planned. That member waits for the call, so there is time to flush.
 	ErrMoved = fmt.Errorf("the key moves to another member: %w", context.Canceled)
 	// ErrLost means that this node has lost contact with a quorum of voters. The key may start elsewhere in half a second.
 	ErrLost = fmt.Errorf("the key was lost, for lack of a quorum of voters: %w", context.Canceled)
+	// ErrRemoved means that [Group.SetKeys] has removed the key. There is time to flush, as after ErrMoved.
+	ErrRemoved = fmt.Errorf("the key was removed from the list: %w", context.Canceled)
 )
 
 const (
@@ -45,9 +47,11 @@ type Config struct {
 	// Zone and Weight describe this node as a [Member].
 	Zone   string
 	Weight int
-	// Grace is how long a member may be down before its keys move. If zero, the default of 30 s is used; negative values are an error.
-	// Any positive value is safe, but the keys of a crashed member never start elsewhere in less than about 5 s. Only the voters use it.
-	// A member that is down when another one's Grace ends loses its keys at the same time, so that no key waits twice.
+	// Grace is how long a member may be down before its keys move. If zero, that is 30 s for [Group.Run], and no time at all for
+	// [Group.Serve]; negative values are an error. Any value is safe, but the keys of a crashed member never start elsewhere in less than
+	// about 5 s. A member that is down when another one's Grace ends loses its keys at the same time, so that no key waits twice.
+	//
+	// The member's own Grace counts, with one exception: a voter that has called Join applies its Grace to the members in Run.
 	Grace time.Duration
 }
 
@@ -56,9 +60,10 @@ type Stats struct {
 	Name     string            // of the group
 	Members  int               // in the placement
 	Excluded map[string]string // the members that have lost their keys through a fault, each with the reason
-	Owned    int               // the keys of this node's Run that the placement gives to it
+	Owned    int               // the keys of this node's list that the placement gives to it
 	Running  int               // those of them that have been started
 	Moves    uint64            // keys that changes of the placement have given to this node, or taken from it
+	Failures uint64            // calls of Serve that have returned an error
 }
 
 // A Group is one node's part in the assignment of keys. Its methods are safe for concurrent use.
@@ -75,12 +80,15 @@ type Group struct {
 	unhandle func() // removes this group's handler, and never that of a later one
 	registry *registry
 	view     atomic.Pointer[view]
+	runner   atomic.Pointer[runner] // of the current Serve or Run, or nil; it changes under mu
+
+	isAutomatic bool // Vote has joined the group, and not the application
 
 	mu      sync.Mutex // guards what follows, and orders changes of view and of the metadata
 	own     status
 	stats   Stats
-	endRun  func() // ends the latest Run, and waits for it
-	isEnded bool   // no further Run may begin
+	keys    *keyList // from SetKeys, or nil
+	isEnded bool     // no further session may begin
 
 	peers        map[string]peer // for the next view
 	peersChanged chan struct{}   // capacity 1
@@ -88,20 +96,33 @@ type Group struct {
 	missingSince time.Time
 }
 
-// Join makes a node follow a group. The node owns keys only while it calls [Group.Run]. Every voter must join each group, even one that
-// owns no keys, right after [lease.New]. Join does not wait for other nodes. The error wraps [ErrConfig] or [net.ErrClosed].
+// Join makes a node follow a group. The node owns keys only while it calls [Group.Serve] or [Group.Run]. Every voter must join each
+// group right after [lease.New], even if it owns no keys, or else call [Vote]. Join does not wait for other nodes. The error wraps
+// [ErrConfig] or [net.ErrClosed].
 //
 // The group uses the topics, metadata keys and leases whose names begin with "nekton/shard/".
 func Join(node *nekton.Node, leases *lease.Leases, c Config) (*Group, error) {
+	return newGroup(node, leases, c, false)
+}
+
+func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic bool) (*Group, error) {
 	if err := c.validate(node, leases); err != nil {
 		return nil, fmt.Errorf("shard: join %.200q: %w", c.Name, err)
 	}
-	c.Grace = cmp.Or(c.Grace, defaultGrace)
-	g := &Group{node: node, leases: leases, config: c, log: node.Logger().With("group", c.Name), registry: newRegistry(time.Now())}
-	g.own, g.stats, g.endRun = status{Zone: c.Zone, Weight: max(c.Weight, 1)}, Stats{Name: c.Name}, func() {}
+	g := &Group{
+		node:        node,
+		leases:      leases,
+		config:      c,
+		isAutomatic: isAutomatic,
+		log:         node.Logger().With("group", c.Name),
+		registry:    newRegistry(time.Now()),
+		own:         status{Zone: c.Zone, Weight: max(c.Weight, 1), Grace: c.Grace, Automatic: isAutomatic},
+		stats:       Stats{Name: c.Name},
+	}
 	if err := attach.Set(node.AttachPoint(), c.key("status"), g.own); err != nil {
 		return nil, fmt.Errorf("shard: join %q: %w", c.Name, err)
 	}
+	g.registry.isSingleProcess = g.isSingleProcess()
 	g.peers = map[string]peer{}
 	g.peersChanged = make(chan struct{}, 1)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
@@ -131,17 +152,22 @@ func (c Config) validate(node *nekton.Node, leases *lease.Leases) error {
 	return Member{Name: node.Name(), Zone: c.Zone, Weight: c.Weight}.validate()
 }
 
+func (g *Group) isSingleProcess() bool { return attach.IsSingleProcess(g.node.AttachPoint()) }
+
 // key returns the name of one of the group's topics, metadata keys or leases.
 func (c Config) key(kind string) string { return "nekton/shard/" + kind + "/" + c.Name }
 
-// Close ends [Group.Run] and waits for it, so a running call must not call Close. The node keeps its keys for [Config.Grace]; see
-// [Group.Drain]. Closing the node also ends the group, but then the others have to wait for about 5 s, as after a crash.
+// Close ends [Group.Serve] or [Group.Run] and waits for it, so a running call or request must not call Close. Serve hands its keys over
+// first. With Run, the node keeps its keys for [Config.Grace]; see [Group.Drain]. Closing the node also ends the group, but then the others
+// have to wait for about 5 s, as after a crash.
 func (g *Group) Close() {
 	g.mu.Lock()
 	g.isEnded = true
-	endRun := g.endRun
 	g.mu.Unlock()
-	endRun() // first, because a session has to follow the rosters until its calls have returned
+	if r := g.runner.Load(); r != nil { // first, because a session has to follow the rosters until its calls have returned
+		r.stop()
+		<-r.done
+	}
 	g.cancel()
 	g.tasks.Wait()
 	g.unhandle()
@@ -153,7 +179,7 @@ func (g *Group) Close() {
 }
 
 // Placement returns the current placement. It takes no lock and sends nothing, so call it for every request. It has no members until the
-// voters have issued one, and lags behind a move by the gossip delay: the node that gets a request has to check that it runs the key.
+// voters have issued one, and lags behind a move by the gossip delay: the node that gets a request has to check with [Group.Do].
 func (g *Group) Placement() *Placement { return g.view.Load().placement }
 
 // Watch yields the current placement, and then each change, including one of [Member.Down]. If it changes several times while the loop
@@ -171,14 +197,19 @@ func (g *Group) Watch(ctx context.Context) iter.Seq[*Placement] {
 }
 
 // Drain gives up this node's keys for as long as the Group exists, and waits until they are assigned to others and their calls have
-// returned. Call it before a scale-down, while Run is still running, and not before a restart. It takes about 5 s. If ctx ends first, the
-// node goes on draining. The error wraps that of ctx, or [net.ErrClosed].
+// returned. Call it before a scale-down, while Run is still running, and not before a restart; [Group.Serve] needs no Drain. It takes about
+// 5 s, and waits through a loss of quorum. If ctx ends first, the node goes on draining. The error wraps that of ctx, or [net.ErrClosed].
 func (g *Group) Drain(ctx context.Context) error {
-	g.publish(func(s *status) { s.Draining = true })
+	g.publish(func(own *status) {
+		own.Draining = true
+		own.Leaving = false
+	})
 	for v := range g.views(ctx) {
 		self := v.peers[g.node.Name()]
-		isStopped := self.Term.Session == 0 || self.Seen == v.Number && len(self.Busy) == 0
-		if v.Number != 0 && self.Draining && isStopped && !v.placement.has(g.node.Name()) {
+		haveCallsReturned := self.Seen == v.Number && len(self.Busy) == 0
+		isStopped := self.Term.Session == 0 || haveCallsReturned
+		isRemoved := v.Number != 0 && !v.placement.has(g.node.Name())
+		if self.Draining && isRemoved && isStopped {
 			return nil
 		}
 	}
@@ -189,8 +220,10 @@ func (g *Group) Drain(ctx context.Context) error {
 func (g *Group) Stats() Stats {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s, v := g.stats, g.view.Load()
-	s.Members, s.Excluded = len(v.Members), maps.Clone(v.Excluded)
+	v := g.view.Load()
+	s := g.stats
+	s.Members = len(v.Members)
+	s.Excluded = maps.Clone(v.Excluded)
 	return s
 }
 

@@ -33,14 +33,17 @@ type world struct {
 	handoff time.Duration // the longest time from a call's return to the key's start on another member
 	slow    map[string]time.Duration
 	sick    map[string]bool
+	broken  map[string]bool  // the keys whose calls fail
 	causes  map[string]error // by key: why its latest call was canceled
 	logs    bytes.Buffer
 }
 
 type setup struct {
-	members int // a, b, c and so on; the first three are the voters
-	grace   time.Duration
-	routers string // the members that do not call Run
+	members   int // a, b, c and so on; the first three are the voters
+	grace     time.Duration
+	routers   string // the members that own no keys
+	serves    bool   // the others call Serve, and not Run
+	hasAgents bool   // the voters only call Vote
 
 	stopTime time.Duration // how long every canceled call takes to return
 }
@@ -53,16 +56,22 @@ type callRecord struct {
 
 type app struct {
 	*nekton.Node
-	group *Group
+	group *Group // nil for an agent
 	stop  context.CancelFunc
 	done  chan struct{}
 }
 
 func (a *app) Close() error {
 	a.stop()
-	a.group.Close()
+	a.closeGroup()
 	<-a.done
 	return a.Node.Close()
+}
+
+func (a *app) closeGroup() {
+	if a.group != nil {
+		a.group.Close()
+	}
 }
 
 // play runs a test on a cluster in which all keys have started.
@@ -71,11 +80,12 @@ func play(t *testing.T, s setup, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, setup: s, calls: map[string]*callRecord{}, slow: map[string]time.Duration{}, sick: map[string]bool{}}
 		w.causes = map[string]error{}
+		w.broken = map[string]bool{}
 		for i := range 60 {
 			w.keys = append(w.keys, fmt.Sprint("key-", i))
 		}
 		w.Cluster = nektontest.NewCluster(t, w.start, strings.Split("abcdefghijklmnop"[:s.members], "")...)
-		w.OnCrash = func(a *app) { a.stop(); a.Kill(); <-a.done; a.group.Close() }
+		w.OnCrash = func(a *app) { a.stop(); a.Kill(); <-a.done; a.closeGroup() }
 		w.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
 		w.await("the first keys", lease.MaxTerm+ttl, w.allRun)
 		w.count()
@@ -106,19 +116,29 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	if err != nil {
 		return nil, err
 	}
-	group, err := Join(node, lease.New(node), Config{Grace: w.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
-	if err != nil {
-		return nil, err
-	}
 	alive, stop := context.WithCancel(context.Background())
-	a := &app{node, group, stop, make(chan struct{})}
+	a := &app{Node: node, stop: stop, done: make(chan struct{})}
+	isAgent := w.hasAgents && strings.Contains("abc", c.Name)
+	if !isAgent {
+		a.group, err = Join(node, lease.New(node), Config{Grace: w.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
+		if err != nil {
+			return nil, err
+		}
+	}
+	work := func(ctx context.Context, key string, token int64) error {
+		return w.work(ctx, alive, c.Name, key, token)
+	}
 	go func() {
 		defer close(a.done)
-		if !strings.Contains(w.routers, c.Name) {
-			_ = group.Run(context.Background(), w.keys, func(ctx context.Context, key string, token int64) error {
-				w.work(ctx, alive, c.Name, key, token)
-				return nil
-			})
+		switch {
+		case isAgent:
+			_ = Vote(alive, node, lease.New(node))
+		case strings.Contains(w.routers, c.Name):
+		case w.serves:
+			_ = a.group.SetKeys(w.keys)
+			_ = a.group.Serve(alive, work)
+		default:
+			_ = a.group.Run(context.Background(), w.keys, work)
 		}
 	}()
 	return a, nil
@@ -147,7 +167,8 @@ func (w *world) begin(member, key string, token int64) (returned func()) {
 		if last.returned.IsZero() {
 			w.t.Errorf("%s starts on %s while it runs on %s", key, member, last.member)
 		}
-		if token <= last.token {
+		mayKeepToken := w.serves && last.member == member
+		if token < last.token || token == last.token && !mayKeepToken {
 			w.t.Errorf("%s starts on %s with token %d after %d", key, member, token, last.token)
 		}
 		if last.member != member {
@@ -159,9 +180,14 @@ func (w *world) begin(member, key string, token int64) (returned func()) {
 	return func() { w.locked(func() { record.returned = time.Now() }) }
 }
 
-func (w *world) work(ctx, alive context.Context, member, key string, token int64) {
+func (w *world) work(ctx, alive context.Context, member, key string, token int64) error {
 	returned := w.begin(member, key, token)
 	defer returned()
+	var isBroken bool
+	w.locked(func() { isBroken = w.broken[key] })
+	if isBroken {
+		return errors.New("no such table")
+	}
 	<-ctx.Done()
 	w.mu.Lock()
 	if alive.Err() == nil {
@@ -172,6 +198,7 @@ func (w *world) work(ctx, alive context.Context, member, key string, token int64
 	delete(w.slow, key)
 	w.mu.Unlock()
 	time.Sleep(max(slow, w.stopTime))
+	return nil
 }
 
 func (w *world) locked(f func()) {

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-const (
-	forgetAfter = 10 * time.Minute // how long an absent member's record is kept; longer than the restart backoff of Kubernetes
-	maxSettle   = 5 * time.Second  // how long the wanted members must stay the same before keys move; less with a short Grace
-	maxDefer    = 3                // a stream of changes defers a move by at most so many settling times
-)
+// forgetAfter is how long an absent member's record is kept. It is longer than the restart backoff of Kubernetes.
+const forgetAfter = 10 * time.Minute
+
+// beyondAnyGrace is the downtime of an excluded member whose Grace is not known yet.
+const beyondAnyGrace time.Duration = 1 << 62
 
 // A verdict is what the next roster should say about the members.
 type verdict struct {
@@ -23,46 +23,80 @@ type verdict struct {
 // A judge decides which members own keys, by the table of [ownsKeys]. It does no I/O, and counts time in ticks, so a pause of the voter
 // is not held against any member. Safety does not depend on it.
 type judge struct {
-	grace   time.Duration
+	runGrace        time.Duration // for the members in Run; if zero, their own counts
+	isSingleProcess bool          // no other member can come
+
 	records map[string]*record
 	basis   int64
-
-	current, wanted  []Member
-	stable, deferred time.Duration // for how long wanted has been the same, and has differed from the same current members
+	watched time.Duration // since the judge began, or was last suspended
+	settling
 }
 
-func newJudge(grace time.Duration) *judge { return &judge{grace: grace, records: map[string]*record{}} }
+func newJudge(runGrace time.Duration) *judge {
+	return &judge{runGrace: runGrace, records: map[string]*record{}}
+}
 
 // observe advances the judge by a tick.
 func (j *judge) observe(v *view, seen checkIns) *verdict {
+	j.watched += tick
 	j.enroll(v)
+	if j.areMostCutOff(v) {
+		j.suspend()
+	}
 	for _, r := range j.records {
-		r.examine(v, seen, j.grace)
+		r.examine(v, seen)
+		j.applyPolicy(r)
 	}
 	isCommon := j.isMostlyFaulty() || j.areMostPlacedFaulty()
 	for _, r := range j.records {
 		r.charge(isCommon)
 	}
-	next := j.decide(v)
-	maps.DeleteFunc(j.records, func(_ string, r *record) bool { return r.isDraining || !r.isPlaced && r.absent >= forgetAfter })
-
-	settle := j.settlingTime(v)
-	if !j.isSettled(v.Members, next.members, settle) {
-		return &verdict{basis: v.Number, members: v.Members, excluded: v.Excluded}
-	}
-	// A crash loop under ever new names always has a member that has just started.
-	next.members = slices.DeleteFunc(slices.Clone(next.members), func(m Member) bool {
-		r := j.records[m.Name]
-		return !r.isPlaced && r.present < settle
+	next := j.schedule(v, j.decide(v))
+	maps.DeleteFunc(j.records, func(_ string, r *record) bool {
+		isOver := r.isDraining || r.absent >= forgetAfter
+		return isOver && !r.isPlaced
 	})
 	return next
+}
+
+// applyPolicy works out how long a member may be down. No member fails fast until the judge has watched for a TTL, because until then
+// the members may still be finding this voter.
+func (j *judge) applyPolicy(r *record) {
+	r.grace = cmp.Or(r.policy.Grace, defaultGrace)
+	if !r.policy.Serves {
+		r.grace = cmp.Or(j.runGrace, r.grace)
+	}
+	r.failsFast = r.policy == policy{Serves: true} && j.watched >= ttl
+}
+
+// suspend tells the judge that the voters are at fault, so that it does not take the members' absence for crashes.
+func (j *judge) suspend() {
+	j.watched = 0
+	for _, r := range j.records {
+		if r.failsFast && r.isPlaced {
+			r.outage = 0
+		}
+		r.failsFast = false
+	}
+}
+
+// areMostCutOff reports whether most placed members are alive, but have lost their tenures.
+func (j *judge) areMostCutOff(v *view) bool {
+	cutOff := 0
+	for _, m := range v.Members {
+		session := j.records[m.Name].session
+		if session != 0 && v.peers[m.Name].Term == (term{Session: session}) {
+			cutOff++
+		}
+	}
+	return 2*cutOff > len(v.Members)
 }
 
 // enroll adds the records that are missing. A voter that has just started takes over the exclusions of the first roster that it sees.
 func (j *judge) enroll(v *view) {
 	add := func(m Member) *record {
 		if j.records[m.Name] == nil {
-			j.records[m.Name] = &record{Member: m}
+			j.records[m.Name] = &record{Member: m, policy: v.Policies[m.Name]}
 		}
 		return j.records[m.Name]
 	}
@@ -77,7 +111,7 @@ func (j *judge) enroll(v *view) {
 	}
 	if j.basis == 0 {
 		for name := range v.Excluded {
-			add(Member{Name: name}).downtime = j.grace
+			add(Member{Name: name}).downtime = beyondAnyGrace
 		}
 	}
 	j.basis = v.Number
@@ -86,7 +120,7 @@ func (j *judge) enroll(v *view) {
 // count returns the number of members that have one of the standings.
 func (j *judge) count(standings ...standing) (n int) {
 	for _, r := range j.records {
-		if slices.Contains(standings, r.standing(j.grace)) {
+		if slices.Contains(standings, r.standing()) {
 			n++
 		}
 	}
@@ -110,12 +144,16 @@ func (j *judge) areMostPlacedFaulty() bool {
 }
 
 func (j *judge) situation() situation {
-	group := situation{isMostlyFaulty: j.isMostlyFaulty(), hasNoHealthy: j.count(healthy, away) == 0}
+	group := situation{isMostlyFaulty: j.isMostlyFaulty(), hasNoHealthy: j.count(healthy, away, leaving) == 0}
 	for _, r := range j.records {
-		s := r.standing(j.grace)
+		s := r.standing()
 		mayLoseKeys := r.isPlaced && (s == gone || s == unfit)
 		if mayLoseKeys && !ownsKeys(s, group) {
 			group.isFailingOver = true
+		}
+		isStaying := r.absent == 0 && !r.isDraining
+		if isStaying && ownsKeys(s, group) {
+			group.hasSuccessor = true
 		}
 	}
 	return group
@@ -127,11 +165,11 @@ func (j *judge) decide(v *view) *verdict {
 	group := j.situation()
 	for name, r := range j.records {
 		switch {
-		case ownsKeys(r.standing(j.grace), group):
+		case ownsKeys(r.standing(), group):
 			r.reason = ""
 			next.members = append(next.members, r.Member)
 		case r.isDraining:
-		case r.isStopped && r.downtime < j.grace:
+		case r.isStopped && r.downtime < r.grace:
 		case r.isPlaced || v.Excluded[name] != "":
 			r.reason = cmp.Or(v.Excluded[name], r.reason, r.fault, "it has been down repeatedly")
 			next.excluded[name] = r.reason
@@ -139,28 +177,4 @@ func (j *judge) decide(v *view) *verdict {
 	}
 	slices.SortFunc(next.members, byName)
 	return next
-}
-
-// settlingTime is how long the wanted members must stay the same. The first members wait in full, or the quickest would get all keys.
-func (j *judge) settlingTime(v *view) time.Duration {
-	if len(v.Members) == 0 {
-		return maxSettle
-	}
-	return min(j.grace/maxOutages, maxSettle)
-}
-
-// isSettled reports whether the wanted members should replace the current ones now.
-func (j *judge) isSettled(current, wanted []Member, settle time.Duration) bool {
-	j.stable += tick
-	j.deferred += tick
-	if !slices.Equal(wanted, j.wanted) {
-		j.wanted = wanted
-		j.stable = tick
-	}
-	isSame := slices.Equal(wanted, current)
-	if isSame || !slices.Equal(current, j.current) {
-		j.current = current
-		j.deferred = 0
-	}
-	return isSame || j.stable >= settle || j.deferred >= maxDefer*settle
 }

@@ -14,17 +14,20 @@ import (
 )
 
 func TestEveryCellOfTheTable(t *testing.T) {
-	for _, mostlyFaulty := range []bool{false, true} {
-		for _, noHealthy := range []bool{false, true} {
-			for _, failingOver := range []bool{false, true} {
-				group := situation{mostlyFaulty, noHealthy, failingOver}
-				for s, want := range map[standing]bool{
-					healthy: true, ailing: true, unfit: mostlyFaulty, neverHealthy: noHealthy, away: !failingOver, gone: false, draining: false,
-				} {
-					if got := ownsKeys(s, group); got != want {
-						t.Errorf("standing %d in %+v: got %v", s, group, got)
-					}
-				}
+	for bits := range 16 {
+		group := situation{bits&1 != 0, bits&2 != 0, bits&4 != 0, bits&8 != 0}
+		for s, want := range map[standing]bool{
+			healthy:      true,
+			ailing:       true,
+			unfit:        group.isMostlyFaulty,
+			neverHealthy: group.hasNoHealthy,
+			away:         !group.isFailingOver,
+			gone:         false,
+			leaving:      !group.hasSuccessor,
+			draining:     false,
+		} {
+			if got := ownsKeys(s, group); got != want {
+				t.Errorf("standing %d in %+v: got %v", s, group, got)
 			}
 		}
 	}
@@ -48,8 +51,13 @@ func TestStandings(t *testing.T) {
 		{"an owner that stays down", record{isPlaced: true, absent: grace}, gone},
 		{"an owner whose outages add up", record{isPlaced: true, absent: tick, outage: tick, downtime: grace - tick}, gone},
 		{"an owner that drains", record{isPlaced: true, isDraining: true}, draining},
+		{"an owner that fails fast", record{isPlaced: true, absent: tick, failsFast: true}, gone},
+		{"an owner whose Serve is ending", record{isPlaced: true, isDraining: true, isLeaving: true}, leaving},
+		{"a newcomer whose Serve is ending", record{isDraining: true, isLeaving: true}, draining},
+		{"an owner whose Serve has ended", record{isPlaced: true, absent: tick, isStopped: true, policy: policy{Serves: true}}, gone},
 	} {
-		if got := c.record.standing(grace); got != c.want {
+		c.record.grace = grace
+		if got := c.record.standing(); got != c.want {
 			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
 		}
 	}

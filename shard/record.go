@@ -13,8 +13,13 @@ const (
 // A record is a member's recent history, as one voter has seen it.
 type record struct {
 	Member
+	policy    policy        // that of its latest session
+	grace     time.Duration // how much downtime costs it the keys
+	failsFast bool          // any outage uses up its grace
+
 	isPlaced   bool   // the roster has it among its members
-	isDraining bool   // it has called Drain
+	isDraining bool   // it has called Drain, or is leaving
+	isLeaving  bool   // its Serve is ending
 	wasHealthy bool   // it has been without a fault, or placed, at some time
 	session    uint64 // the latest that could run keys
 	admitted   term   // its latest tenure that a roster has admitted
@@ -25,20 +30,23 @@ type record struct {
 	absent  time.Duration // for how long it has been unable to
 	lossy   time.Duration // rises while its health score is high, and falls otherwise
 
-	isStopped bool          // its current absence began with a planned stop
+	isStopped bool          // its latest session ends, or has ended, as planned
 	outage    time.Duration // what its current absence will add to the downtime, unless that turns out to be planned
 	downtime  time.Duration // the sum of its faults since it was last well for the probation
 	well      time.Duration
 }
 
 // standing names the member's state.
-func (r *record) standing(grace time.Duration) standing {
+func (r *record) standing() standing {
+	isOwner := r.isPlaced && r.absent == 0
 	switch {
+	case r.isLeaving && isOwner:
+		return leaving
 	case r.isDraining:
 		return draining
 	case r.absent > 0:
-		return r.standingWhileAbsent(grace)
-	case r.downtime >= grace:
+		return r.standingWhileAbsent()
+	case r.downtime >= r.grace:
 		return unfit
 	case r.fault == "":
 		return healthy
@@ -50,16 +58,20 @@ func (r *record) standing(grace time.Duration) standing {
 	return neverHealthy
 }
 
-func (r *record) standingWhileAbsent(grace time.Duration) standing {
-	hasGraceLeft := max(r.absent, r.downtime+r.outage) < grace
-	if r.isPlaced && hasGraceLeft {
+func (r *record) standingWhileAbsent() standing {
+	hasLeftForGood := r.policy.Serves && r.isStopped
+	hasGraceLeft := max(r.absent, r.downtime+r.outage) < r.grace
+	switch {
+	case hasLeftForGood, r.failsFast:
+		return gone
+	case r.isPlaced && hasGraceLeft:
 		return away
 	}
 	return gone
 }
 
 // examine finds the member's current fault. It ignores suspicions, because a member that loses packets suspects healthy ones.
-func (r *record) examine(v *view, seen checkIns, grace time.Duration) {
+func (r *record) examine(v *view, seen checkIns) {
 	p := v.peers[r.Name]
 	isPlaced := v.placement.has(r.Name)
 	if isPlaced && !r.isPlaced {
@@ -67,6 +79,7 @@ func (r *record) examine(v *view, seen checkIns, grace time.Duration) {
 	}
 	r.isPlaced = isPlaced
 	r.isDraining = p.Draining
+	r.isLeaving = p.Leaving
 	if _, isAdmitted := v.admission(p.Term); isAdmitted {
 		r.admitted = p.Term
 	}
@@ -74,8 +87,8 @@ func (r *record) examine(v *view, seen checkIns, grace time.Duration) {
 		r.isStopped = true
 		r.outage = 0
 	}
-	if r.canRunKeys(v, seen) {
-		r.endAbsence(grace)
+	if r.canRunKeys(v, seen) && !r.hasCrashedUnseen(p) {
+		r.endAbsence()
 		r.notePresence(p)
 	} else {
 		r.noteAbsence()
@@ -100,6 +113,12 @@ func (r *record) canRunKeys(v *view, seen checkIns) bool {
 	return r.isPlaced || seen.live[t.Session] != ""
 }
 
+// hasCrashedUnseen reports whether a member that fails fast has crashed and restarted between two ticks.
+func (r *record) hasCrashedUnseen(p peer) bool {
+	hasRestarted := r.present > 0 && p.Term.Session != r.session
+	return r.failsFast && hasRestarted && !r.isStopped
+}
+
 func (r *record) noteAbsence() {
 	r.present = 0
 	r.absent += tick
@@ -109,18 +128,19 @@ func (r *record) noteAbsence() {
 	}
 }
 
-func (r *record) endAbsence(grace time.Duration) {
+func (r *record) endAbsence() {
 	if r.outage > 0 {
-		r.downtime += max(r.outage, grace/maxOutages)
+		r.downtime += max(r.outage, r.grace/maxOutages)
 	}
 	r.outage = 0
 	r.absent = 0
-	r.isStopped = false
 }
 
 func (r *record) notePresence(p peer) {
 	r.present += tick
 	r.session = p.Term.Session
+	r.policy = p.policy()
+	r.isStopped = p.Leaving
 	if p.Lossy {
 		r.lossy = min(r.lossy+tick, 2*minLossy)
 	} else {
@@ -148,6 +168,8 @@ func (r *record) charge(isCommon bool) {
 	r.well = 0
 	switch {
 	case !r.isPlaced:
+	case r.absent > 0 && r.failsFast:
+		r.outage = r.grace
 	case r.absent > 0:
 		r.outage += tick
 	default:

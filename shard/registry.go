@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/lease"
 )
 
@@ -44,6 +45,8 @@ type entry struct {
 
 // A registry is a voter's record of the sessions that have checked in. docs/shard-safety.md rests on its rules V1 to V3.
 type registry struct {
+	isSingleProcess bool // it only knows sessions of its own process, so a restart forgets none
+
 	mu        sync.Mutex // guards what follows
 	began     time.Time
 	entries   map[uint64]entry
@@ -54,6 +57,9 @@ type registry struct {
 func newRegistry(now time.Time) *registry { return &registry{began: now, entries: map[uint64]entry{}} }
 
 func (g *Group) handle(m nekton.Message) ([]byte, error) {
+	if err := attach.MayVoteFor(g.node.AttachPoint(), m.From); err != nil {
+		return nil, err
+	}
 	var r request
 	if err := json.Unmarshal(m.Body, &r); err != nil {
 		return nil, err
@@ -69,32 +75,68 @@ func (g *Group) handle(m nekton.Message) ([]byte, error) {
 func (x *registry) answer(now time.Time, voters nekton.VoterList, v *view, from string, r request) (reply, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if now.Sub(x.rotated) >= ttl {
-		x.due, x.next, x.rotated = x.next, v.Number, now
-		maps.DeleteFunc(x.entries, func(_ uint64, e entry) bool { return now.Sub(e.at) > lease.MaxTerm })
+	x.maybeRotateLocked(now, v)
+	if !slices.Equal(r.Voters, voters.Names) || voters.Conflict != nil { // V1
+		return reply{}, fmt.Errorf("its voter list %q differs from the sender's, or is in conflict with another", voters.Names)
+	}
+	switch r.Kind {
+	case census:
+		return x.censusLocked(now, voters, v)
+	case checkIn:
+		return reply{}, x.checkInLocked(now, v, from, r)
+	case checkOut:
+		return reply{}, x.checkOutLocked(from, r)
+	}
+	return reply{}, fmt.Errorf("unexpected request %.20q", r.Kind)
+}
+
+// maybeRotateLocked makes the next roster due and forgets old sessions, once per TTL.
+func (x *registry) maybeRotateLocked(now time.Time, v *view) {
+	if now.Sub(x.rotated) < ttl {
+		return
+	}
+	x.due = x.next
+	x.next = v.Number
+	x.rotated = now
+	maps.DeleteFunc(x.entries, func(_ uint64, e entry) bool { return now.Sub(e.at) > lease.MaxTerm })
+}
+
+func (x *registry) censusLocked(now time.Time, voters nekton.VoterList, v *view) (reply, error) {
+	isQuiet := min(now.Sub(x.began), voters.StableFor) < lease.MaxTerm
+	if isQuiet && !x.isSingleProcess { // V2
+		return reply{}, errors.New("it is in its quiet period, after joining the group or a change of the voters")
+	}
+	return reply{v.Number, x.listLocked(now)}, nil
+}
+
+func (x *registry) checkInLocked(now time.Time, v *view, from string, r request) error {
+	sender := v.peers[from]
+	isPublished := r.Session != 0 && sender.Term.Session == r.Session
+	if !isPublished || sender.Seen < x.due { // it would delay every start in the group
+		return errors.New("the sender's metadata is out of date there: gossip does not get through")
 	}
 	e, isKnown := x.entries[r.Session]
-	switch sender := v.peers[from]; {
-	case !slices.Equal(r.Voters, voters.Names) || voters.Conflict != nil:
-		return reply{}, fmt.Errorf("its voter list %q differs from the sender's, or is in conflict with another", voters.Names)
-	case r.Kind == census && min(now.Sub(x.began), voters.StableFor) < lease.MaxTerm:
-		return reply{}, errors.New("it has just started, or got other voters")
-	case r.Kind == census:
-		return reply{v.Number, x.listLocked(now)}, nil
-	case r.Kind == checkOut && isKnown && e.Name == from:
-		e.IsOut = true
-	case r.Kind != checkIn:
-		return reply{}, fmt.Errorf("unexpected request %.20q", r.Kind)
-	case r.Session == 0 || sender.Term.Session != r.Session || sender.Seen < x.due: // it would delay every start in the group
-		return reply{}, errors.New("the sender's metadata is out of date there: gossip does not get through")
-	case v.isStalled && !isKnown && sender.Term.Tenure == 0: // V3
-		return reply{}, errors.New("it accepts no new session until those that have crashed have expired")
-	default:
-		e.Name, e.Session, e.at = from, r.Session, now
+	isNew := !isKnown && sender.Term.Tenure == 0
+	if v.isStalled && isNew { // V3
+		return errors.New("it accepts no new session until those that have crashed have expired")
 	}
+	e.Name = from
+	e.Session = r.Session
+	e.at = now
 	e.isStopping = e.isStopping || r.IsStopping
 	x.entries[r.Session] = e
-	return reply{}, nil
+	return nil
+}
+
+func (x *registry) checkOutLocked(from string, r request) error {
+	e, isKnown := x.entries[r.Session]
+	if !isKnown || e.Name != from {
+		return errors.New("the sender has not checked in with that session")
+	}
+	e.IsOut = true
+	e.isStopping = e.isStopping || r.IsStopping
+	x.entries[r.Session] = e
+	return nil
 }
 
 func (x *registry) listLocked(now time.Time) (entries []entry) {
@@ -159,11 +201,15 @@ func (g *Group) askVoters(ctx context.Context, tasks *sync.WaitGroup, r request)
 			answers <- nekton.Answer{Body: body, Err: err}
 		})
 	}
-	err = fmt.Errorf("no quorum of the voters %q, each of which must call shard.Join", r.Voters)
+	err = fmt.Errorf("no quorum of the voters %q, each of which must call shard.Join or shard.Vote", r.Voters)
 	for range r.Voters {
-		if a := <-answers; a.Err != nil {
+		a := <-answers
+		if a.Err != nil {
 			err = fmt.Errorf("%w; %w", err, a.Err)
-		} else if bodies = append(bodies, a.Body); len(bodies) > len(r.Voters)/2 {
+			continue
+		}
+		bodies = append(bodies, a.Body)
+		if len(bodies) > len(r.Voters)/2 {
 			return bodies, nil
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // A roster says which members keys are hashed onto, and which sessions may be running keys. The voters publish it as metadata, so other
@@ -13,6 +14,15 @@ type roster struct {
 	Members  []Member
 	Sessions []listing
 	Excluded map[string]string // the reason, by member
+
+	// Policies has those of the members that are not the zero policy, for a voter that starts while a member is down. Release 0.4 lacks it.
+	Policies map[string]policy `msgpack:",omitempty"`
+}
+
+// A policy is what a member asks the voters to do when it is down.
+type policy struct {
+	Serves bool          `msgpack:",omitempty"` // it calls Serve, and not Run
+	Grace  time.Duration `msgpack:",omitempty"` // of its Config
 }
 
 // A listing is a session in a roster.
@@ -29,12 +39,20 @@ type term struct{ Session, Tenure uint64 }
 type status struct {
 	Zone     string
 	Weight   int
-	Term     term // Session is zero outside Run, and Tenure is zero while the member can run no keys
+	Term     term // Session is zero outside Serve and Run, and Tenure is zero while the member can run no keys
 	Lossy    bool // its health score is high
 	Draining bool
 	Seen     int64    // the roster that it acknowledges
-	Busy     []uint32 // the hashes of the keys whose canceled calls have not returned, sorted
+	Busy     []uint32 // the hashes of the keys whose calls are stopping, sorted
+
+	// Release 0.4 neither sends nor reads what follows.
+	Serves    bool          `msgpack:",omitempty"` // see policy
+	Grace     time.Duration `msgpack:",omitempty"` // likewise
+	Leaving   bool          `msgpack:",omitempty"` // it is draining because Serve ends, and can keep its keys until there is a successor
+	Automatic bool          `msgpack:",omitempty"` // it has joined through Vote, so it does not keep the group in use
 }
+
+func (s status) policy() policy { return policy{Serves: s.Serves, Grace: s.Grace} }
 
 // maxNumber is beyond every token that a clock can produce.
 const maxNumber = 1 << 53
@@ -46,10 +64,15 @@ func (r roster) placement() (*Placement, error) {
 	}
 	isAdmitted := map[string]bool{}
 	for _, l := range r.Sessions {
-		if l.Term.Tenure != 0 && isAdmitted[l.Name] || l.From > r.Number {
-			return nil, errors.New("it admits a member twice, or from a later roster on")
+		switch {
+		case l.From > r.Number:
+			return nil, errors.New("it admits a member from a later roster on")
+		case l.Term.Tenure == 0:
+		case isAdmitted[l.Name]:
+			return nil, errors.New("it admits a member twice")
+		default:
+			isAdmitted[l.Name] = true
 		}
-		isAdmitted[l.Name] = isAdmitted[l.Name] || l.Term.Tenure != 0
 	}
 	return NewPlacement(r.Members)
 }

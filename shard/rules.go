@@ -10,13 +10,15 @@ const (
 	neverHealthy                 // it can run keys, but is not placed, and has had a fault since it was first seen
 	away                         // it is placed, and has been unable to run keys for less than Grace
 	gone                         // it cannot run keys, and is not placed or has used up its Grace
-	draining
+	leaving                      // it is placed and can run keys, but its Serve is ending
+	draining                     // it has called Drain, or its Serve is ending and runs no keys
 )
 
 // A situation is the state of the group as a whole.
 type situation struct {
 	isMostlyFaulty bool // most members that can run keys have a fault or are on probation, leaving out the never healthy
-	hasNoHealthy   bool // no member is healthy or away
+	hasNoHealthy   bool // no member is healthy, away or leaving
+	hasSuccessor   bool // a member that is not leaving can run keys, and belongs in the next placement
 	isFailingOver  bool // a placed member is about to lose its keys without having drained
 }
 
@@ -29,6 +31,7 @@ type situation struct {
 //	neverHealthy    if no member is healthy [2]
 //	away            unless the group is failing over [3]
 //	gone            never
+//	leaving         until there is a successor
 //	draining        never
 //
 // [1] The cause is probably a shared one, and the few other members would get all keys.
@@ -44,6 +47,8 @@ func ownsKeys(s standing, group situation) bool {
 		return group.hasNoHealthy
 	case away:
 		return !group.isFailingOver
+	case leaving:
+		return !group.hasSuccessor
 	}
 	return false
 }

@@ -21,7 +21,9 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/metrics"
+	"github.com/nekton-go/nekton/shard"
 	"github.com/nekton-go/nekton/status"
 )
 
@@ -31,6 +33,9 @@ has membership and quorum changes too, with the reason for each failure.
 
   nekton agent -name a -listen 127.0.0.1:7001
   nekton agent -name b -listen 127.0.0.1:7002 -join 127.0.0.1:7001 -set color=blue
+
+An agent that is a voter grants leases, and votes for up to 64 shard groups of its cluster.
+It finds the groups by itself.
 
 The -keys file has one base64 key of 16, 24 or 32 random bytes per line (see nekton keygen).
 The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
@@ -142,6 +147,8 @@ func agent(ctx context.Context, c *command) error {
 	defer leave()
 
 	// These start before the first line is printed, since standard output may block.
+	voted := make(chan error, 1)
+	go func() { voted <- shard.Vote(ctx, node, lease.New(node)) }()
 	go file.follow(ctx, leave, node, fileLog)
 	if *votersName != "" {
 		voters := votersFile{name: *votersName, node: node, log: fileLog, applied: cfg.Voters}
@@ -177,6 +184,7 @@ func agent(ctx context.Context, c *command) error {
 		return errors.New("another process has taken over the name " + logs.Word(node.Name()))
 	}
 	p.say(time.Now(), "leaving")
+	<-voted // it releases its leases, so that another voter can coordinate at once
 	if err := node.Close(); err != nil {
 		return errUnheard
 	}

@@ -5,7 +5,7 @@
 //	go run ./examples/shards -name b -listen localhost:7002 localhost:7001
 //	go run ./examples/shards -name c -listen localhost:7003 localhost:7001
 //
-// The shards start after ten seconds. Stop a process with kill -9, and start it again within the grace period, or after it.
+// The shards start after ten seconds. Stop a process with Ctrl-C, which costs no request, or with kill -9.
 package main
 
 import (
@@ -14,7 +14,9 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -28,7 +30,8 @@ func main() {
 	listen := flag.String("listen", "", "`address` to listen on")
 	voters := flag.String("voters", "a,b,c", "`names` of the voters")
 	zone := flag.String("zone", "", "`zone` of this member")
-	grace := flag.Duration("grace", 0, "how long a member may be down before its shards move (default 30s)")
+	grace := flag.Duration("grace", 0, "how long a member may be down before its shards move")
+	data := flag.String("data", filepath.Join(os.TempDir(), "nekton-shards"), "`directory` for the counters, shared by all members")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -37,13 +40,15 @@ func main() {
 		log.Fatal(err)
 	}
 	defer node.Close()
-	s, err := newService(node, shard.Config{Zone: *zone, Grace: *grace})
+	s, err := newService(node, shard.Config{Zone: *zone, Grace: *grace}, storage(*data))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer s.group.Close()
 	go sendRequests(ctx, s)
-	log.Print(s.run(ctx))
+	if err := s.run(ctx); err != nil {
+		log.Print(err)
+	}
 }
 
 func sendRequests(ctx context.Context, s *service) {

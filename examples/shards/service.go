@@ -19,71 +19,92 @@ const shards = 12
 func shardOf(user string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(user)) % shards) }
 
 type service struct {
-	node  *nekton.Node
-	group *shard.Group
-
-	mu     sync.Mutex
-	counts map[string]map[string]int // by shard and user, for the shards that run here
+	node    *nekton.Node
+	group   *shard.Group
+	storage storage
+	loaded  sync.Map // the *state of each shard that runs here
 }
 
-func newService(node *nekton.Node, c shard.Config) (*service, error) {
+type state struct {
+	sync.Mutex
+	counts map[string]int // by user
+}
+
+func newService(node *nekton.Node, c shard.Config, storage storage) (*service, error) {
 	group, err := shard.Join(node, lease.New(node), c)
 	if err != nil {
 		return nil, err
 	}
-	s := &service{node: node, group: group, counts: map[string]map[string]int{}}
-	node.Handle("increment", s.handle)
+	s := &service{node: node, group: group, storage: storage}
+	node.HandleConcurrently("increment", shards, s.handle)
 	return s, nil
 }
 
-// run serves this member's shards until ctx ends.
+// run serves this member's shards. When ctx ends, it hands them over.
 func (s *service) run(ctx context.Context) error {
 	var keys []string
 	for i := range shards {
 		keys = append(keys, fmt.Sprint(i))
 	}
-	return s.group.Run(ctx, keys, func(ctx context.Context, key string, token int64) error {
-		log.Printf("shard %s starts with token %d", key, token)
-		s.mu.Lock()
-		s.counts[key] = map[string]int{} // a real service loads the shard here, and sends the token with every write
-		s.mu.Unlock()
-		<-ctx.Done()
-		s.mu.Lock() // waits for a request that is being handled
-		delete(s.counts, key)
-		s.mu.Unlock()
-		log.Printf("shard %s has stopped", key)
-		return nil
-	})
+	if err := s.group.SetKeys(keys); err != nil {
+		return err
+	}
+	return s.group.Serve(ctx, s.own)
 }
 
-// handle checks that the shard runs here, because the sender's placement may be out of date.
-func (s *service) handle(m nekton.Message) ([]byte, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	user := string(m.Body)
-	counts, ok := s.counts[shardOf(user)]
-	if !ok {
-		return nil, errors.New("the shard does not run here")
+// own is the call for one shard. It loads the shard, and keeps it in memory for as long as it runs here.
+func (s *service) own(ctx context.Context, key string, token int64) error {
+	counts, err := s.storage.load(key, token) // stores the token before it reads
+	if err != nil {
+		return err // Serve tries again
 	}
-	counts[user]++
-	return fmt.Appendf(nil, "%d on %s", counts[user], s.node.Name()), nil
+	s.loaded.Store(key, &state{counts: counts})
+	defer s.loaded.Delete(key)
+	log.Printf("shard %s starts with token %d", key, token)
+	<-ctx.Done()
+	log.Printf("shard %s stops: %v", key, context.Cause(ctx))
+	return nil
+}
+
+// handle counts a request if its shard runs here. An empty response means that it does not.
+func (s *service) handle(m nekton.Message) (response []byte, err error) {
+	user := string(m.Body)
+	key := shardOf(user)
+	err = s.group.Do(context.Background(), key, func(_ context.Context, token int64) error {
+		value, ok := s.loaded.Load(key)
+		if !ok {
+			return shard.ErrNotRunning // it is still loading
+		}
+		state := value.(*state)
+		state.Lock()
+		defer state.Unlock()
+		if err := s.storage.increment(key, token, user); err != nil {
+			return err
+		}
+		state.counts[user]++
+		response = fmt.Appendf(nil, "%d on %s", state.counts[user], s.node.Name())
+		return nil
+	})
+	if errors.Is(err, shard.ErrNotRunning) {
+		return nil, nil
+	}
+	return response, err
 }
 
 // increment routes a request to the owner, and retries while that cannot count it twice.
-func (s *service) increment(ctx context.Context, user string) (answer []byte, err error) {
+func (s *service) increment(ctx context.Context, user string) ([]byte, error) {
 	for {
-		err = errors.New("the shard has no running owner")
-		if owners := s.group.Placement().Owners(shardOf(user), 1); len(owners) > 0 && !owners[0].Down {
-			answer, err = s.node.Ask(ctx, owners[0].Name, "increment", []byte(user))
-		}
-		var refusal *nekton.AnswerError
-		if err == nil || errors.Is(err, nekton.ErrMaybeHandled) && !errors.As(err, &refusal) {
-			return answer, err
+		owners := s.group.Placement().Owners(shardOf(user), 1)
+		if len(owners) > 0 && !owners[0].Down {
+			response, err := s.node.Ask(ctx, owners[0].Name, "increment", []byte(user))
+			if len(response) > 0 || errors.Is(err, nekton.ErrMaybeHandled) {
+				return response, err
+			}
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
-			return nil, err
+			return nil, fmt.Errorf("shard %s has no reachable owner: %w", shardOf(user), ctx.Err())
 		}
 	}
 }

@@ -1,0 +1,133 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// ErrNotRunning means that [Group.Do] has not run a request, because the key does not run on this node. It is safe to retry.
+var ErrNotRunning = errors.New("the key does not run on this node")
+
+// Do runs a request under this node's ownership of a key. If the key runs here, Do calls f with the key's fencing token, and returns the
+// error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning]: send the request to the owner in [Group.Placement], or
+// try again shortly. Requests for one key may run concurrently.
+//
+// A request holds back a planned move or removal of its key: the key accepts no further requests, and its call is canceled only when those
+// in progress have returned. So keep requests short. The context of f ends with ctx, or with that of the key's call. If the cause is
+// [ErrLost], f has half a second to return.
+//
+// A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there.
+func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
+	if f == nil {
+		return fmt.Errorf("shard: key %.200q: %w: the function is nil", key, ErrConfig)
+	}
+	c := g.findCall(key)
+	if c == nil || !c.beginRequest() {
+		return fmt.Errorf("shard: key %.200q: %w", key, ErrNotRunning)
+	}
+	defer c.endRequest()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(c.ctx, func() { cancel(context.Cause(c.ctx)) })()
+	return f(ctx, c.token)
+}
+
+func (g *Group) findCall(key string) *call {
+	r := g.runner.Load()
+	if r == nil {
+		return nil
+	}
+	r.callsMu.RLock()
+	defer r.callsMu.RUnlock()
+	return r.calls[key]
+}
+
+// A call is one run of a key on this node: the application's function, and the requests under it. docs/shard-safety.md rests on rule M3.
+type call struct {
+	token  int64
+	tenure *tenure
+	began  time.Time
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	wake   func() // tells the runner that the phase may have changed
+
+	mu          sync.Mutex // guards what follows
+	requests    int        // in progress
+	stopCause   error      // why it accepts no more requests, or nil
+	hasReturned bool       // the function has
+	failure     error      // what the function has returned before it was canceled
+}
+
+// A phase is a step in the life of a call.
+type phase int
+
+const (
+	serving  phase = iota // it accepts requests, even if the function has returned nil
+	stopping              // it waits for its requests, and then for the function
+	ended
+)
+
+func (c *call) state() (p phase, failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.stopCause == nil:
+		return serving, nil
+	case c.requests > 0 || !c.hasReturned:
+		return stopping, c.failure
+	}
+	return ended, c.failure
+}
+
+func (c *call) beginRequest() bool {
+	if !c.tenure.check() { // after a pause, a request may come before the timer that ends the tenure
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stopCause != nil {
+		return false
+	}
+	c.requests++
+	return true
+}
+
+func (c *call) endRequest() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requests--
+	if c.requests == 0 && c.stopCause != nil {
+		c.cancel(c.stopCause)
+		c.wake()
+	}
+}
+
+// stop refuses further requests, and cancels the call when those in progress have returned.
+func (c *call) stop(cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stopCause == nil {
+		c.stopCause = cause
+	}
+	if c.requests == 0 {
+		c.cancel(c.stopCause)
+	}
+}
+
+// abort cancels the call and its requests at once.
+func (c *call) abort(cause error) {
+	c.stop(cause)
+	c.cancel(cause)
+}
+
+// noteReturn records that the function has returned.
+func (c *call) noteReturn(failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasReturned = true
+	c.failure = failure
+	c.wake()
+}

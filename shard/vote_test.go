@@ -1,0 +1,80 @@
+//go:build go1.25
+
+package shard
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
+)
+
+func TestAgentsUseTheGraceOfTheMembers(t *testing.T) {
+	skipIfShort(t)
+	for _, c := range []struct {
+		serves      bool
+		grace, want time.Duration
+	}{
+		{false, 0, defaultGrace},
+		{false, 12 * time.Second, 12 * time.Second},
+		{true, 12 * time.Second, 12 * time.Second},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			play(t, setup{members: 5, hasAgents: true, serves: c.serves, grace: c.grace}, func(w *world) {
+				w.Crash("d")
+				time.Sleep(c.want - time.Second)
+				w.expect(0, 0)
+				w.await("all keys", maxSettle+2*time.Second, w.allRun)
+			})
+		})
+	}
+}
+
+func TestWhoseGraceCounts(t *testing.T) {
+	const voters, members = time.Minute, time.Hour
+	for p, want := range map[policy]time.Duration{
+		{}:                             voters,
+		{Grace: members}:               voters,
+		{Serves: true}:                 defaultGrace,
+		{Serves: true, Grace: members}: members,
+	} {
+		r := roster{Number: 1, Members: []Member{{Name: "d"}}, Policies: map[string]policy{"d": p}}
+		v := &view{roster: r}
+		v.placement, _ = r.placement()
+		j := newJudge(voters) // it has never seen the member
+		j.observe(v, checkIns{})
+		if got := j.records["d"].grace; got != want {
+			t.Errorf("%+v: got %v, want %v", p, got, want)
+		}
+	}
+}
+
+func TestAgentsRefuseGroupsBeyondTheLimit(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, hasAgents: true, serves: true}, func(w *world) {
+		d := w.Running()["d"].Node
+		var groups []*Group
+		for i := range MaxGroups {
+			groups = append(groups, join(w.t, d, lease.New(d), Config{Name: fmt.Sprintf("%02d", i)}))
+		}
+		last := groups[MaxGroups-1]
+		isServed := func() bool {
+			a, _ := d.Member("a")
+			_, err := nekton.Get[status](a, last.config.key("status"))
+			return err == nil
+		}
+		time.Sleep(2 * time.Second)
+		w.expectLog("node=a", "cannot vote for a shard group", "group="+last.config.Name)
+		if isServed() {
+			w.t.Error("the limit is exceeded")
+		}
+		groups[0].Close()
+		w.await("a place for the last group", 3*time.Second, isServed)
+		if _, err := last.takeCensus(w.t.Context()); err == nil {
+			w.t.Error("a new registry answers a census")
+		}
+		w.expect(0, 0)
+	})
+}
