@@ -57,13 +57,19 @@ func NewPlacement(members []Member) (*Placement, error) {
 		if _, ok := zones[m.Zone]; !ok {
 			zones[m.Zone] = i
 		}
-		p.members[i].Weight, p.zones = max(m.Weight, 1), append(p.zones, zones[m.Zone])
-		p.hashes, p.holders = append(p.hashes, member.Hash(m.Name)), append(p.holders, i)
+		p.members[i].Weight = max(m.Weight, 1)
+		p.zones = append(p.zones, zones[m.Zone])
+		p.addHash(i, member.Hash(m.Name))
 		for unit := 1; unit < m.Weight; unit++ {
-			p.hashes, p.holders = append(p.hashes, member.Hash(m.Name, uint64(unit))), append(p.holders, i)
+			p.addHash(i, member.Hash(m.Name, uint64(unit)))
 		}
 	}
 	return p, nil
+}
+
+func (p *Placement) addHash(holder int, hash uint64) {
+	p.hashes = append(p.hashes, hash)
+	p.holders = append(p.holders, holder)
 }
 
 func byName(a, b Member) int { return cmp.Compare(a.Name, b.Name) }
@@ -79,20 +85,29 @@ func (p *Placement) Owners(key string, count int) []Member {
 	if count == 1 {
 		return []Member{p.owner(key)}
 	}
-	scores, keyHash := make([]uint64, len(p.members)), member.Hash(key)
+	keyHash := member.Hash(key)
+	scores := make([]uint64, len(p.members))
 	for i, h := range p.hashes {
 		scores[p.holders[i]] = max(scores[p.holders[i]], member.Extend(h, keyHash))
 	}
-	owners, isTaken, inZone := make([]Member, count), make([]bool, len(scores)), make([]int, len(scores))
+	owners := make([]Member, count)
+	isTaken := make([]bool, len(scores))
+	inZone := make([]int, len(scores))
 	for n := range owners {
 		best := slices.Index(isTaken, false)
 		for i, score := range scores {
+			if isTaken[i] {
+				continue
+			}
 			ours, theirs := inZone[p.zones[i]], inZone[p.zones[best]]
-			if !isTaken[i] && (ours < theirs || ours == theirs && score > scores[best]) {
+			hasEmptierZone := ours < theirs
+			winsByHash := ours == theirs && score > scores[best]
+			if hasEmptierZone || winsByHash {
 				best = i
 			}
 		}
-		owners[n], isTaken[best] = p.members[best], true
+		owners[n] = p.members[best]
+		isTaken[best] = true
 		inZone[p.zones[best]]++
 	}
 	return owners
@@ -103,7 +118,8 @@ func (p *Placement) owner(key string) Member {
 	if len(p.members) == 0 {
 		return Member{}
 	}
-	best, highest, keyHash := 0, uint64(0), member.Hash(key)
+	keyHash := member.Hash(key)
+	best, highest := 0, uint64(0)
 	for i, h := range p.hashes {
 		if score := member.Extend(h, keyHash); score > highest {
 			best, highest = i, score

@@ -35,12 +35,14 @@ func (t *tenure) check() bool {
 	return t != nil && t.ctx.Err() == nil
 }
 
-// A session is one call of Run, as the voters know it. docs/shard-safety.md rests on its rules S1 and S2.
+// A session is one call of Serve or Run, as the voters know it. docs/shard-safety.md rests on its rules S1 and S2.
 type session struct {
 	*Group
 	id      uint64
 	tenure  atomic.Pointer[tenure] // the latest; nil before the first
 	changed chan struct{}          // see wake; capacity 1
+
+	failingSince atomic.Pointer[time.Time] // nil while check-ins succeed
 }
 
 // request returns a check-in or a checkout. The session runs keys until running ends.
@@ -53,25 +55,19 @@ func (s *session) request(running context.Context, kind string) request {
 // keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
 func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
-	var failingSince atomic.Pointer[time.Time] // nil while check-ins succeed
 	accepted := make(chan time.Time)
 	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
 	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
 		spawn(&tasks, func() {
-			sent, err := time.Now(), errors.New("this node has no quorum")
-			if s.node.InMajority() {
-				_, err = s.askVoters(ctx, &tasks, s.request(parent, checkIn))
+			sent := time.Now()
+			if err := s.checkIn(ctx, parent, &tasks); err != nil {
+				s.noteFailedCheckIn(ctx, err)
+				return
 			}
-			if err == nil {
-				failingSince.Store(nil)
-				select {
-				case accepted <- sent:
-				case <-ctx.Done():
-				}
-			} else if now, since := time.Now(), failingSince.Load(); since == nil {
-				failingSince.Store(&now) // not sent, which can be from before a pause
-			} else if ctx.Err() == nil && now.Sub(*since) > stallAfter && s.pace.Due("check-in") {
-				s.log.Warn("nekton: shard member cannot check in, and runs no keys", "error", err)
+			s.failingSince.Store(nil)
+			select {
+			case accepted <- sent:
+			case <-ctx.Done():
 			}
 		})
 		isLossy := s.node.Stats().HealthScore >= lossyScore
@@ -82,6 +78,28 @@ func (s *session) keep(ctx, parent context.Context) {
 	defer cancel()
 	_, _ = s.askVoters(last, &tasks, s.request(parent, checkOut)) // without it, the session expires
 	tasks.Wait()
+}
+
+func (s *session) checkIn(ctx, running context.Context, tasks *sync.WaitGroup) error {
+	if !s.node.InMajority() {
+		return errors.New("this node has no quorum")
+	}
+	_, err := s.askVoters(ctx, tasks, s.request(running, checkIn))
+	return err
+}
+
+// noteFailedCheckIn logs failures that last. They count from now, since the check-in may have been sent before a pause of the process.
+func (s *session) noteFailedCheckIn(ctx context.Context, err error) {
+	now := time.Now()
+	since := s.failingSince.Load()
+	if since == nil {
+		s.failingSince.Store(&now)
+		return
+	}
+	isStalled := ctx.Err() == nil && now.Sub(*since) > stallAfter
+	if isStalled && s.pace.Due("check-in") {
+		s.log.Warn("nekton: shard member cannot check in, and runs no keys", "error", err)
+	}
 }
 
 // watch begins, extends and ends tenures. It calls nothing that could wait for the node, so that it cancels calls in time.

@@ -60,7 +60,11 @@ type peer struct {
 // views yields the current view and then each later one, until ctx or the group ends. A slow loop skips some.
 func (g *Group) views(ctx context.Context) iter.Seq[*view] {
 	return func(yield func(*view) bool) {
-		for v := g.view.Load(); ctx.Err() == nil && g.ctx.Err() == nil && yield(v); v = g.view.Load() {
+		for ctx.Err() == nil && g.ctx.Err() == nil {
+			v := g.view.Load()
+			if !yield(v) {
+				return
+			}
 			select {
 			case <-v.replaced:
 			case <-ctx.Done():
@@ -76,11 +80,11 @@ func (g *Group) follow() {
 	isReported := map[string]bool{} // by member, while its metadata is invalid
 	for e := range g.node.Events(g.ctx) {
 		err := errors.Join(g.readStatus(e), g.readRoster(e))
-		if err != nil && !isReported[e.Member.Name] {
-			g.log.Warn("nekton: ignoring invalid shard metadata", "member", e.Member.Name, "error", err)
-		}
-		if isReported[e.Member.Name] = true; err == nil {
+		if err == nil {
 			delete(isReported, e.Member.Name)
+		} else if !isReported[e.Member.Name] {
+			isReported[e.Member.Name] = true
+			g.log.Warn("nekton: ignoring invalid shard metadata", "member", e.Member.Name, "error", err)
 		}
 	}
 }
@@ -104,13 +108,15 @@ func (g *Group) readStatus(e nekton.Event) error {
 	p := peer{s, e.Member.Problem(), e.Member.State != nekton.Alive}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if old, was := g.peers[name]; was == ok && (!ok || reflect.DeepEqual(old, p)) {
-		return err
-	}
-	if ok {
+	old, wasKnown := g.peers[name]
+	isUnchanged := wasKnown && reflect.DeepEqual(old, p)
+	switch {
+	case ok && !isUnchanged:
 		g.peers[name] = p
-	} else {
+	case !ok && wasKnown:
 		delete(g.peers, name)
+	default:
+		return err
 	}
 	signal(g.peersChanged)
 	return err
@@ -134,8 +140,9 @@ func (g *Group) refreshViews() {
 
 func (g *Group) readRoster(e nekton.Event) error {
 	r, ok, err := read[roster](g, e, "roster")
+	isOld := r.Number > 0 && r.Number <= g.view.Load().Number
 	switch {
-	case !ok || r.Number > 0 && r.Number <= g.view.Load().Number:
+	case !ok || isOld:
 		return err
 	case !g.isVoter(e.Member.Name):
 		return errors.New("it publishes a roster, but is not a voter of this node")
@@ -175,7 +182,8 @@ func (g *Group) adopt(r roster) error {
 // replaceLocked installs the next view. The placement stays the same pointer while nothing in it changes.
 func (g *Group) replaceLocked(r roster, p *Placement) {
 	peers := maps.Clone(g.peers)
-	next, old := *p, g.view.Load()
+	old := g.view.Load()
+	next := *p
 	next.members = p.Members()
 	isListed := map[term]bool{}
 	for _, l := range r.Sessions {
@@ -183,9 +191,11 @@ func (g *Group) replaceLocked(r roster, p *Placement) {
 	}
 	for i, m := range next.members {
 		p := peers[m.Name]
-		next.members[i].Down = p.Term.Tenure == 0 || !isListed[p.Term] || p.isSuspect
+		isAdmitted := p.Term.Tenure != 0 && isListed[p.Term]
+		next.members[i].Down = !isAdmitted || p.isSuspect
 	}
-	if p = &next; slices.Equal(next.members, old.placement.members) {
+	p = &next
+	if slices.Equal(next.members, old.placement.members) {
 		p = old.placement
 	}
 	v := &view{roster: r, placement: p, peers: peers, replaced: make(chan struct{})}
