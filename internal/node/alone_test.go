@@ -3,6 +3,7 @@ package node
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,6 +84,36 @@ func TestARelayPassesOnTheFeaturesOfTheTarget(t *testing.T) {
 	told := prober.announced.unpack(&ack, "")
 	if isNew := prober.announced.learnFromRelay(told.target, true); !isNew || !told.isForwarded() || !prober.announced.has("c", ours) {
 		t.Errorf("the ack says %+v, and the prober knows %+v", told, prober.announced.of("c"))
+	}
+}
+
+func TestARelayPassesOnTheZoneOfAProcessThatItDoesNotListYet(t *testing.T) {
+	relay := newParts("b", "abc")
+	next := peerRow("c").Stamp.Life
+	next.Boot++
+	relay.hear("c", account{parts: ours, zone: "west", isFull: true, life: swim.Mark("c", next)})
+	payload := relay.announced.payloadOf(&probe.Message{Kind: probe.Ack, Target: "c", Life: next}, voters.Version{})
+	if got := parseAccount(payload, "").target; got != (target{"c", next, ours, "west"}) {
+		t.Errorf("the ack says %+v", got)
+	}
+}
+
+func TestASecondRelayAddsTheZoneThatAReleasedOneHasLeftOut(t *testing.T) {
+	prober := newParts("a", "abc")
+	for _, zone := range []string{"", "west", ""} {
+		prober.announced.learnFromRelay(target{"c", peerRow("c").Stamp.Life, ours, zone}, false)
+	}
+	if got := prober.announced.of("c").zone; got != "west" {
+		t.Errorf("the zone is %q", got)
+	}
+}
+
+func TestAnInvalidZoneInAnAccountCountsAsNone(t *testing.T) {
+	for _, zone := range []string{"a\nb", strings.Repeat("z", member.MaxZone+1)} {
+		sent := account{parts: ours, zone: zone, target: target{name: "c", zone: zone}}
+		if got := parseAccount(sent.append(nil), ""); got.zone != "" || got.target != (target{name: "c"}) {
+			t.Errorf("%q is read as %+v", zone, got)
+		}
 	}
 }
 

@@ -309,7 +309,8 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 			kept++
 		}
 	}
-	r.Packets, n.announced.firstPings = r.Packets[:kept], n.announced.firstPings[:0]
+	r.Packets = r.Packets[:kept]
+	n.announced.acksSent()
 	if hurry {
 		r.Next = min(r.Next, n.core.Hurry(now))
 	}

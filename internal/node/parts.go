@@ -44,9 +44,10 @@ type announcements struct {
 	release string
 	zone    string
 
-	brief        []byte   // the payload of most acks
-	capabilities []byte   // the same as an entry, if this node keeps idle connections: see memberlist.go
-	firstPings   []uint32 // numbers of the pings since the last Ready whose acks get the full account
+	brief        []byte    // the payload of most acks
+	capabilities []byte    // the same as an entry, if this node keeps idle connections: see memberlist.go
+	firstPings   []uint32  // numbers of the pings since the last Ready whose acks get the full account
+	unlisted     []account // the accounts since the last Ready of processes that this node does not list
 
 	known         map[string]knowledge // by member
 	common        Part                 // the features of all other live members
@@ -103,10 +104,7 @@ func (a *announcements) unpack(m *probe.Message, ipZone string) account {
 func (a *announcements) payloadOf(ack *probe.Message, list voters.Version) []byte {
 	switch {
 	case ack.Name == "":
-		forwarded := account{parts: a.parts, addrs: ack.OtherAddrs}
-		if k := a.of(ack.Target); k.parts != 0 {
-			forwarded.target = target{ack.Target, k.life, k.parts, k.zone}
-		}
+		forwarded := account{parts: a.parts, addrs: ack.OtherAddrs, target: a.targetOf(ack)}
 		return forwarded.append(nil)
 	case slices.Contains(a.firstPings, ack.Seq):
 		own := a.own(list)
@@ -114,6 +112,25 @@ func (a *announcements) payloadOf(ack *probe.Message, list voters.Version) []byt
 		return own.append(nil)
 	}
 	return a.brief
+}
+
+// targetOf describes the process whose ack this node forwards. After a restart, this node may still list its predecessor.
+func (a *announcements) targetOf(ack *probe.Message) target {
+	for _, told := range a.unlisted {
+		if told.life == swim.Mark(ack.Target, ack.Life) {
+			return target{ack.Target, ack.Life, told.parts, told.zone}
+		}
+	}
+	if k := a.of(ack.Target); k.parts != 0 {
+		return target{ack.Target, k.life, k.parts, k.zone}
+	}
+	return target{}
+}
+
+// acksSent drops what was kept for the acks of one Ready.
+func (a *announcements) acksSent() {
+	a.firstPings = a.firstPings[:0]
+	a.unlisted = nil
 }
 
 // of returns what a member's current process has announced.
@@ -148,6 +165,7 @@ func (a *announcements) allHave(part Part) bool {
 // learn notes what a member has said about itself, unless another process has its name by now. isNews reports a new release or zone.
 func (a *announcements) learn(m *member.Member, told *account) (ok, isNews bool) {
 	if m.State == member.Unknown || told.isFull && told.life != swim.Mark(m.Name, m.Stamp.Life) {
+		a.unlisted = append(a.unlisted, *told)
 		return false, false
 	}
 	before := a.of(m.Name)

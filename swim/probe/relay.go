@@ -51,7 +51,7 @@ func (p *Prober) forwardAck(seq uint32) {
 		r := p.relays[i]
 		p.relays = slices.Delete(p.relays, i, i+1)
 		p.out.Answered = true
-		p.out.send(r.prober, r.addrs.addTo(Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name}))
+		p.out.send(r.prober, r.addrs.addTo(Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name, Life: r.request.Life}))
 	}
 }
 

@@ -342,6 +342,9 @@ func FuzzPieces(f *testing.F) {
 			more: []uint64{4, 9}, expired: true}
 		f.Add(p.encode()[1:], (&piece{kind: kindData, sequence: 7, seq: maxNumber}).encode()[1:])
 	}
+	for _, scope := range []scope{withinZone, acrossZones} {
+		f.Add((&piece{scope: scope, sequence: 7, seq: 1, limit: 1 << 63, sender: "n2"}).encode()[1:], []byte{})
+	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		c := newCluster(t, 0)
 		// An input costs the rounds and the requests until its gaps expire, and a request over TCP has thousands of numbers.
