@@ -44,7 +44,7 @@ const (
 type Config struct {
 	// Name tells groups apart if a cluster has several, in at most 200 bytes. Each group has its own members and keys.
 	Name string
-	// Zone and Weight describe this node as a [Member].
+	// Zone and Weight describe this node as a [Member]. The default Zone is that of the node: see [nekton.Config.Zone].
 	Zone   string
 	Weight int
 	// Grace is how long a member may be down before its keys move. If zero, that is 30 s for [Group.Run], and no time at all for
@@ -109,6 +109,8 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	if err := c.validate(node, leases); err != nil {
 		return nil, fmt.Errorf("shard: join %.200q: %w", c.Name, err)
 	}
+	self, _ := node.Member(node.Name())
+	c.Zone = cmp.Or(c.Zone, self.Zone)
 	g := &Group{
 		node:        node,
 		leases:      leases,
