@@ -86,6 +86,7 @@ type Member struct {
 	Since   time.Time      `json:"since"`             // when this node learned of the state
 	Why     *Why           `json:"why,omitempty"`     // why it is suspect or failed
 	Release string         `json:"release,omitempty"` // its nekton version, or empty if unknown
+	Zone    string         `json:"zone,omitempty"`    // its nekton.Config.Zone, if any
 	Check   string         `json:"check,omitempty"`   // the error from its nekton.Config.Check, if any
 	Names   netip.AddrPort `json:"names,omitzero"`    // its advertised address, if that differs from Addr
 

@@ -61,6 +61,7 @@ func agent(ctx context.Context, c *command) error {
 	cfg := nekton.Config{Values: map[string]any{}}
 	level := slog.LevelWarn
 	c.StringVar(&cfg.Name, "name", "", "node `name`, unique in the cluster (default the host's name)")
+	c.StringVar(&cfg.Zone, "zone", "", "`name` of the availability zone; once all nodes have one, less traffic crosses zones")
 	c.StringVar(&cfg.Listen, "listen", ":7946", "`host:port` to listen on, for UDP and TCP")
 	c.StringVar(&cfg.Advertise, "advertise", "", "`host:port` at which peers reach this node; set it behind NAT or a port mapping")
 	c.Func("join", "comma-separated `host:port` addresses of seed nodes; one reachable seed is enough", list(&cfg.Join))
@@ -198,6 +199,8 @@ func (c *command) warnOfEmptyFlags(cfg *nekton.Config) {
 		switch {
 		case f.Name == "keys" && f.Value.String() == "":
 			cfg.Logger.Warn("-keys is empty, so traffic is not encrypted; check for an unset variable")
+		case f.Name == "zone" && cfg.Zone == "":
+			cfg.Logger.Warn("-zone is empty, so no member routes by zone; check for an unset variable")
 		case f.Name == "join" && len(cfg.Join) == 0:
 			cfg.Logger.Warn("-join is empty, so the node has no seeds; check for an unset variable")
 		case (f.Name == "voters" || f.Name == "voters-file") && len(cfg.Voters) == 0:

@@ -72,6 +72,10 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		return cmp.Or(cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State)), cmp.Compare(y.Failures, x.Failures))
 	})
 	header := "NAME\tADDRESS\tSTATE\tAGE\tRTT\tVERSION\tMETADATA"
+	anyZones := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Zone != "" })
+	if anyZones {
+		header += "\tZONE"
+	}
 	anyFailures := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Failures > 0 })
 	if anyFailures {
 		header += "\tFAILURES"
@@ -101,6 +105,9 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		}
 		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
 		cells := []string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values)}
+		if anyZones {
+			cells = append(cells, logs.Word(m.Zone))
+		}
 		if anyFailures {
 			cells = append(cells, failures(m))
 		}

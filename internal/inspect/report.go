@@ -144,7 +144,7 @@ func (in *Inspector) describeMember(now time.Duration, n *node.Node, m *member.M
 	core, began := n.Core(), in.engine.Began()
 	r := report.Member{
 		Name: m.Name, Addr: m.Addr, State: stateOf(m.State), Since: began.Add(m.Since), Why: Why(n, m),
-		Instance: m.Stamp.Boot, Release: n.Release(m.Name), RoundTrip: core.RoundTrip(m.Name), Heard: began.Add(m.Heard),
+		Instance: m.Stamp.Boot, Release: n.Release(m.Name), Zone: n.Zone(m.Name), RoundTrip: core.RoundTrip(m.Name), Heard: began.Add(m.Heard),
 	}
 	if m.Named != nil {
 		r.Names = *m.Named
