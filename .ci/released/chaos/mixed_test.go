@@ -18,7 +18,7 @@ func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, oldReleas
 // releases have known faults under the rest.
 func lackedByAll(more ...feature) featureList {
 	return slices.Concat(more, grayFaults(), featureList{
-		voterChanges, staleConfigs, strays, reusedAddress, secondAddress, steadyBroadcasts, bursts, massLeaves,
+		voterChanges, staleConfigs, strays, reusedAddress, secondAddress, steadyBroadcasts, bursts, massLeaves, carrierFaults,
 	})
 }
 

@@ -125,6 +125,7 @@ func TestOnlyTrueCausesAreNamed(t *testing.T) {
 	for _, fault := range played {
 		// These workloads have findings of their own, or cost much and add no kind of traffic.
 		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts)
+		without = append(without, largeZones, zoneChanges, carrierFaults)
 		with := featureList{latency, fault}
 		switch fault {
 		case holderOutages:

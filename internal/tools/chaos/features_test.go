@@ -86,7 +86,7 @@ func (l featureList) String() string {
 }
 
 func (l *featureList) Set(text string) error {
-	all := append(slices.Concat(workloads(), hostFaults(), networkFaults()), latency, sharding)
+	all := append(slices.Concat(workloads(), hostFaults(), networkFaults(), zoneFeatures()), latency, sharding)
 	for name := range strings.SplitSeq(text, ",") {
 		if !slices.Contains(all, feature(name)) {
 			return fmt.Errorf("%q is none of %v", name, all)

@@ -73,7 +73,7 @@ const (
 func invariants() []invariant {
 	return []invariant{
 		callsSucceed, joins, readyAfterCheck, membersConverge, noFalsePositive, noFalsePositiveThroughFaults, leaveSeen, massLeaveSeen,
-		clustersApart, eventOrder, slowEventOrder, valuesMonotonic, valuesConverge, sameOwners,
+		clustersApart, eventOrder, slowEventOrder, valuesMonotonic, valuesConverge, sameOwners, zoneKnown,
 		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted, lossesWereDue,
 		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
@@ -96,6 +96,7 @@ func (w *world) sample() {
 		w.count(name)
 	}
 	w.checkClustersApart()
+	w.checkZones()
 	w.checkOwners()
 	w.checkDelivery()
 	w.checkQuorum()

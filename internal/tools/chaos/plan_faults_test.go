@@ -144,15 +144,17 @@ func (p *planner) pause() *fault {
 }
 
 func (p *planner) losePackets() *fault {
-	return p.drop(nektontest.Link{Only: nektontest.UDP}, 0.3*p.rand.Float64())
+	return p.drop(0.3*p.rand.Float64(), nektontest.Link{Only: nektontest.UDP})
 }
 
 func (p *planner) loseAtHost() *fault {
-	return p.drop(nektontest.Link{To: p.machine().name}, 0.4*p.rand.Float64())
+	l := nektontest.Link{To: p.machine().name}
+	return p.drop(0.4*p.rand.Float64(), l)
 }
 
-func (p *planner) drop(l nektontest.Link, share float64) *fault {
-	f := onLinks(fmt.Sprintf("%.0f %% loss", 100*share), impaired, func(l nektontest.Link) func() { return p.cluster.Drop(l, share) }, l)
+func (p *planner) drop(share float64, links ...nektontest.Link) *fault {
+	lose := func(l nektontest.Link) func() { return p.cluster.Drop(l, share) }
+	f := onLinks(fmt.Sprintf("%.0f %% loss", 100*share), impaired, lose, links...)
 	f.lossy = true
 	return f
 }

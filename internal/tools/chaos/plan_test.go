@@ -52,8 +52,10 @@ func plan(w *world) []step {
 	p.enable(featureList{latency}, 0.85)
 	p.enable(hostFaults(), hostShare)
 	p.enable(networkFaults(), networkShare)
+	p.enableZones()
 	p.drawCluster()
-	for _, a := range slices.Concat(p.networkActivities(), p.hostActivities(), p.workActivities()) {
+	p.drawZones()
+	for _, a := range slices.Concat(p.networkActivities(), p.hostActivities(), p.workActivities(), p.zoneActivities()) {
 		p.drawFor(a.feature)
 		for at := p.firstTime(a.every); w.has(a.feature) && at < p.end; {
 			at = p.nextTime(at+a.draw(at), a.every)
@@ -82,7 +84,7 @@ func (p *planner) enable(features featureList, share float64) {
 
 func (p *planner) drawCluster() {
 	p.drawFor("cluster")
-	for i := range pick(p, 3, 3, 4, 4, 5, 5, 6, 7, 8+p.rand.IntN(5)) {
+	for i := range pick(p, 3, 3, 4, 4, 5, 5, 6, 7, 8+p.rand.IntN(5)) + p.extraMachines() {
 		name := fmt.Sprint("n", i)
 		p.machines = append(p.machines, &machine{index: i, name: name, host: name, hasSecondAddress: p.chance(0.7) && p.has(secondAddress)})
 	}

@@ -14,7 +14,7 @@ const (
 	sampleEvery = 250 * time.Millisecond
 	longAgo     = -time.Hour
 	never       = 1000 * time.Hour
-	maxMachines = 12
+	maxMachines = 19
 )
 
 // truth is what has really happened. The invariants derive from it whether their assumptions hold. Times count from the start of the

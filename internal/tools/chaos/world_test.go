@@ -45,6 +45,7 @@ type world struct {
 type machine struct {
 	index            int
 	name, host       string
+	zone             string // changes only while no process runs
 	hasSecondAddress bool
 	process          *process // nil while none runs
 	powerOn          func()   // not nil while the host has failed, and refuses nothing
@@ -156,6 +157,7 @@ func (w *world) start(m *machine, how startup) {
 	p := newProcess(w, m, how, voters)
 	w.launch = func(c nekton.Config) (nektontest.Program, error) {
 		c.Name, c.Voters, c.Keys, c.Logger = m.name, voters, w.keys(m), slog.New(nodeLog{p})
+		c.Zone = m.zone
 		for _, seed := range w.machines[:seeds] {
 			if !w.has(seedless) || m != w.machines[0] {
 				c.Join = append(c.Join, seed.host)
@@ -163,7 +165,7 @@ func (w *world) start(m *machine, how startup) {
 		}
 		return p, p.start(c)
 	}
-	p.note("starts on %s with voters %v", m.host, voters)
+	p.note("starts on %s in zone %q with voters %v", m.host, m.zone, voters)
 	w.change(func() {
 		w.noteStart(voters)
 		w.cluster.Start(m.host)
