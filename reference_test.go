@@ -20,6 +20,7 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/shard"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"
@@ -53,8 +54,14 @@ func TestReferenceHasTheTimingDefaults(t *testing.T) {
 	}
 }
 
+// apiPackages returns the directories of the packages whose errors and limits the reference lists.
+func apiPackages() map[string]string {
+	return map[string]string{"nekton": ".", "lease": "lease", "shard": "shard", "report": "report"}
+}
+
 func TestReferenceListsEveryError(t *testing.T) {
-	for heading, dir := range map[string]string{"Package nekton": ".", "Package lease": "lease", "Package report": "report"} {
+	for pkg, dir := range apiPackages() {
+		heading := "Package " + pkg
 		want := map[string]string{}
 		for _, d := range declarations(t, dir) {
 			for _, name := range declaredNames(d, token.VAR) {
@@ -90,10 +97,12 @@ func TestReferenceHasTheValuesOfTheLimits(t *testing.T) {
 	want := map[string]string{
 		"nekton.MaxValue": size(nekton.MaxValue), "nekton.MaxBroadcast": size(nekton.MaxBroadcast), "nekton.MaxMessage": size(nekton.MaxMessage),
 		"lease.MaxTerm": seconds(lease.MaxTerm), "member.MaxName": size(member.MaxName),
+		"shard.MaxWeight": fmt.Sprint(shard.MaxWeight), "shard.MaxGroups": fmt.Sprint(shard.MaxGroups),
+		"shard.MaxKeys":       fmt.Sprintf("%d,%03d", shard.MaxKeys/1000, shard.MaxKeys%1000),
 		"store.DefaultMaxKey": size(store.DefaultMaxKey), "store.DefaultMaxBytes": size(store.DefaultMaxBytes),
 		"transport.DefaultMaxStream": size(transport.DefaultMaxStream), "transport.DefaultStreamTimeout": seconds(transport.DefaultStreamTimeout),
 	}
-	for pkg, dir := range map[string]string{"nekton": ".", "lease": "lease", "report": "report"} {
+	for pkg, dir := range apiPackages() {
 		for _, d := range declarations(t, dir) {
 			for _, name := range declaredNames(d, token.CONST) {
 				if strings.HasPrefix(name, "Max") && want[pkg+"."+name] == "" {
@@ -130,7 +139,8 @@ func TestReferenceListsEveryRejectionReason(t *testing.T) {
 
 func TestReferenceListsEveryLogMessage(t *testing.T) {
 	want := map[string]string{}
-	for _, dir := range []string{".", "lease", "internal/hints", "internal/engine", "internal/logs", "internal/carrier", "internal/seal"} {
+	dirs := []string{".", "lease", "shard", "internal/hints", "internal/engine", "internal/logs", "internal/carrier", "internal/seal"}
+	for _, dir := range dirs {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {
 				level, message := logStatement(dir, n)

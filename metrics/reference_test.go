@@ -18,8 +18,9 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	ofNode, _, _ := strings.Cut(string(page), "\n## Shard groups")
 	documented := map[string][]string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(nekton_\\w+)` \\| (\\w+) \\|([^|]*)\\|").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(nekton_\\w+)` \\| (\\w+) \\|([^|]*)\\|").FindAllStringSubmatch(ofNode, -1) {
 		facts := []string{row[2]}
 		for _, span := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(row[3], -1) {
 			facts = append(facts, span[1])

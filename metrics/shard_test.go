@@ -20,7 +20,7 @@ import (
 )
 
 func TestShardMetricsShowAFailover(t *testing.T) {
-	page, err := os.ReadFile("../docs/sharding.md")
+	page, err := os.ReadFile("../docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestShardMetricsShowAFailover(t *testing.T) {
 			for _, f := range families {
 				name, isShard := strings.CutPrefix(f.GetName(), "nekton_shard_")
 				if isShard && !strings.Contains(string(page), "`"+f.GetName()+"`") {
-					t.Errorf("docs/sharding.md does not list %s", f.GetName())
+					t.Errorf("docs/metrics.md does not list %s", f.GetName())
 				}
 				for _, m := range f.GetMetric() {
 					if labels := m.GetLabel(); isShard && labels[0].GetValue() == "queues" && labels[1].GetValue() != "c" {
