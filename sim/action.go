@@ -28,14 +28,14 @@ func Parse(line string) (Action, error) {
 		return Action{}, fmt.Errorf("sim: empty command")
 	}
 	var problem error
-	fewest := len(words) // that were left when something was wrong
+	fewest := len(words) // unparsed words of the form that came closest to matching
 	for _, f := range forms() {
-		a, left, err := f.read(words)
+		a, left, err := f.parse(words)
 		if err == nil {
 			return a, nil
 		}
 		if left < fewest {
-			fewest, problem = left, fmt.Errorf("%w; want: %s", err, f.text)
+			fewest, problem = left, fmt.Errorf("%w; want: %s", err, f.syntax)
 		}
 	}
 	if problem == nil {
@@ -44,13 +44,12 @@ func Parse(line string) (Action, error) {
 	return Action{}, fmt.Errorf("sim: %q: %w", line, problem)
 }
 
-// read reads a line in the way in which the text of a form is written: words in capitals
-// stand for arguments, and what is in brackets may be left out. It returns how many words were
-// left when something was wrong.
-func (f *form) read(words []string) (a Action, left int, err error) {
+// parse matches words against the form's syntax, in which words in capitals are arguments and parts in brackets are optional. After an
+// error, left is the number of words that were not parsed.
+func (f *form) parse(words []string) (a Action, left int, err error) {
 	a.form = f
 	absent := false
-	for _, want := range strings.Fields(f.text) {
+	for _, want := range strings.Fields(f.syntax) {
 		if strings.HasPrefix(want, "[") {
 			absent = len(words) == 0 || words[0] != want[1:]
 		}
@@ -58,7 +57,7 @@ func (f *form) read(words []string) (a Action, left int, err error) {
 			if len(words) == 0 {
 				return a, 0, fmt.Errorf("missing argument")
 			}
-			if err := a.take(strings.Trim(want, "[]"), words[0]); err != nil {
+			if err := a.parseWord(strings.Trim(want, "[]"), words[0]); err != nil {
 				return a, len(words), err
 			}
 			words = words[1:]
@@ -71,13 +70,13 @@ func (f *form) read(words []string) (a Action, left int, err error) {
 	return a, 0, nil
 }
 
-// take reads one word.
-func (a *Action) take(want, word string) (err error) {
+// parseWord parses word as the argument or keyword that want names.
+func (a *Action) parseWord(want, word string) (err error) {
 	switch want {
 	case "WHO":
-		a.Who, err = names(word)
+		a.Who, err = parseNames(word)
 	case "WHOM":
-		a.Whom, err = names(word)
+		a.Whom, err = parseNames(word)
 	case "KEY", "NAME":
 		a.Key = word
 	case "VALUE":
@@ -98,7 +97,7 @@ func (a *Action) take(want, word string) (err error) {
 	case "TIME":
 		a.For, err = time.ParseDuration(word)
 	case "GAP":
-		if a.Every, err = time.ParseDuration(word); err == nil && a.Every > 0 && a.Every < shortest {
+		if a.Every, err = time.ParseDuration(word); err == nil && a.Every > 0 && a.Every < minInterval {
 			err = fmt.Errorf("interval %v is too short: the run would never end", a.Every)
 		}
 	default:
@@ -109,10 +108,10 @@ func (a *Action) take(want, word string) (err error) {
 	return err
 }
 
-// shortest is the least time between two repetitions, or two probes. The network takes 200 times as long for a packet.
-const shortest = time.Microsecond
+// minInterval is the shortest repeat interval or probe interval that a scenario may set. It is 1/200 of the lowest network latency.
+const minInterval = time.Microsecond
 
-// states are the words for STATE.
+// states returns the valid values of a STATE argument.
 func states() []string {
 	return []string{"alive", "suspect", "listed", "dead", "left", "unknown", "gone"}
 }
@@ -120,14 +119,14 @@ func states() []string {
 // String returns the command in the syntax that [Parse] accepts.
 func (a Action) String() string {
 	var line []string
-	option := -1 // where the latest brackets begin
-	for _, want := range strings.Fields(a.form.text) {
+	option := -1 // index in line where the current optional part starts
+	for _, want := range strings.Fields(a.form.syntax) {
 		if strings.HasPrefix(want, "[") {
 			option = len(line)
 		}
-		word := a.word(strings.Trim(want, "[]"))
+		word := a.formatWord(strings.Trim(want, "[]"))
 		if word == "" && option < 0 {
-			word = "0" // what is outside of brackets is there
+			word = "0" // a required argument is printed even if it is zero
 		}
 		line = append(line, word)
 		if strings.HasSuffix(want, "]") {
@@ -140,13 +139,13 @@ func (a Action) String() string {
 	return strings.Join(line, " ")
 }
 
-// word is what an argument looks like; empty if there is none.
-func (a *Action) word(want string) string {
+// formatWord formats the argument or keyword that want names. It returns "" for an argument that is not set.
+func (a *Action) formatWord(want string) string {
 	switch want {
 	case "WHO":
-		return short(a.Who)
+		return formatNames(a.Who)
 	case "WHOM":
-		return short(a.Whom)
+		return formatNames(a.Whom)
 	case "KEY", "NAME":
 		return a.Key
 	case "VALUE", "STATE":
@@ -159,17 +158,17 @@ func (a *Action) word(want string) string {
 		}
 		return strconv.Itoa(a.Number)
 	case "MORE":
-		return span(a.By)
+		return formatDuration(a.By)
 	case "TIME":
-		return span(a.For)
+		return formatDuration(a.For)
 	case "GAP":
-		return span(a.Every)
+		return formatDuration(a.Every)
 	}
 	return want
 }
 
-// span is a time without zeros at its end.
-func span(d time.Duration) string {
+// formatDuration formats d without trailing zero units: "1h" instead of "1h0m0s". It returns "" for zero.
+func formatDuration(d time.Duration) string {
 	if d == 0 {
 		return ""
 	}
@@ -183,11 +182,11 @@ func span(d time.Duration) string {
 	return s
 }
 
-// maxNames is how many nodes a line may name. Each takes some 7 kB.
+// maxNames limits the number of nodes in one command. Each node needs about 7 kB of memory.
 const maxNames = 1 << 20
 
-// names reads "a,n0..n9".
-func names(word string) ([]string, error) {
+// parseNames expands a list of node names and ranges, such as "a,n0..n9".
+func parseNames(word string) ([]string, error) {
 	var all []string
 	for _, part := range strings.Split(word, ",") {
 		first, last, several := strings.Cut(part, "..")
@@ -198,8 +197,8 @@ func names(word string) ([]string, error) {
 			all = append(all, first)
 			continue
 		}
-		stem, from := number(first)
-		stem2, to := number(last)
+		stem, from := splitNumber(first)
+		stem2, to := splitNumber(last)
 		if from < 0 || to < from || stem != stem2 {
 			return nil, fmt.Errorf("%q is not a range such as n0..n9", part)
 		}
@@ -213,11 +212,11 @@ func names(word string) ([]string, error) {
 	return all, nil
 }
 
-// short is the reverse of names.
-func short(names []string) string {
+// formatNames is the inverse of parseNames: it collapses consecutive names into ranges.
+func formatNames(names []string) string {
 	var parts []string
 	for i := 0; i < len(names); {
-		stem, n := number(names[i])
+		stem, n := splitNumber(names[i])
 		end := i + 1
 		for n >= 0 && end < len(names) && names[end] == stem+strconv.Itoa(n+end-i) {
 			end++
@@ -232,8 +231,8 @@ func short(names []string) string {
 	return strings.Join(parts, ",")
 }
 
-// number divides a name into its stem and the number at its end; -1 if there is none.
-func number(name string) (stem string, n int) {
+// splitNumber splits a name into its stem and its numeric suffix. n is -1 if there is no such suffix.
+func splitNumber(name string) (stem string, n int) {
 	stem = strings.TrimRight(name, "0123456789")
 	n, err := strconv.Atoi(name[len(stem):])
 	if err != nil {
@@ -242,13 +241,13 @@ func number(name string) (stem string, n int) {
 	return stem, n
 }
 
-// several reports whether a word stands for nodes that it does not name.
-func several(who []string) bool {
+// isWildcard reports whether a node list is omitted, "all" or "others".
+func isWildcard(who []string) bool {
 	return who == nil || slices.Equal(who, []string{"all"}) || slices.Equal(who, []string{"others"})
 }
 
-// choose returns the names that are meant.
-func (c *Cluster) choose(who, except []string) []string {
+// resolve expands a wildcard into node names. "others" means all nodes that are not in except.
+func (c *Cluster) resolve(who, except []string) []string {
 	switch {
 	case who == nil || slices.Equal(who, []string{"all"}):
 		return c.names

@@ -12,25 +12,24 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// An attacker is not a member of the cluster. It sees packets, and sends some under the addresses
-// of others.
+// An attacker is a simulated non-member that captures packets and sends packets with spoofed source addresses.
 type attacker struct {
 	rand *rand.Rand
-	lies int // that it has told
-	seen int
-	kept [256]overheard // a random sample of those that it has seen
+	lies int            // number of false updates sent
+	seen int            // number of packets observed
+	kept [256]rawPacket // a random sample of the observed packets
 
-	replayed time.Duration // when it last replayed one
+	replayed time.Duration // time of the last replay
 }
 
-type overheard struct {
+type rawPacket struct {
 	from, to netip.AddrPort
 	data     []byte
-	lost     *network.Host // the sender, if it did not arrive
+	lost     *network.Host // the sender if the packet was dropped, otherwise nil
 }
 
-// hear may keep a packet.
-func (x *attacker) hear(p overheard) {
+// capture offers a packet to the attacker's sample, using reservoir sampling.
+func (x *attacker) capture(p rawPacket) {
 	x.seen++
 	if i := x.rand.IntN(x.seen); i < len(x.kept) {
 		p.data = slices.Clone(p.data)
@@ -38,17 +37,17 @@ func (x *attacker) hear(p overheard) {
 	}
 }
 
-// pace is how often each victim gets a packet of an attacker.
-const pace = 50 * time.Millisecond
+// attackInterval is the time between two forged packets to the same victim.
+const attackInterval = 50 * time.Millisecond
 
 func (c *Cluster) doAttack(a *Action) error {
-	forge := map[string]func(to string) overheard{"replays": c.replay, "strangers": c.invent, "lies": c.lie}[a.Key]
+	forge := map[string]func(to string) rawPacket{"replays": c.replay, "strangers": c.forgeMember, "lies": c.forgeUpdate}[a.Key]
 	if forge == nil {
 		return fmt.Errorf("%v: want replays, strangers or lies", a)
 	}
-	if a.Key != "replays" { // which are the same for all, also for nodes that start later
-		for _, name := range c.choose(a.Who, nil) {
-			if c.latest(name) == nil && !several(a.Who) {
+	if a.Key != "replays" { // a replay needs no state of the victim, which may therefore start later
+		for _, name := range c.resolve(a.Who, nil) {
+			if c.latest(name) == nil && !isWildcard(a.Who) {
 				return fmt.Errorf("%v: %s was never started", a, name)
 			}
 		}
@@ -59,24 +58,24 @@ func (c *Cluster) doAttack(a *Action) error {
 		if c.era != era || c.Now() > end {
 			return
 		}
-		for _, name := range c.choose(a.Who, nil) {
+		for _, name := range c.resolve(a.Who, nil) {
 			p := c.latest(name)
 			if p == nil {
 				continue
 			}
 			if x := forge(name); x.data != nil {
-				p.take(x.lost, x.from, x.data)
+				p.receive(x.lost, x.from, x.data)
 			}
 		}
-		c.After(pace, send)
+		c.After(attackInterval, send)
 	}
 	send()
 	return nil
 }
 
-// replay sends a packet again. One that was lost on its way to the same node is no replay there. It is only late, as
-// in a slow network, and the laws have to know that it arrives now.
-func (c *Cluster) replay(to string) overheard {
+// replay returns a captured packet to resend. If the packet was addressed to the victim and dropped, its first delivery is equivalent to a
+// network delay. It then keeps its sender, so that the invariant checker counts it as genuine.
+func (c *Cluster) replay(to string) rawPacket {
 	c.attacker.replayed = c.Now()
 	kept := &c.attacker.kept[c.attacker.rand.IntN(len(c.attacker.kept))]
 	p := *kept
@@ -88,24 +87,25 @@ func (c *Cluster) replay(to string) overheard {
 	return p
 }
 
-// invent claims that a member is alive that does not exist.
-func (c *Cluster) invent(to string) overheard {
+// forgeMember returns a packet that reports a nonexistent member as alive.
+func (c *Cluster) forgeMember(to string) rawPacket {
 	rng := c.attacker.rand
 	at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 66, byte(rng.Uint32()), byte(rng.Uint32())}), 7946)
-	return c.claim(to, member.Claim{Name: fmt.Sprint("x", rng.IntN(1000)), Addr: at, State: member.Alive, Stamp: member.Stamp{Incarnation: 1}})
+	name := fmt.Sprint("x", rng.IntN(1000))
+	return c.forgePacket(to, member.Claim{Name: name, Addr: at, State: member.Alive, Stamp: member.Stamp{Incarnation: 1}})
 }
 
-// lie says something wrong about a member.
-func (c *Cluster) lie(to string) overheard {
+// forgeUpdate returns a packet with a false state or version of an existing member.
+func (c *Cluster) forgeUpdate(to string) rawPacket {
 	rng := c.attacker.rand
 	name := c.names[rng.IntN(len(c.names))]
 	p := c.latest(name)
-	if p == nil { // it is only known as a seed
-		return overheard{}
+	if p == nil { // the name was used as a seed, but never started
+		return rawPacket{}
 	}
 	own, ok := p.node.Member(name)
 	if !ok {
-		return overheard{}
+		return rawPacket{}
 	}
 	c.attacker.lies++
 	stamp := own.Stamp
@@ -120,22 +120,22 @@ func (c *Cluster) lie(to string) overheard {
 	if c.settings.Memberlist {
 		stamp.Life = member.Life{}
 	}
-	return c.claim(to, member.Claim{
+	return c.forgePacket(to, member.Claim{
 		Name: name, Addr: own.Addr, State: member.Alive + member.State(rng.IntN(4)), From: c.names[rng.IntN(len(c.names))],
 		Stamp: stamp,
 	})
 }
 
-// claim packs a claim, as if a member had sent it.
-func (c *Cluster) claim(to string, claim member.Claim) overheard {
-	claim.Versions = [6]byte{1, 5, 2} // or members of memberlist would not read it
+// forgePacket encodes a membership update in a packet that appears to come from a random member.
+func (c *Cluster) forgePacket(to string, claim member.Claim) rawPacket {
+	claim.Versions = [6]byte{1, 5, 2} // memberlist's wire protocol rejects updates without valid versions
 	name := c.names[c.attacker.rand.IntN(len(c.names))]
 	from := c.addrs[name]
 	packet := swim.Packet{From: name, ReplyTo: from, For: c.mark(to), Claims: []member.Claim{claim}}
-	return overheard{from: from, data: wireOf(c.settings).AppendPacket(nil, &packet)}
+	return rawPacket{from: from, data: wireOf(c.settings).AppendPacket(nil, &packet)}
 }
 
-// mark is the [swim.Mark] of news for a node.
+// mark returns the [swim.Mark] that a packet must carry for the named node to accept its updates.
 func (c *Cluster) mark(name string) uint32 {
 	own, _ := c.latest(name).node.Member(name)
 	return swim.Mark(name, own.Stamp.Life)

@@ -20,7 +20,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A witness counts what a node sends to addresses where no member lives.
+// A witness wraps a node, and counts its packets and connections to addresses outside the cluster.
 type witness struct {
 	Node
 	strange *int
@@ -41,9 +41,9 @@ func (w witness) Ready(now time.Duration) Ready {
 	return r
 }
 
-// One packet without a key, under the address of a member, does no lasting harm: a moment later all
-// hold each other alive and are in quorum, crashes are noticed, and restarted members come back.
-func TestOnePacketDoesNoLastingHarm(t *testing.T) {
+// In an unencrypted cluster, one forged packet has no lasting effect. Soon afterward the cluster has converged and has quorum, detects
+// crashes, and readmits restarted members.
+func TestAForgedPacketHasNoLastingEffect(t *testing.T) {
 	skipIfShort(t)
 	at := netip.MustParseAddrPort("10.66.0.1:7946")
 	about := func(n Node, name string, change func(*member.Claim)) member.Claim {
@@ -63,22 +63,22 @@ func TestOnePacketDoesNoLastingHarm(t *testing.T) {
 		return func(n Node) []member.Claim { return []member.Claim{about(n, "n4", change)} }
 	}
 	for what, claims := range map[string]func(Node) []member.Claim{
-		"a life to come is suspect":          one(func(c *member.Claim) { c.Stamp.Generation++ }),
-		"a later start is suspect":           one(func(c *member.Claim) { c.Stamp.Boot++ }),
-		"the last incarnation is suspect":    one(func(c *member.Claim) { c.Stamp.Incarnation = math.MaxUint32 }),
-		"a later life":                       one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Generation++ }),
-		"a later life elsewhere":             one(func(c *member.Claim) { c.State, c.Addr = member.Alive, at; c.Stamp.Generation++ }),
-		"a later incarnation elsewhere":      one(func(c *member.Claim) { c.State, c.Addr = member.Alive, at; c.Stamp.Incarnation += 1000 }),
-		"the last incarnation":               one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation = math.MaxUint32 }),
-		"the last incarnation but one":       one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation = math.MaxUint32 - 1 }),
-		"a much later incarnation":           one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation += 1000 }),
-		"it has left":                        one(func(c *member.Claim) { c.State, c.From = member.Left, "" }),
-		"it is dead":                         one(func(c *member.Claim) { c.State = member.Dead }),
-		"a stranger on the loopback":         func(Node) []member.Claim { return invent(1, "x", netip.MustParseAddrPort("127.0.0.1:6379")) },
-		"a name with control characters":     func(Node) []member.Claim { return invent(1, "x\r\nSET pwned yes\r\n", at) },
-		"a bystander":                        func(Node) []member.Claim { return invent(1, "x", at) },
-		"strangers, as many as a packet has": func(Node) []member.Claim { return invent(1000, "x", at) },
-		"strangers have left, as many": func(Node) []member.Claim {
+		"a future generation is suspect":  one(func(c *member.Claim) { c.Stamp.Generation++ }),
+		"a later start is suspect":        one(func(c *member.Claim) { c.Stamp.Boot++ }),
+		"the last incarnation is suspect": one(func(c *member.Claim) { c.Stamp.Incarnation = math.MaxUint32 }),
+		"a later generation":              one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Generation++ }),
+		"a later generation elsewhere":    one(func(c *member.Claim) { c.State, c.Addr = member.Alive, at; c.Stamp.Generation++ }),
+		"a later incarnation elsewhere":   one(func(c *member.Claim) { c.State, c.Addr = member.Alive, at; c.Stamp.Incarnation += 1000 }),
+		"the last incarnation":            one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation = math.MaxUint32 }),
+		"the last incarnation but one":    one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation = math.MaxUint32 - 1 }),
+		"a much later incarnation":        one(func(c *member.Claim) { c.State = member.Alive; c.Stamp.Incarnation += 1000 }),
+		"it has left":                     one(func(c *member.Claim) { c.State, c.From = member.Left, "" }),
+		"it is dead":                      one(func(c *member.Claim) { c.State = member.Dead }),
+		"a stranger on the loopback":      func(Node) []member.Claim { return invent(1, "x", netip.MustParseAddrPort("127.0.0.1:6379")) },
+		"a name with control characters":  func(Node) []member.Claim { return invent(1, "x\r\nSET pwned yes\r\n", at) },
+		"a bystander":                     func(Node) []member.Claim { return invent(1, "x", at) },
+		"1000 nonexistent members":        func(Node) []member.Claim { return invent(1000, "x", at) },
+		"1000 nonexistent members have left": func(Node) []member.Claim {
 			list := invent(1000, "x", at)
 			for i := range list {
 				list[i].State = member.Left
@@ -110,13 +110,13 @@ func TestOnePacketDoesNoLastingHarm(t *testing.T) {
 			c.attacker.lies++
 			list := claims(c.Node("n1"))
 			for i := range list {
-				list[i].Versions = [6]byte{1, 5, 2} // as members of memberlist have them
+				list[i].Versions = [6]byte{1, 5, 2} // the protocol versions that memberlist sends
 			}
 			p := swim.Packet{From: "n0", ReplyTo: c.addrs["n0"], Claims: list}
 			for _, to := range []string{"n1", "n4"} {
 				p.For = c.mark(to)
-				c.latest(to).take(nil, c.addrs["n0"], wireOf(c.settings).AppendPacket(nil, &p))
-				c.latest(to).got += len(list) // each claim may cost as much as a packet: the law is about packets with few of them
+				c.latest(to).receive(nil, c.addrs["n0"], wireOf(c.settings).AppendPacket(nil, &p))
+				c.latest(to).got += len(list) // for the traffic invariant, count each update as one received packet
 			}
 			c.Watch(func(by string, e Event) {
 				if (list[0].State == member.Alive || strings.HasPrefix(e.Name, "x")) && by != e.Name && c.Now() < 22*time.Second {
@@ -139,8 +139,8 @@ func TestOnePacketDoesNoLastingHarm(t *testing.T) {
 	}
 }
 
-// A packet gets one answer, however many questions it has, and none goes to a stranger.
-func TestNobodyIsFloodedThroughMembers(t *testing.T) {
+// A packet gets at most one response, however many pings it contains, and the response does not go to a spoofed reply address.
+func TestPingsCannotBeUsedForAmplification(t *testing.T) {
 	for _, wire := range []string{"off", "on"} {
 		c, strange := New(LAN()), 0
 		if err := c.Do("set Memberlist %s", wire); err != nil {
@@ -148,7 +148,7 @@ func TestNobodyIsFloodedThroughMembers(t *testing.T) {
 		}
 		_ = c.Do("start n0..n2")
 		_ = c.Do("wait 10s")
-		_ = c.Do("restart n2") // so that there is news
+		_ = c.Do("restart n2") // queues updates that could be piggybacked
 		_ = c.Do("wait 5ms")
 		ping := swim.Packet{From: "n1", ReplyTo: netip.MustParseAddrPort("10.66.0.1:7"),
 			Probe: probe.Message{Kind: probe.Ping, Seq: 1, Name: "n0"}}
@@ -176,8 +176,8 @@ func TestNobodyIsFloodedThroughMembers(t *testing.T) {
 	}
 }
 
-// A node that answers a stream speaks for itself, and not for a member elsewhere.
-func TestNobodyVouchesForAnAddressThatIsNotItsOwn(t *testing.T) {
+// A push-pull response proves that the responder is alive only if it advertises the address that was dialed.
+func TestAResponderIsAdmittedOnlyAtTheDialedAddress(t *testing.T) {
 	at, elsewhere := netip.MustParseAddrPort("10.0.0.9:7946"), netip.MustParseAddrPort("10.66.0.1:7946")
 	for _, claimed := range []netip.AddrPort{at, elsewhere} {
 		s := setup{Settings: LAN(), Name: "a", Addr: netip.MustParseAddrPort("10.0.0.1:7946"), Rand: rand.New(new(rand.PCG))}
@@ -197,9 +197,9 @@ func TestNobodyVouchesForAnAddressThatIsNotItsOwn(t *testing.T) {
 	}
 }
 
-// Old packets, and streams that others open, do not revive crashed members. They do not bring a node
-// that is cut off into quorum either, even if it has just started and knows nothing.
-func TestOnlyAnswersAreSignsOfLife(t *testing.T) {
+// Replayed packets and inbound connections do not revive a crashed member. Nor do they give quorum to an isolated node, even just after a
+// restart.
+func TestOnlyResponsesProveLiveness(t *testing.T) {
 	for _, wire := range []string{"off", "on"} {
 		c := New(LAN())
 		do := func(lines ...string) {
@@ -233,9 +233,9 @@ func TestOnlyAnswersAreSignsOfLife(t *testing.T) {
 	}
 }
 
-// A member is cut off, declared dead, asked again, and then it dies while its answers are lost. An attacker who sends old
-// packets again does not revive it. An answer that was lost, and comes only now, still counts if its question is open.
-func TestReplaysReviveNobody(t *testing.T) {
+// A member's outbound traffic is dropped. It is declared dead, is probed again, and then crashes. Replayed packets must not revive it. The
+// first delivery of a dropped ack still counts if its probe is pending.
+func TestReplaysDoNotReviveADeadMember(t *testing.T) {
 	skipIfShort(t)
 	for seed := range 400 {
 		c := New(LAN())
@@ -254,9 +254,8 @@ func TestReplaysReviveNobody(t *testing.T) {
 	}
 }
 
-// An attacker that claims that crashed members are alive, each time at a higher incarnation, does
-// not revive them either.
-func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
+// Forged alive updates with ever higher incarnations do not revive a crashed member.
+func TestForgedAliveUpdatesDoNotReviveADeadMember(t *testing.T) {
 	skipIfShort(t)
 	for _, wire := range []string{"off", "on"} {
 		for what, then := range map[string]string{"kill n1": "expect n0 hold n1 gone", "split n0 from others": "expect n0 out of quorum"} {
@@ -267,7 +266,7 @@ func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
 			_ = c.Do("wait 20s")
 			c.attacker.lies++
 			_ = c.Do("%s", what)
-			// as if it had another table than itself
+			// An ack that appears to come from n0 itself, with a different fingerprint of the member list.
 			echo := swim.Packet{From: "n0", ReplyTo: c.addrs["n0"], Print: 1, Probe: probe.Message{Kind: probe.Ack}}
 			c.Watch(func(by string, e Event) {
 				if by == "n0" && e.Kind == Connected {
@@ -276,12 +275,12 @@ func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
 			})
 			var lie func()
 			lie = func() {
-				c.latest("n0").take(nil, c.addrs["n0"], wireOf(c.settings).AppendPacket(nil, &echo))
+				c.latest("n0").receive(nil, c.addrs["n0"], wireOf(c.settings).AppendPacket(nil, &echo))
 				for _, name := range c.names[1:] {
 					m, _ := c.Node("n0").Member(name)
 					m.Stamp.Incarnation++
-					x := c.claim("n0", member.Claim{Name: name, Addr: m.Addr, State: member.Alive, Stamp: m.Stamp})
-					c.latest("n0").take(nil, x.from, x.data)
+					x := c.forgePacket("n0", member.Claim{Name: name, Addr: m.Addr, State: member.Alive, Stamp: m.Stamp})
+					c.latest("n0").receive(nil, x.from, x.data)
 				}
 				c.After(time.Second, lie)
 			}
@@ -297,11 +296,10 @@ func TestNobodyLivesOnTheWordOfOthers(t *testing.T) {
 	}
 }
 
-// An attacker sends each of eight members 20 packets a second, all the time. No program notices replays
-// and strangers. Lies make members suspect, or gone for a moment, but nobody is declared dead, and nobody
-// is without a majority for long. No member needs more memory with time. NEKTON_LONG=1 lets it go on for
-// an hour.
-func TestAnAttackThatGoesOn(t *testing.T) {
+// An attacker sends 20 packets per second to each of eight members. Replays and nonexistent members cause no events. False updates can
+// briefly make a member suspect or left, but none is declared dead or loses quorum for long. Memory use stays flat. With NEKTON_LONG=1, the
+// attack lasts an hour.
+func TestASustainedAttackCausesNoFailuresOrMemoryGrowth(t *testing.T) {
 	skipIfShort(t)
 	lasts := time.Minute
 	if os.Getenv("NEKTON_LONG") != "" {
@@ -326,7 +324,7 @@ func TestAnAttackThatGoesOn(t *testing.T) {
 			do("wait 5s")
 			if with == "replays" {
 				do("wait 1h")
-				do("restart all") // claims about their former lives no longer count
+				do("restart all") // makes the captured updates refer to previous instances
 			}
 			do("wait 1m")
 			seen, out, since := map[string]int{}, time.Duration(0), map[string]time.Duration{}
@@ -352,14 +350,14 @@ func TestAnAttackThatGoesOn(t *testing.T) {
 			}
 			t.Logf("%s, memberlist's wire %s: %v, %v without a majority, heap %v kB", with, wire, seen, out/8, heap)
 			if heap[len(heap)-1] > heap[0]+2048 || out/8 > lasts/5 {
-				t.Errorf("%s, memberlist's wire %s: it grows, or nobody can act", with, wire)
+				t.Errorf("%s, memberlist's wire %s: the heap grows, or quorum is lost for too long", with, wire)
 			}
 		}
 	}
 }
 
-// However large a frame is, a node is soon done with it, because it answers nobody meanwhile.
-func TestALargeFrameLocksNobodyOut(t *testing.T) {
+// The work for one frame must be bounded, because the node cannot respond to probes while it handles the frame.
+func TestTheWorkPerFrameIsBounded(t *testing.T) {
 	skipIfShort(t)
 	f := swim.Frame{Kind: swim.FrameOpen}
 	for i := range 100_000 {
@@ -377,9 +375,9 @@ func TestALargeFrameLocksNobodyOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, ready := n.(*real).Node, swim.Ready{}
+	a, ready := n.(*nodeAdapter).Node, swim.Ready{}
 
-	// A repeated question locks nobody out either, although it takes time to find out what the asker lacks.
+	// A metadata request that is repeated within a frame is served only once, because computing the delta is expensive.
 	if err := a.Values.Set(time.Time{}, "key", make([]byte, 1000)); err != nil {
 		t.Fatal(err)
 	}
@@ -391,7 +389,7 @@ func TestALargeFrameLocksNobodyOut(t *testing.T) {
 		t.Errorf("1000 times the same question is answered with %d bytes", len(answer.State))
 	}
 
-	// The same holds for values, and messages do not come on streams at all.
+	// Repeated metadata updates cause no repeated events, and broadcasts inside a push-pull are ignored.
 	f.State = nil
 	life := a.Core().View().Self().Stamp.Life
 	malformed := binary.AppendUvarint(binary.AppendUvarint([]byte("d\x01a"), life.Generation), life.Boot)
@@ -400,7 +398,7 @@ func TestALargeFrameLocksNobodyOut(t *testing.T) {
 		f.State = fields.Append(append(f.State, 1), "\x01number12\x00text")
 	}
 	a.Frame(0, nil, &f)
-	if events := a.Ready(0, &ready, nil); len(events) > 2 { // one is ours
+	if events := a.Ready(0, &ready, nil); len(events) > 2 { // one is from the call of Set above
 		t.Errorf("%d events", len(events))
 	}
 }

@@ -20,39 +20,39 @@ type Cluster struct {
 	// Traffic is the total that all nodes have sent.
 	Traffic Traffic
 
-	ended     time.Duration   // when the end of an idle stream was noticed last
-	ctx       context.Context // ends the run early
-	settings  Settings
-	net       *network.Network
-	chance    rand.PCG
-	rand      *rand.Rand // of chance
-	names     []string   // in the order in which they were first used
-	scratch   scratch
-	addrs     map[string]netip.AddrPort
-	handedOut uint32
-	lives     map[string][]*process // of each name, the latest last
-	processes []*process
-	voters    election
-	observers []func(p *process, e Event)
+	idleClosed time.Duration   // when a node last saw an idle connection close
+	ctx        context.Context // ends the run early
+	settings   Settings
+	net        *network.Network
+	source     rand.PCG
+	rand       *rand.Rand // draws from source
+	names      []string   // in the order in which they were first used
+	scratch    scratch
+	addrs      map[string]netip.AddrPort
+	handedOut  uint32
+	byName     map[string][]*process // the processes of each node name, oldest first
+	processes  []*process
+	voters     voterConfig
+	observers  []func(p *process, e Event)
 
 	faults       []*fault
 	disturbances []disturbance         // in the order in which they began
-	era          int                   // counts heal
-	serial       int                   // of the latest value that was published
-	changed      map[int]time.Duration // when each of them was published
-	keys         []string              // that were ever published
-	owners       map[owned]error       // who has published which of them, and why the latest value was refused
-	called       map[string]bool       // names of nodes that were started, or are going to be
-	laws         *laws
+	era          int                   // number of heal commands so far; each one cancels repeating commands
+	serial       int                   // serial number of the most recently published metadata value
+	changed      map[int]time.Duration // publication time by serial number
+	keys         []string              // all metadata keys published so far
+	owners       map[nodeKey]error     // result of the latest Publish for each node and key
+	declared     map[string]bool       // nodes that have started or are scheduled to start
+	checker      *checker
 
 	attacker attacker
 
-	trace io.Writer // nil: none
-	tells string    // what it tells: see doTell
+	trace      io.Writer // nil if tracing is off
+	traceLevel string    // set by the command tell: packets, events or nothing
 }
 
-// An owned value is a node and a key that it has published.
-type owned struct{ name, key string }
+// A nodeKey identifies a metadata key of one node.
+type nodeKey struct{ name, key string }
 
 // Traffic counts UDP packets, TCP connections and their payload bytes.
 type Traffic struct{ Packets, PacketBytes, Streams, StreamBytes int }
@@ -60,20 +60,20 @@ type Traffic struct{ Packets, PacketBytes, Streams, StreamBytes int }
 // New returns a cluster without nodes.
 func New(s Settings) *Cluster {
 	c := &Cluster{
-		ctx: context.Background(), settings: s, addrs: map[string]netip.AddrPort{}, lives: map[string][]*process{},
-		changed: map[int]time.Duration{}, owners: map[owned]error{}, called: map[string]bool{},
+		ctx: context.Background(), settings: s, addrs: map[string]netip.AddrPort{}, byName: map[string][]*process{},
+		changed: map[int]time.Duration{}, owners: map[nodeKey]error{}, declared: map[string]bool{},
 	}
 	c.scratch.names = map[string]string{}
 	c.attacker.rand = rand.New(new(rand.PCG))
-	c.laws = watch(c)
-	c.rand = rand.New(&c.chance)
+	c.checker = newChecker(c)
+	c.rand = rand.New(&c.source)
 	c.net = network.New(&c.Virtual, c.rand)
 	c.net.Sent = c.sent
 	c.net.Fastest, c.net.Slowest = 200*time.Microsecond, 1200*time.Microsecond
 	return c
 }
 
-// address is where a node lives, or is going to live.
+// address returns the address of a node, and allocates one when the name is first used.
 func (c *Cluster) address(name string) netip.AddrPort {
 	addr, ok := c.addrs[name]
 	if !ok {
@@ -84,8 +84,7 @@ func (c *Cluster) address(name string) netip.AddrPort {
 	return addr
 }
 
-// move gives a name a new address. The others learn of it because they look up the names of their
-// seeds again after a while.
+// move gives a node a new address. After lookUpAfter, all nodes resolve their seeds again, as they would with DNS.
 func (c *Cluster) move(name string) {
 	c.address(name)
 	c.addrs[name] = c.newAddress()
@@ -105,7 +104,7 @@ func (c *Cluster) newAddress() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4(ip), 7946)
 }
 
-// seeds are the present addresses of the nodes that a process joins through.
+// seeds returns the current addresses of a process's seed nodes.
 func (c *Cluster) seeds(p *process) []netip.AddrPort {
 	var seeds []netip.AddrPort
 	for _, name := range p.through {
@@ -148,19 +147,19 @@ func (c *Cluster) Leave(name string, patience time.Duration) {
 	if p == nil || !p.up() {
 		return
 	}
-	p.agreed, p.leaving, p.goodbye, p.end = c.Agreed(), c.Now(), true, "leave"
+	p.agreed, p.leaving, p.sentLeave, p.end = c.Agreed(), c.Now(), true, "leave"
 	p.do(p.node.Leave)
 	c.After(patience, func() {
 		if p.runs() {
-			c.laws.farewell(p)
+			c.checker.checkLeave(p)
 			p.kill()
 		}
 	})
 }
 
-// happened tells the observers of an event, and does what the program of the node would do.
-func (c *Cluster) happened(p *process, e Event) {
-	p.goodbye = p.goodbye || e.Kind == Ended
+// handleEvent notifies the observers of an event. Like an application, it exits the process after a completed leave or an eviction.
+func (c *Cluster) handleEvent(p *process, e Event) {
+	p.sentLeave = p.sentLeave || e.Kind == Ended
 	if e.Kind == MajorityLost || e.Kind == MajorityGained {
 		p.inMajority = e.Kind == MajorityGained
 	}
@@ -168,7 +167,7 @@ func (c *Cluster) happened(p *process, e Event) {
 		observe(p, e)
 	}
 	if e.Kind == Departed && p.leaving != notYet {
-		c.laws.farewell(p)
+		c.checker.checkLeave(p)
 	}
 	if e.Kind == Ended || e.Kind == Departed && p.leaving != notYet {
 		p.kill()
@@ -187,10 +186,10 @@ func (c *Cluster) Until(limit time.Duration, cond func() bool) (took time.Durati
 	return c.Now() - began, true
 }
 
-// latest is the process that was started last under a name. If any of them runs, it is the last of
-// those that run. It is nil if there never was one.
+// latest returns the newest running process with a name, or the newest exited one if none is running. It returns nil if the node was never
+// started.
 func (c *Cluster) latest(name string) *process {
-	lives := c.lives[name]
+	lives := c.byName[name]
 	for _, p := range slices.Backward(lives) {
 		if p.runs() {
 			return p
@@ -202,10 +201,10 @@ func (c *Cluster) latest(name string) *process {
 	return lives[len(lives)-1]
 }
 
-// newest is the newest stamp that a name has ever had.
+// newest returns the highest version that any process with this name has given itself.
 func (c *Cluster) newest(name string) member.Stamp {
 	var newest member.Stamp
-	for _, p := range c.lives[name] {
+	for _, p := range c.byName[name] {
 		if m, _ := p.node.Member(name); newer(m.Stamp, newest) {
 			newest = m.Stamp
 		}
@@ -217,14 +216,14 @@ func newer(a, b member.Stamp) bool {
 	return cmp.Or(a.Life.Compare(b.Life), cmp.Compare(a.Incarnation, b.Incarnation)) > 0
 }
 
-// takesPart reports whether a process of a name runs, and is not leaving.
+// takesPart reports whether a process with this name is running and not leaving.
 func (c *Cluster) takesPart(name string) bool {
-	return slices.ContainsFunc(c.lives[name], (*process).up)
+	return slices.ContainsFunc(c.byName[name], (*process).up)
 }
 
 func (c *Cluster) patience() time.Duration { return Patience(c.settings, len(c.names)) }
 
-// up are the latest processes of all names, as far as they run and take part.
+// up returns the latest process of each node that is running and not leaving.
 func (c *Cluster) up() []*process {
 	var up []*process
 	for _, name := range c.names {
@@ -235,14 +234,14 @@ func (c *Cluster) up() []*process {
 	return up
 }
 
-// A fault is something that is or was wrong with the network.
+// A fault is a current or past network fault.
 type fault struct {
 	network.Fault
 	mend  func()
 	began time.Duration
-	until time.Duration // when it ended, or never
+	until time.Duration // when it ended, or notYet
 
-	disturbance bool // it belongs to one
+	disturbance bool // the fault is part of a [disturbance]
 }
 
 // Break injects a network fault, which lasts until mend is called or the command heal runs.
@@ -259,8 +258,7 @@ func (f *fault) end(now time.Duration) {
 	}
 }
 
-// faulty reports whether there was a fault between two processes since a given time, or between any
-// if p is nil.
+// faulty reports whether a network fault has affected traffic between p and q since the given time. If p is nil, any fault counts.
 func (c *Cluster) faulty(p, q *process, since time.Duration) bool {
 	return slices.ContainsFunc(c.faults, func(f *fault) bool {
 		return (f.until == notYet || f.until >= since) &&
@@ -268,8 +266,8 @@ func (c *Cluster) faulty(p, q *process, since time.Duration) bool {
 	})
 }
 
-// cut reports whether nothing at all gets through between some nodes.
-func (c *Cluster) cut() bool {
+// hasPartition reports whether a current fault drops all traffic between some nodes.
+func (c *Cluster) hasPartition() bool {
 	return slices.ContainsFunc(c.faults, func(f *fault) bool {
 		return f.until == notYet && f.Lose >= 1 && f.Only == network.Everything && f.Above == 0
 	})

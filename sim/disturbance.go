@@ -9,57 +9,57 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A disturbance is a fault in front of a live process that makes it look crashed: its connections end or are refused, and it may
-// receive nothing. What it sends still arrives.
+// A disturbance is a firewall or proxy fault that makes a live process look crashed: its connections are closed or refused, and its inbound
+// traffic may be dropped. Its outbound packets still arrive.
 type disturbance struct {
 	began, until time.Duration
-	deaf         []string // the nodes that receive nothing
+	blocked      []string // the nodes whose inbound traffic is blocked
 	closes       bool     // connections are closed with FIN
 }
 
-// toleratedDisturbance is how long disturbances may last with the default timing, without a false positive.
+// toleratedDisturbance is the longest disturbance that must not cause a false positive with the default timing.
 const toleratedDisturbance = 3 * time.Second
 
-// disturb records a disturbance, and adds its faults for all that is sent to the deaf nodes.
+// disturb records a disturbance, and applies the faults to the inbound traffic of the blocked nodes.
 func (c *Cluster) disturb(d disturbance, lasts time.Duration, faults ...network.Fault) {
 	d.began, d.until = c.Now(), c.Later(lasts)
 	c.disturbances = append(c.disturbances, d)
 	for _, f := range faults {
-		f.Between = func(_, to *network.Host) bool { return slices.Contains(d.deaf, to.Name) }
+		f.Between = func(_, to *network.Host) bool { return slices.Contains(d.blocked, to.Name) }
 		c.After(lasts, c.Break(f))
 		c.faults[len(c.faults)-1].disturbance = true
 	}
 }
 
 func (c *Cluster) doReject(a *Action) error {
-	c.disturb(disturbance{deaf: c.choose(a.Who, nil)}, a.For, network.Fault{Lose: 1, Refuse: true})
+	c.disturb(disturbance{blocked: c.resolve(a.Who, nil)}, a.For, network.Fault{Lose: 1, Refuse: true})
 	return nil
 }
 
 func (c *Cluster) doProxy(a *Action) error {
-	c.disturb(disturbance{deaf: c.choose(a.Who, nil), closes: true}, a.For,
+	c.disturb(disturbance{blocked: c.resolve(a.Who, nil), closes: true}, a.For,
 		network.Fault{Lose: 1, Only: network.Packets}, network.Fault{Refuse: true, Only: network.Streams})
-	return c.running(&Action{Who: a.Who}, func(p *process) {
+	return c.eachRunning(&Action{Who: a.Who}, func(p *process) {
 		p.host.Interrupt(io.EOF, func(_ *network.Host, inbound bool) bool { return inbound })
 	})
 }
 
 func (c *Cluster) doReset(a *Action) error {
 	c.disturb(disturbance{}, 0)
-	told := c.choose(a.Whom, a.Who)
-	return c.running(a, func(p *process) {
+	told := c.resolve(a.Whom, a.Who)
+	return c.eachRunning(a, func(p *process) {
 		p.host.Interrupt(syscall.ECONNRESET, func(end *network.Host, _ bool) bool { return slices.Contains(told, end.Name) })
 	})
 }
 
 func (c *Cluster) doClose(a *Action) error {
 	c.disturb(disturbance{closes: true}, 0)
-	return c.running(a, func(p *process) { p.host.Interrupt(io.EOF, func(*network.Host, bool) bool { return true }) })
+	return c.eachRunning(a, func(p *process) { p.host.Interrupt(io.EOF, func(*network.Host, bool) bool { return true }) })
 }
 
-// onlyBrieflyDisturbed reports whether nothing but crashes and brief disturbances can have caused a suspicion that ends now.
-// Disturbances count as one unless the cluster had five periods between them to recover. While several nodes are deaf, their
-// packets to each other do not arrive. Nothing is promised then if connections are closed or processes crash as well.
+// onlyBrieflyDisturbed reports whether the invariant "brief disturbance" applies: the only recent faults were crashes and short
+// disturbances. Disturbances less than five periods apart count as one. Nodes that are blocked at the same time cannot reach each other, so
+// the invariant does not apply if connections are also closed or processes crash during that time.
 func (c *Cluster) onlyBrieflyDisturbed() bool {
 	s, lan := c.settings, LAN()
 	lan.QuorumTimeout, lan.PushPullInterval = s.QuorumTimeout, s.PushPullInterval
@@ -77,8 +77,8 @@ func (c *Cluster) onlyBrieflyDisturbed() bool {
 			episode = disturbance{began: d.began}
 		}
 		episode.until, episode.closes = max(episode.until, d.until), episode.closes || d.closes
-		episode.deaf = slices.Compact(append(episode.deaf, d.deaf...))
-		unheard := len(episode.deaf) > 1 && (episode.closes || c.crashedSince(episode.began))
+		episode.blocked = slices.Compact(append(episode.blocked, d.blocked...))
+		unheard := len(episode.blocked) > 1 && (episode.closes || c.crashedSince(episode.began))
 		if episode.until >= since && (episode.until-episode.began > toleratedDisturbance || unheard) {
 			return false
 		}

@@ -15,9 +15,9 @@ import (
 
 // Agreed reports whether the cluster has converged: every running node sees exactly the running nodes as alive. Nodes that are leaving
 // do not count as running.
-func (c *Cluster) Agreed() bool { return c.lacksAgreement(nil) == "" }
+func (c *Cluster) Agreed() bool { return c.checkAgreement(nil) == "" }
 
-func (c *Cluster) lacksAgreement(*Action) string {
+func (c *Cluster) checkAgreement(*Action) string {
 	up := c.up()
 	if len(up) == 0 {
 		return "no node is running"
@@ -39,11 +39,11 @@ func (c *Cluster) lacksAgreement(*Action) string {
 	return ""
 }
 
-// misnamed says that a line names a node that no other line starts. What is expected of such a node would always hold.
-func (c *Cluster) misnamed(a *Action) string {
+// checkNames reports a node that an expectation names but that no command starts. Such an expectation would be vacuously true.
+func (c *Cluster) checkNames(a *Action) string {
 	for _, names := range [][]string{a.Who, a.Whom} {
 		for _, name := range names {
-			if !c.called[name] && !several(names) {
+			if !c.declared[name] && !isWildcard(names) {
 				return name + " was never started"
 			}
 		}
@@ -51,18 +51,17 @@ func (c *Cluster) misnamed(a *Action) string {
 	return ""
 }
 
-// witnesses calls lacks for the nodes that a line names, and returns the first answer that is not
-// empty. Nodes that do not run are left out, but one has to run.
-func (c *Cluster) witnesses(a *Action, lacks func(p *process) string) string {
+// checkNodes calls check for each running node in a.Who, and returns the first failure message. It also fails if none of them is running.
+func (c *Cluster) checkNodes(a *Action, check func(p *process) string) string {
 	heard := false
-	for _, name := range c.choose(a.Who, a.Whom) {
+	for _, name := range c.resolve(a.Who, a.Whom) {
 		p := c.latest(name)
 		if p == nil || !p.up() {
 			continue
 		}
 		heard = true
-		if lack := lacks(p); lack != "" {
-			return fmt.Sprintf("%s %s", name, lack)
+		if reason := check(p); reason != "" {
+			return fmt.Sprintf("%s %s", name, reason)
 		}
 	}
 	if !heard {
@@ -71,25 +70,26 @@ func (c *Cluster) witnesses(a *Action, lacks func(p *process) string) string {
 	return ""
 }
 
-// pairs does the same for each pair of nodes that a line names. A node is only asked about itself if the line names nobody else.
-func (c *Cluster) pairs(a *Action, lacks func(p *process, of string) string) string {
-	whom := c.choose(a.Whom, a.Who)
-	itself := len(whom) == 1 && slices.Equal(whom, c.choose(a.Who, a.Whom))
-	return c.witnesses(a, func(p *process) string {
+// checkPairs is like checkNodes for each pair of an observer in a.Who and a subject in a.Whom. A node's view of itself is checked only if
+// the command names no other node.
+func (c *Cluster) checkPairs(a *Action, check func(p *process, of string) string) string {
+	whom := c.resolve(a.Whom, a.Who)
+	itself := len(whom) == 1 && slices.Equal(whom, c.resolve(a.Who, a.Whom))
+	return c.checkNodes(a, func(p *process) string {
 		for _, of := range whom {
 			if c.latest(of) == nil {
 				return fmt.Sprintf("cannot know %s, which was never started", of)
 			}
-			if lack := lacks(p, of); lack != "" && (p.name != of || itself) {
-				return lack
+			if reason := check(p, of); reason != "" && (p.name != of || itself) {
+				return reason
 			}
 		}
 		return ""
 	})
 }
 
-func (c *Cluster) lacksState(a *Action) string {
-	return c.pairs(a, func(p *process, of string) string {
+func (c *Cluster) checkState(a *Action) string {
+	return c.checkPairs(a, func(p *process, of string) string {
 		m, _ := p.node.Member(of)
 		if a.Value == m.State.String() || a.Value == "listed" && m.State.Live() || a.Value == "gone" && !m.State.Live() {
 			return ""
@@ -98,22 +98,22 @@ func (c *Cluster) lacksState(a *Action) string {
 	})
 }
 
-func (c *Cluster) lacksReading(a *Action) string {
+func (c *Cluster) checkRead(a *Action) string {
 	published := false
-	for _, name := range c.choose(a.Whom, a.Who) {
-		refused, ever := c.owners[owned{name, a.Key}]
+	for _, name := range c.resolve(a.Whom, a.Who) {
+		refused, ever := c.owners[nodeKey{name, a.Key}]
 		if published = published || ever; refused != nil {
 			return fmt.Sprintf("%s could not publish %s: %v", name, a.Key, refused)
 		}
 	}
 	if !published {
-		return fmt.Sprintf("key %s of %s was never published", a.Key, cmp.Or(short(a.Whom), "all"))
+		return fmt.Sprintf("key %s of %s was never published", a.Key, cmp.Or(formatNames(a.Whom), "all"))
 	}
-	return c.lacksValue(a)
+	return c.checkValue(a)
 }
 
-func (c *Cluster) lacksValue(a *Action) string {
-	return c.pairs(a, func(p *process, of string) string {
+func (c *Cluster) checkValue(a *Action) string {
+	return c.checkPairs(a, func(p *process, of string) string {
 		owner := c.latest(of)
 		if p.read(of, a.Key) == owner.read(of, a.Key) {
 			return ""
@@ -122,16 +122,16 @@ func (c *Cluster) lacksValue(a *Action) string {
 	})
 }
 
-// read is the number in a node's copy of a value of another; 0: none.
+// read returns the serial number in this node's copy of a member's metadata value, or 0 if it has no copy.
 func (p *process) read(of, key string) int {
 	value, _ := p.node.Value(of, key)
 	text, _, _ := strings.Cut(string(value), " ")
-	serial, _ := strconv.Atoi(text) // without a value it is 0
+	serial, _ := strconv.Atoi(text) // a missing value gives 0
 	return serial
 }
 
-func (c *Cluster) lacksStatus(a *Action, want types.NodeStatus) string {
-	return c.witnesses(a, func(p *process) string {
+func (c *Cluster) checkStatus(a *Action, want types.NodeStatus) string {
+	return c.checkNodes(a, func(p *process) string {
 		switch status := p.node.Status(); {
 		case status == want:
 			return ""
@@ -144,8 +144,8 @@ func (c *Cluster) lacksStatus(a *Action, want types.NodeStatus) string {
 	})
 }
 
-func (c *Cluster) lacksMajority(a *Action, want bool) string {
-	return c.witnesses(a, func(p *process) string {
+func (c *Cluster) checkMajority(a *Action, want bool) string {
+	return c.checkNodes(a, func(p *process) string {
 		if p.inMajority != want {
 			return fmt.Sprintf("has InMajority %v", p.inMajority)
 		}
@@ -153,10 +153,10 @@ func (c *Cluster) lacksMajority(a *Action, want bool) string {
 	})
 }
 
-func (c *Cluster) lacksPeace(a *Action) string {
-	among := ways(c.choose(a.Who, nil), c.choose(a.Who, nil))
-	for _, d := range c.laws.deaths {
-		if d.false && among(d.by.host, d.of.host) {
+func (c *Cluster) checkNoDeaths(a *Action) string {
+	among := linksBetween(c.resolve(a.Who, nil), c.resolve(a.Who, nil))
+	for _, d := range c.checker.deaths {
+		if d.falsePositive && among(d.by.host, d.of.host) {
 			return fmt.Sprintf("%s declared %s dead at %v", d.by.name, d.of.name, d.at)
 		}
 	}
@@ -164,12 +164,12 @@ func (c *Cluster) lacksPeace(a *Action) string {
 }
 
 const (
-	calmLimit   = 40 * time.Minute // until all agree
-	restPeriods = 10               // in which nothing happens then
+	calmLimit   = 40 * time.Minute // time limit for the cluster to converge
+	restPeriods = 10               // protocol periods for which it must then stay idle
 )
 
-// doCalm expects what has to be true in the end. How long nodes take to find each other again is up
-// to chance, because they may try the addresses of dead members first.
+// doCalm ends all faults and checks the liveness invariants. The time to converge varies widely, because partitioned nodes may first try to
+// reconnect to members that are really dead.
 func (c *Cluster) doCalm(*Action) error {
 	_ = c.doHeal(nil) // never fails
 	if len(c.names) > 0 && !c.takesPart(c.names[0]) {
@@ -178,41 +178,41 @@ func (c *Cluster) doCalm(*Action) error {
 		}
 	}
 	period := max(c.settings.ProbeInterval, time.Second)
-	began, well := c.Now(), c.Now()
-	for c.Now()-well < restPeriods*period { // what is under way ends meanwhile
-		if err := c.pass(time.Second / 2); err != nil {
+	began, lastUnmet := c.Now(), c.Now()
+	for c.Now()-lastUnmet < restPeriods*period { // lets exchanges in progress finish
+		if err := c.advance(time.Second / 2); err != nil {
 			return err
 		}
-		if law, lack := c.disorder(); law != "" {
-			well = c.Now()
-			if well-began > calmLimit {
-				return &Violation{law, well, lack}
+		if law, reason := c.checkLiveness(); law != "" {
+			lastUnmet = c.Now()
+			if lastUnmet-began > calmLimit {
+				return &Violation{law, lastUnmet, reason}
 			}
 		}
 	}
-	if !c.laws.applies("rest") {
+	if !c.checker.applies("rest") {
 		return nil
 	}
-	return c.rest(restPeriods * period)
+	return c.expectIdle(restPeriods * period)
 }
 
-// disorder returns a law about the end that does not hold yet, and what it lacks.
-func (c *Cluster) disorder() (law, lack string) {
+// checkLiveness returns the first liveness invariant that does not hold yet and the reason, or empty strings if all hold.
+func (c *Cluster) checkLiveness() (law, reason string) {
 	for _, p := range c.processes {
 		if p.runs() && (p.pauses > 0 || p != c.latest(p.name)) {
 			return "agreement", p.name + " is paused, or has a newer process with the same name"
 		}
 	}
-	if lack := c.lacksAgreement(nil); lack != "" {
-		return "agreement", lack
+	if reason := c.checkAgreement(nil); reason != "" {
+		return "agreement", reason
 	}
 	for _, key := range c.keys {
 		if c.settings.Memberlist {
-			break // values are the business of the program there
+			break // on memberlist's wire protocol, the application replicates metadata
 		}
 		for _, owner := range c.up() {
-			if lack := c.lacksValue(&Action{Whom: []string{owner.name}, Key: key}); lack != "" {
-				return "values arrive", lack
+			if reason := c.checkValue(&Action{Whom: []string{owner.name}, Key: key}); reason != "" {
+				return "values arrive", reason
 			}
 		}
 	}
@@ -227,9 +227,8 @@ func (c *Cluster) disorder() (law, lack string) {
 	return "", ""
 }
 
-// deserted reports whether there is an address where a node has lived and none lives now. Nodes look
-// there from time to time.
-func (c *Cluster) deserted() bool {
+// hasVacantAddress reports whether a former node's address is now unused. Nodes periodically try to reconnect to such addresses.
+func (c *Cluster) hasVacantAddress() bool {
 	inhabited := map[netip.AddrPort]bool{}
 	for _, p := range c.up() {
 		inhabited[p.host.Addr] = true
@@ -237,16 +236,15 @@ func (c *Cluster) deserted() bool {
 	return slices.ContainsFunc(c.processes, func(p *process) bool { return !inhabited[p.host.Addr] })
 }
 
-// rest expects silence, but for probes.
-func (c *Cluster) rest(span time.Duration) error {
-	c.laws.resting = true
-	defer func() { c.laws.resting = false }()
+// expectIdle runs the cluster for span, and checks that nodes send only probe traffic.
+func (c *Cluster) expectIdle(span time.Duration) error {
+	c.checker.resting = true
+	defer func() { c.checker.resting = false }()
 	before, dials, began, up := c.Traffic.Packets, c.Traffic.Streams, c.Now(), len(c.up())
-	if err := c.pass(span); err != nil {
+	if err := c.advance(span); err != nil {
 		return err
 	}
-	// In each period, each node sends a ping and an ack, a quarter of them twice since round trips vary. Some
-	// comparisons of tables come on top.
+	// Each node sends one ping and one ack per period. Allow 25% for retries caused by latency jitter, and add the pings of anti-entropy.
 	pings := 0.0
 	if c.settings.ProbeInterval > 0 {
 		pings += 1.25 * float64(span) / float64(c.settings.ProbeInterval)
@@ -255,12 +253,15 @@ func (c *Cluster) rest(span time.Duration) error {
 		pings += float64(span) / float64(c.settings.PushPullInterval)
 	}
 	sent, bound := c.Traffic.Packets-before, 2*up*int(pings+2)
-	if up > 1 && sent > bound { // a single node looks for the others
+	if up > 1 && sent > bound { // a lone node keeps trying to reconnect
 		return &Violation{"rest", c.Now(), fmt.Sprintf("%d idle nodes sent %d packets in %v; the limit is %d", up, sent, span, bound)}
 	}
-	// A cut may hold up the end of an idle stream until now. Then both sides ask whether the other one is there, and open another one in
-	// the next period.
-	if c.Traffic.Streams > dials && c.ended+c.settings.ProbeInterval < began && len(c.names) == up && !c.settings.Memberlist && !c.deserted() {
+	// A partition can delay the close of an idle connection until now. Both ends then probe each other and reconnect in the next period, so
+	// new connections are allowed shortly after a close.
+	closedRecently := c.idleClosed+c.settings.ProbeInterval >= began
+	anyGone := len(c.names) != up || c.hasVacantAddress()
+	mayDial := closedRecently || anyGone || c.settings.Memberlist
+	if c.Traffic.Streams > dials && !mayDial {
 		return &Violation{"rest", c.Now(), "a TCP connection was opened although no member has failed"}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A budget is a context that ends when it was asked so often. So a run that would never end takes as long each time.
+// A budget is a context that expires after a fixed number of calls to Err. It stops an endless run at a deterministic point.
 type budget struct {
 	context.Context
 	left int
@@ -20,7 +20,7 @@ func (b *budget) Err() error {
 	return nil
 }
 
-// extremes are words that may stand for an argument, and make trouble.
+// extremes lists boundary values for each kind of argument.
 var extremes = map[string]string{
 	"WHO": "a b a,b all others n0..n5 n0..n99999999 zzz a,a all,a x/y", "KEY": "k l",
 	"TIME": "0s 1ns 1us 300ms 1s 5s 1m 1h 9000h 2562047h -1s -2562047h", "SHARE": "0% 5% 100% NaN% 33.3333333% 1e-300%",
@@ -30,14 +30,14 @@ var extremes = map[string]string{
 	"VALUE": "on off 0 1 -1 9223372036854775807 0s 1ns 1us 1ms 1s 9000h 2562047h -1s swim lifeguard",
 }
 
-// madeUp returns a line of any kind with such words.
-func madeUp(r *rand.Rand) string {
+// randomCommand returns a random command with arguments from extremes.
+func randomCommand(r *rand.Rand) string {
 	of := func(words []string) string { return words[r.IntN(len(words))] }
 	same := map[string]string{"WHOM": "WHO", "GAP": "TIME", "MORE": "TIME"}
 	all := forms()
 	var line []string
 	without := false
-	for _, want := range strings.Fields(all[r.IntN(len(all))].text) {
+	for _, want := range strings.Fields(all[r.IntN(len(all))].syntax) {
 		without = without || strings.HasPrefix(want, "[") && r.IntN(2) == 0
 		word := strings.Trim(want, "[]")
 		if kind, ok := same[word]; ok {
@@ -54,8 +54,8 @@ func madeUp(r *rand.Rand) string {
 	return strings.Join(line, " ")
 }
 
-// Whatever lines say, their run ends with its context, and nothing panics. What is read from a line can be written as a
-// line that means the same. Half of each run is made up from a seed, since lines of random bytes are seldom any.
+// Every scenario stops when its context is done and does not panic, and every command survives a round trip through String and Parse.
+// Commands generated from the seed are appended, because random bytes rarely parse.
 func FuzzLines(f *testing.F) {
 	for seed := range uint64(300) {
 		f.Add("start a,b,c\nwait 3s", seed)
@@ -69,7 +69,7 @@ func FuzzLines(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		for range r.IntN(8) {
-			text += "\n" + madeUp(r)
+			text += "\n" + randomCommand(r)
 		}
 		c := New(LAN())
 		c.ctx = &budget{context.Background(), 5_000}

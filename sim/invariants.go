@@ -54,7 +54,7 @@ func Laws() [][2]string {
 }
 
 // applies reports whether the selected rules promise an invariant.
-func (l *laws) applies(law string) bool {
+func (l *checker) applies(law string) bool {
 	switch law {
 	case "brief disturbance", "majority", "one majority", "values come along", "rest":
 		return l.c.settings.Rules == swim.Nekton
@@ -63,7 +63,7 @@ func (l *laws) applies(law string) bool {
 }
 
 // checked returns the number of invariants that apply.
-func (l *laws) checked() int {
+func (l *checker) checked() int {
 	return len(slices.DeleteFunc(Laws(), func(law [2]string) bool { return !l.applies(law[0]) }))
 }
 
@@ -99,177 +99,177 @@ func (v *Violation) Error() string {
 	return fmt.Sprintf("invariant %q violated at %v: %s", v.Law, v.At, v.Facts)
 }
 
-// laws watch a cluster, and change nothing.
-type laws struct {
-	c       *Cluster
-	broken  *Violation // the first; later ones are ignored
-	resting bool       // nothing may happen
-	deaths  []death
-	buried  map[sight]grave
-	heard   map[*network.Host]time.Duration // when anybody last received something from a process
-	read    map[reading]int                 // the newest value that was read
-	news    map[sight]time.Duration         // when a process last heard of a member that is lost
-	sides   map[string]int                  // names of one side can reach each other
-	divided time.Duration                   // since when the sides are as they are
+// A checker checks the invariants. It only observes the cluster.
+type checker struct {
+	c          *Cluster
+	broken     *Violation // the first violation; later ones are ignored
+	resting    bool       // the cluster has converged, and must stay idle
+	deaths     []death
+	tombstones map[viewKey]tombstone
+	heard      map[*network.Host]time.Duration // when a message from each host was last delivered
+	read       map[reading]int                 // the highest serial number read so far
+	lastUpdate map[viewKey]time.Duration       // when an observer last received an update about an unreachable member
+	sides      map[string]int                  // each node's side of the partition; nil without a partition
+	divided    time.Duration                   // when sides last changed
 }
 
-// A sight is a process and a name that it looks at.
-type sight struct {
+// A viewKey identifies one observer's view of one member.
+type viewKey struct {
 	by *process
 	of string
 }
 
-// A reading is what a process reads of a key in one life of its owner.
+// A reading identifies one observer's copy of a metadata key of one member instance.
 type reading struct {
-	sight
+	viewKey
 	key  string
 	life member.Life
 }
 
-// A grave is a member that a node holds dead or left.
-type grave struct {
+// A tombstone records when an observer marked a member as dead or left.
+type tombstone struct {
 	member.Member
 	at time.Duration
 }
 
-// A death is the verdict of one process that another one is dead.
+// A death records that one process declared another dead.
 type death struct {
-	at     time.Duration
-	by, of *process
-	false  bool // of ran
+	at            time.Duration
+	by, of        *process
+	falsePositive bool // the process declared dead was running
 }
 
-func watch(c *Cluster) *laws {
-	l := &laws{c: c, buried: map[sight]grave{}, heard: map[*network.Host]time.Duration{}, read: map[reading]int{},
-		news: map[sight]time.Duration{}}
-	c.observers = append(c.observers, l.happened)
+func newChecker(c *Cluster) *checker {
+	l := &checker{c: c, tombstones: map[viewKey]tombstone{}, heard: map[*network.Host]time.Duration{}, read: map[reading]int{},
+		lastUpdate: map[viewKey]time.Duration{}}
+	c.observers = append(c.observers, l.checkEvent)
 	c.After(0, l.tick)
 	return l
 }
 
 // Err returns the first invariant violation as a *[Violation], or nil.
 func (c *Cluster) Err() error {
-	if c.laws.broken == nil {
+	if c.checker.broken == nil {
 		return nil
 	}
-	return c.laws.broken
+	return c.checker.broken
 }
 
-func (l *laws) holds(ok bool, law, format string, args ...any) {
+func (l *checker) holds(ok bool, law, format string, args ...any) {
 	if !ok {
 		l.fails(law, format, args...)
 	}
 }
 
-// fails notes a broken law. Checks that run for each packet or event call it themselves, since the arguments take memory.
-func (l *laws) fails(law, format string, args ...any) {
+// fails records a violation. Checks that run for every packet or event call it directly, because passing arguments to holds allocates.
+func (l *checker) fails(law, format string, args ...any) {
 	if l.broken == nil && l.applies(law) {
 		l.broken = &Violation{law, l.c.Now(), fmt.Sprintf(format, args...)}
 	}
 }
 
-// happened checks an event.
-func (l *laws) happened(p *process, e Event) {
-	p.counts = true
+// checkEvent checks the invariants that an event can violate.
+func (l *checker) checkEvent(p *process, e Event) {
+	p.recount = true
 	if l.resting && e.Kind != Published && (e.Kind != Explained || !l.c.settings.Memberlist) {
 		l.fails("rest", "%s reported %q after the cluster had converged", p.name, e)
 	}
 	switch e.Kind {
 	case CutOff:
-		p.alone = true
+		p.isolated = true
 	case Connected:
-		p.alone, p.hindered = false, l.c.Now()
+		p.isolated, p.impairedAt = false, l.c.Now()
 	case NewStatus:
-		p.doubts = l.c.Now()
+		p.statusSince = l.c.Now()
 	case Published:
-		l.values(p, e.Name)
+		l.checkValues(p, e.Name)
 	case Joined, Refuted, Suspected, Failed, Departure, Explained:
 		if e.Kind == Joined {
-			l.joined(p, e.Name)
+			l.checkJoin(p, e.Name)
 		}
 		if e.Name != p.name {
-			l.member(sight{p, e.Name}, e.Kind == Failed)
+			l.checkMember(viewKey{p, e.Name}, e.Kind == Failed)
 		}
 	}
 }
 
-// member checks the state in which a node holds a member now.
-func (l *laws) member(see sight, failed bool) {
+// checkMember checks an observer's view of a member after that view has changed.
+func (l *checker) checkMember(see viewKey, failed bool) {
 	p := see.by
 	m, _ := p.node.Member(see.of)
 	own, lies := l.c.newest(see.of), l.c.attacker.lies > 0
 	if newer(m.Stamp, own) && !lies {
 		l.fails("own word", "%s sees %s at version %v, but its highest version is %v", p.name, see.of, m.Stamp, own)
 	}
-	if m.State == member.Left && !l.saidGoodbye(see.of, m.Stamp.Life) && !lies {
+	if m.State == member.Left && !l.announcedLeave(see.of, m.Stamp.Life) && !lies {
 		l.fails("own word", "%s sees %s as left, but it sent no leave message", p.name, see.of)
 	}
 	if !m.State.Live() {
-		l.buried[see] = grave{m, l.c.Now()}
+		l.tombstones[see] = tombstone{m, l.c.Now()}
 		if failed {
-			l.died(p, l.c.latest(see.of), m.Stamp.Life)
+			l.checkDeath(p, l.c.latest(see.of), m.Stamp.Life)
 		}
 		return
 	}
-	if held, dead := l.buried[see]; dead {
-		l.holds(m.Stamp.Life != held.Stamp.Life || l.maySpeak(see.of, held), "the dead stay dead",
+	if held, dead := l.tombstones[see]; dead {
+		l.holds(m.Stamp.Life != held.Stamp.Life || l.mayHaveRefuted(see.of, held), "the dead stay dead",
 			"%s saw %s as %v at version %v, and now as %v at %v", p.name, see.of, held.State, held.Stamp, m.State, m.Stamp)
-		delete(l.buried, see)
+		delete(l.tombstones, see)
 	}
 	if _, lost := l.lost(p, see.of); lost {
-		l.news[see] = l.c.Now()
+		l.lastUpdate[see] = l.c.Now()
 	}
 }
 
-// maySpeak reports whether a member that was held dead can have shown since then that it is alive.
-func (l *laws) maySpeak(name string, held grave) bool {
-	if held.State == member.Left && l.c.attacker.lies == 0 && !l.c.settings.Memberlist { // where another life looks the same
+// mayHaveRefuted reports whether a member can have proved that it is alive since it was marked dead or left.
+func (l *checker) mayHaveRefuted(name string, held tombstone) bool {
+	if held.State == member.Left && l.c.attacker.lies == 0 && !l.c.settings.Memberlist { // memberlist's protocol has no instance IDs
 		return false
 	}
-	return slices.ContainsFunc(l.c.lives[name], func(q *process) bool {
+	return slices.ContainsFunc(l.c.byName[name], func(q *process) bool {
 		return q.had(held.Stamp.Life) && (q.runs() || l.heard[q.host] >= held.at)
 	})
 }
 
-// saidGoodbye reports whether a process has said in a life that it goes, or has lost its name.
-func (l *laws) saidGoodbye(name string, life member.Life) bool {
-	return slices.ContainsFunc(l.c.lives[name], func(q *process) bool { return q.goodbye && q.had(life) })
+// announcedLeave reports whether the given instance of a member has started a graceful leave or was evicted.
+func (l *checker) announcedLeave(name string, life member.Life) bool {
+	return slices.ContainsFunc(l.c.byName[name], func(q *process) bool { return q.sentLeave && q.had(life) })
 }
 
-// had reports whether a process has ever had a life.
+// had reports whether the process has ever used the given instance ID.
 func (p *process) had(life member.Life) bool { return slices.Contains(p.lives, life) }
 
-// died checks a verdict.
-func (l *laws) died(p, of *process, life member.Life) {
+// checkDeath records that p has declared a process dead, and checks that this is not a forbidden false positive.
+func (l *checker) checkDeath(p, of *process, life member.Life) {
 	if of == nil {
 		return
 	}
 	now := l.c.Now()
 	own, _ := of.node.Member(of.name)
-	ran := of.up() && own.Stamp.Life == life // else it was an earlier life
+	ran := of.up() && own.Stamp.Life == life // false if the declaration was about an earlier instance
 	l.deaths = append(l.deaths, death{now, p, of, ran})
 	since := now - l.c.patience()
-	l.holds(!ran || p.busy(since) || of.busy(since) || l.c.faulty(p, of, since), "no false death", "%s declared running node %s dead",
-		p.name, of.name)
+	excused := p.impairedSince(since) || of.impairedSince(since) || l.c.faulty(p, of, since)
+	l.holds(!ran || excused, "no false death", "%s declared running node %s dead", p.name, of.name)
 	l.holds(!ran || !l.c.onlyBrieflyDisturbed(), "brief disturbance", "%s declared %s dead while it could send", p.name, of.name)
 }
 
-// values checks what a node reads of another one.
-func (l *laws) values(p *process, of string) {
+// checkValues checks that p's copy of a member's metadata has not reverted to an older version.
+func (l *checker) checkValues(p *process, of string) {
 	m, _ := p.node.Member(of)
 	for _, key := range l.c.keys {
-		see, number := reading{sight{p, of}, key, m.Stamp.Life}, p.read(of, key)
+		see, number := reading{viewKey{p, of}, key, m.Stamp.Life}, p.read(of, key)
 		l.holds(number == 0 || number >= l.read[see], "values go forward",
 			"%s read version %d of key %s of %s after version %d", p.name, number, key, of, l.read[see])
 		l.read[see] = max(l.read[see], number)
 	}
 }
 
-// joined checks that a member comes with the value that all nodes publish from their start on.
-func (l *laws) joined(p *process, name string) {
+// checkJoin checks that p has a member's initial metadata value when it reports that member's join.
+func (l *checker) checkJoin(p *process, name string) {
 	of, recently := l.c.latest(name), l.c.Now()-10*time.Second
 	if l.c.settings.Values == 0 || l.c.settings.Memberlist || of == nil || l.twinned(name) || l.c.faulty(nil, nil, recently) ||
-		p.busy(recently) && p.started < recently {
+		p.impairedSince(recently) && p.started < recently {
 		return
 	}
 	m, _ := p.node.Member(name)
@@ -278,9 +278,9 @@ func (l *laws) joined(p *process, name string) {
 		p.name, name)
 }
 
-// lost reports whether no way leads from a node to a name any more, and since when.
-func (l *laws) lost(p *process, name string) (since time.Duration, lost bool) {
-	for _, q := range l.c.lives[name] {
+// lost reports whether the named node has exited, is leaving or is partitioned from p, and since when.
+func (l *checker) lost(p *process, name string) (since time.Duration, lost bool) {
+	for _, q := range l.c.byName[name] {
 		if q.up() && l.sides[p.name] == l.sides[name] {
 			return 0, false
 		}
@@ -292,12 +292,12 @@ func (l *laws) lost(p *process, name string) (since time.Duration, lost bool) {
 	return since, true
 }
 
-// tick checks the laws about time.
-func (l *laws) tick() {
+// tick periodically checks the invariants that have time limits.
+func (l *checker) tick() {
 	c := l.c
 	n := time.Duration(len(c.names))
 	c.After(max(time.Second, n*n*2500*time.Nanosecond), l.tick)
-	l.divide()
+	l.findSides()
 	gone := c.names
 	if l.sides == nil {
 		gone = nil
@@ -309,33 +309,32 @@ func (l *laws) tick() {
 	}
 	for _, p := range c.processes {
 		if p != c.latest(p.name) {
-			p.justified, p.accepted = c.Now(), c.Now() // it is not checked while it has a later twin
+			p.justified, p.accepted = c.Now(), c.Now() // exempt while a newer process has its name
 		}
 	}
 	for _, p := range c.up() {
 		for _, name := range gone {
-			l.detects(p, name)
+			l.checkDetection(p, name)
 		}
-		l.quorum(p)
-		l.traffic(p)
+		l.checkQuorum(p)
+		l.checkTraffic(p)
 	}
 }
 
-// detects checks for how long a node still lists a member that is lost.
-func (l *laws) detects(p *process, name string) {
+// checkDetection checks that p does not list an unreachable member for longer than [Patience].
+func (l *checker) checkDetection(p *process, name string) {
 	since, lost := l.lost(p, name)
 	if m, _ := p.node.Member(name); !lost || !m.State.Live() || p.pauses > 0 {
 		return
 	}
-	took := l.c.Now() - max(since, p.hindered, l.news[sight{p, name}])
+	took := l.c.Now() - max(since, p.impairedAt, l.lastUpdate[viewKey{p, name}])
 	l.holds(took <= l.c.patience(), "detection", "%s still lists %s, unreachable for %v; the limit is %v", p.name, name, took, l.c.patience())
 }
 
-// divide finds out which nodes can reach each other, also through others, and in one direction at
-// least.
-func (l *laws) divide() {
+// findSides computes the connected components of the network. Two nodes are connected if traffic passes in at least one direction.
+func (l *checker) findSides() {
 	c := l.c
-	if !c.cut() {
+	if !c.hasPartition() {
 		l.sides = nil
 		return
 	}
@@ -364,57 +363,57 @@ func (l *laws) divide() {
 	l.sides = sides
 }
 
-// majority is how many voters a node holds alive that have the same list, and how many there are. Where the network is
-// faulty, it may not have heard yet that they have another one.
+// majority returns the number of voters that p sees as live and that share its voter list, and the length of that list. After a recent
+// network fault, voters with a different list count too, because p may not have learned of the change.
 func (p *process) majority() (alive, all int) {
 	c := p.cluster
 	deaf := c.faulty(nil, nil, c.Now()-10*time.Second)
 	for _, name := range p.voters() {
-		if m, _ := p.node.Member(name); m.State.Live() && (deaf || !c.Running(name) || c.laws.twinned(name) || p.runsWith(name)) {
+		if m, _ := p.node.Member(name); m.State.Live() && (deaf || !c.Running(name) || c.checker.twinned(name) || p.sharesVoters(name)) {
 			alive++
 		}
 	}
 	return alive, len(p.voters())
 }
 
-func (l *laws) quorum(p *process) {
+func (l *checker) checkQuorum(p *process) {
 	now, status := l.c.Now(), p.node.Status()
-	if p.counts || l.c.voters.open { // something has happened there, or to the voters
+	if p.recount || l.c.voters.changing { // recount only after an event at p, or during a voter change
 		alive, all := p.majority()
-		p.counts = all > 0 && 2*alive <= all && status == types.NODE_STATUS_UP
+		p.recount = all > 0 && 2*alive <= all && status == types.NODE_STATUS_UP
 	}
-	if !p.counts || p.pauses > 0 {
+	if !p.recount || p.pauses > 0 {
 		p.justified = now
 	}
-	l.holds(now-max(p.justified, p.hindered) <= 5*time.Second, "majority", "%s has reported quorum without a majority since %v", p.name,
+	l.holds(now-max(p.justified, p.impairedAt) <= 5*time.Second, "majority", "%s has reported quorum without a majority since %v", p.name,
 		p.justified)
 	mute := slices.ContainsFunc(l.c.faults, func(f *fault) bool { return f.until == notYet && f.Only == network.Streams && f.Lose >= 1 })
 	if status != types.NODE_STATUS_UP || p.pauses > 0 || mute || l.sides != nil || l.c.attacker.lies > 0 || !l.outvoted(p) {
 		p.accepted = now
 	}
-	p.accepted = max(p.accepted, l.c.attacker.replayed) // a replayed ping looks as if the node could be reached
+	p.accepted = max(p.accepted, l.c.attacker.replayed) // a replayed ping makes the node believe that it is reachable
 	patience := max(10*l.c.settings.ProbeInterval, 10*time.Second)
-	if l.c.settings.Memberlist { // whole tables are compared seldom
+	if l.c.settings.Memberlist { // the node must wait for the next periodic push-pull
 		patience += cmp.Or(l.c.settings.PushPullInterval, 30*time.Second)
 	}
-	l.holds(now-max(p.accepted, p.hindered) <= patience, "one majority",
+	l.holds(now-max(p.accepted, p.impairedAt) <= patience, "one majority",
 		"%s has reported quorum since %v, and so does a majority that excludes it", p.name, p.accepted)
 	l.holds(status != types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM || p.pauses > 0 ||
-		now-max(p.doubts, p.hindered) <= l.c.settings.QuorumTimeout+time.Second,
-		"verdict", "%s has been %v since %v", p.name, status, p.doubts)
+		now-max(p.statusSince, p.impairedAt) <= l.c.settings.QuorumTimeout+time.Second,
+		"verdict", "%s has been %v since %v", p.name, status, p.statusSince)
 }
 
-// twinned reports whether two processes have a name, or had until a moment ago.
-func (l *laws) twinned(name string) bool {
-	return slices.ContainsFunc(l.c.lives[name], func(q *process) bool {
+// twinned reports whether two processes with this name are running, or were within the last second.
+func (l *checker) twinned(name string) bool {
+	return slices.ContainsFunc(l.c.byName[name], func(q *process) bool {
 		latest := l.c.latest(name)
 		return q != latest && (q.runs() || q.ended > latest.started && q.ended > l.c.Now()-time.Second)
 	})
 }
 
-// outvoted reports whether more than half of the voters are in quorum, and do not list a node. A voter with a twin may vote
-// on both sides.
-func (l *laws) outvoted(p *process) bool {
+// outvoted reports whether more than half of the voters have quorum and do not see p as live. Voters with a duplicate process are skipped,
+// because they can count on both sides.
+func (l *checker) outvoted(p *process) bool {
 	against, voters := 0, p.voters()
 	for _, name := range voters {
 		if q := l.c.latest(name); q != nil && q != p && !l.twinned(name) && q.up() && q.pauses == 0 && q.node.Status() == types.NODE_STATUS_UP {
@@ -426,22 +425,22 @@ func (l *laws) outvoted(p *process) bool {
 	return 2*against > len(voters)
 }
 
-// traffic counts the packets of ten periods.
-func (l *laws) traffic(p *process) {
-	if l.c.Now() < p.counted+10*l.c.settings.ProbeInterval {
+// checkTraffic checks the number of packets that p has sent, once every ten periods.
+func (l *checker) checkTraffic(p *process) {
+	if l.c.Now() < p.countedAt+10*l.c.settings.ProbeInterval {
 		return
 	}
 	bound := 2*p.got + TrafficBound(l.c.settings, len(l.c.names))
-	l.holds(p.sent <= bound || p.busy(p.counted), "traffic", "%s has sent %d packets since %v, and received %d; the limit is %d", p.name,
-		p.sent, p.counted, p.got, bound)
-	p.sent, p.got, p.counted = 0, 0, l.c.Now()
+	l.holds(p.sent <= bound || p.impairedSince(p.countedAt), "traffic",
+		"%s has sent %d packets since %v, and received %d; the limit is %d", p.name, p.sent, p.countedAt, p.got, bound)
+	p.sent, p.got, p.countedAt = 0, 0, l.c.Now()
 }
 
-// farewell checks how long a goodbye has taken, also if nobody has heard it.
-func (l *laws) farewell(p *process) {
+// checkLeave checks the duration of a graceful leave that was acknowledged or has timed out.
+func (l *checker) checkLeave(p *process) {
 	took, disturbed := l.c.Now()-p.leaving, l.c.faulty(nil, nil, p.leaving)
 	for _, q := range l.c.processes {
-		disturbed = disturbed || q.busy(p.leaving) || q.ended > p.leaving
+		disturbed = disturbed || q.impairedSince(p.leaving) || q.ended > p.leaving
 	}
 	l.holds(!p.agreed || disturbed || l.c.settings.Memberlist || took <= 3*l.c.settings.ProbeTimeout, "farewell",
 		"the leave of %s was not acknowledged for %v", p.name, took)

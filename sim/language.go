@@ -13,87 +13,87 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A form is one kind of line: what it looks like, what it means, and what it does.
+// A form defines one command: its syntax, its help text and its implementation.
 type form struct {
-	text, means string
-	do          func(c *Cluster, a *Action) error
-	// lacks is for lines that begin with expect. It returns what is not as the line says; empty if all is.
-	lacks func(c *Cluster, a *Action) string
+	syntax, help string
+	do           func(c *Cluster, a *Action) error
+	// check replaces do for expect commands. It returns the reason why the expectation is not met, or "" if it is.
+	check func(c *Cluster, a *Action) string
 }
 
-// forms are all kinds of lines.
+// forms returns the definitions of all commands.
 func forms() []form {
 	return []form{
-		{text: "seed NUMBER", means: "seeds all random choices; the same seed gives the same run", do: (*Cluster).doSeed},
-		{text: "tell NAME", means: "sets what the trace shows from now on: packets, events or nothing", do: (*Cluster).doTell},
-		{text: "set NAME VALUE",
-			means: "sets a field of sim.Settings, before the first start; Cluster can also be set later", do: (*Cluster).doSet},
-		{text: "start WHO [through WHOM] [over TIME]",
-			means: "starts nodes that are not running; their seeds are WHOM, or the first node of the scenario", do: (*Cluster).doStart},
-		{text: "restart WHO [over TIME] [every GAP]", means: "kills processes and starts them again at once", do: (*Cluster).doRestart},
-		{text: "move WHO [over TIME]", means: "restarts processes at new addresses", do: (*Cluster).doMove},
-		{text: "twin WHO",
-			means: "starts a second process with the same name at another address; the first keeps running", do: (*Cluster).doTwin},
-		{text: "kill WHO", means: "crashes processes; their hosts stay up and refuse connections", do: (*Cluster).doKill},
-		{text: "poweroff WHO", means: "powers off hosts, which stop responding", do: (*Cluster).doPowerOff},
-		{text: "leave WHO [over TIME]", means: "shuts nodes down gracefully", do: (*Cluster).doLeave},
-		{text: "pause WHO for TIME [every GAP]", means: "pauses processes, as SIGSTOP does", do: (*Cluster).doPause},
-		{text: "stall WHO for TIME [every GAP]",
-			means: "blocks processes in the middle of a probe, as the anomalies of the Lifeguard paper do; their timers expire meanwhile",
-			do:    (*Cluster).doStall},
-		{text: "clock WHO ahead MORE", means: "moves wall clocks forward, or back if MORE is negative", do: (*Cluster).doClock},
+		{syntax: "seed NUMBER", help: "seeds all random choices; the same seed gives the same run", do: (*Cluster).doSeed},
+		{syntax: "tell NAME", help: "sets what the trace shows from now on: packets, events or nothing", do: (*Cluster).doTell},
+		{syntax: "set NAME VALUE",
+			help: "sets a field of sim.Settings, before the first start; Cluster can also be set later", do: (*Cluster).doSet},
+		{syntax: "start WHO [through WHOM] [over TIME]",
+			help: "starts nodes that are not running; their seeds are WHOM, or the first node of the scenario", do: (*Cluster).doStart},
+		{syntax: "restart WHO [over TIME] [every GAP]", help: "kills processes and starts them again at once", do: (*Cluster).doRestart},
+		{syntax: "move WHO [over TIME]", help: "restarts processes at new addresses", do: (*Cluster).doMove},
+		{syntax: "twin WHO",
+			help: "starts a second process with the same name at another address; the first keeps running", do: (*Cluster).doTwin},
+		{syntax: "kill WHO", help: "crashes processes; their hosts stay up and refuse connections", do: (*Cluster).doKill},
+		{syntax: "poweroff WHO", help: "powers off hosts, which stop responding", do: (*Cluster).doPowerOff},
+		{syntax: "leave WHO [over TIME]", help: "shuts nodes down gracefully", do: (*Cluster).doLeave},
+		{syntax: "pause WHO for TIME [every GAP]", help: "pauses processes, as SIGSTOP does", do: (*Cluster).doPause},
+		{syntax: "stall WHO for TIME [every GAP]",
+			help: "blocks processes in the middle of a probe, as the anomalies of the Lifeguard paper do; their timers expire meanwhile",
+			do:   (*Cluster).doStall},
+		{syntax: "clock WHO ahead MORE", help: "moves wall clocks forward, or back if MORE is negative", do: (*Cluster).doClock},
 
-		{text: "cut WHO to WHOM [for TIME] [every GAP]", means: "drops all traffic in one direction", do: (*Cluster).doCut},
-		{text: "split WHO from WHOM [for TIME] [every GAP]", means: "drops all traffic in both directions", do: (*Cluster).doSplit},
-		{text: "partition WHO from WHOM [for TIME] [every GAP]", means: "is the same as split", do: (*Cluster).doSplit},
-		{text: "partition WHO to WHOM [for TIME] [every GAP]", means: "is the same as cut", do: (*Cluster).doCut},
-		{text: "block NAME [from WHO] [to WHOM] [for TIME]",
-			means: "drops packets (UDP), streams (TCP) or entry (UDP and new TCP connections, as an ingress firewall does)", do: (*Cluster).doBlock},
-		{text: "refuse WHO to WHOM [for TIME] [every GAP]", means: "refuses TCP connections in one direction; UDP still works",
+		{syntax: "cut WHO to WHOM [for TIME] [every GAP]", help: "drops all traffic in one direction", do: (*Cluster).doCut},
+		{syntax: "split WHO from WHOM [for TIME] [every GAP]", help: "drops all traffic in both directions", do: (*Cluster).doSplit},
+		{syntax: "partition WHO from WHOM [for TIME] [every GAP]", help: "is the same as split", do: (*Cluster).doSplit},
+		{syntax: "partition WHO to WHOM [for TIME] [every GAP]", help: "is the same as cut", do: (*Cluster).doCut},
+		{syntax: "block NAME [from WHO] [to WHOM] [for TIME]",
+			help: "drops packets (UDP), streams (TCP) or entry (UDP and new TCP connections, as an ingress firewall does)", do: (*Cluster).doBlock},
+		{syntax: "refuse WHO to WHOM [for TIME] [every GAP]", help: "refuses TCP connections in one direction; UDP still works",
 			do: (*Cluster).doRefuse},
-		{text: "lose SHARE [from WHO] [to WHOM] [for TIME]", means: "drops a share of UDP packets and TCP segments", do: (*Cluster).doLose},
-		{text: "repeat SHARE [from WHO] [to WHOM] [for TIME]", means: "duplicates a share of UDP packets", do: (*Cluster).doRepeat},
-		{text: "delay MORE [from WHO] [to WHOM] [for TIME]", means: "delays UDP and TCP traffic by a random time of up to MORE",
+		{syntax: "lose SHARE [from WHO] [to WHOM] [for TIME]", help: "drops a share of UDP packets and TCP segments", do: (*Cluster).doLose},
+		{syntax: "repeat SHARE [from WHO] [to WHOM] [for TIME]", help: "duplicates a share of UDP packets", do: (*Cluster).doRepeat},
+		{syntax: "delay MORE [from WHO] [to WHOM] [for TIME]", help: "delays UDP and TCP traffic by a random time of up to MORE",
 			do: (*Cluster).doDelay},
-		{text: "attack WHO with NAME for TIME [every GAP]",
-			means: "sends forged packets: replays, strangers (nonexistent members) or lies (false updates)",
-			do:    (*Cluster).doAttack},
-		{text: "reset WHO [at WHOM] [every GAP]",
-			means: "resets the nodes' TCP connections; with WHOM, only at those ends, as when a keep-alive is rejected", do: (*Cluster).doReset},
-		{text: "close WHO [every GAP]", means: "closes the nodes' TCP connections with FIN, as a middlebox would", do: (*Cluster).doClose},
-		{text: "reject WHO for TIME [every GAP]",
-			means: "makes a firewall REJECT all inbound TCP and UDP; outbound packets still arrive", do: (*Cluster).doReject},
-		{text: "proxy WHO restarts for TIME [every GAP]",
-			means: "restarts a proxy for inbound TCP and UDP: it closes its connections and refuses new ones", do: (*Cluster).doProxy},
-		{text: "heal", means: "ends all network faults, and all commands that repeat every GAP", do: (*Cluster).doHeal},
+		{syntax: "attack WHO with NAME for TIME [every GAP]",
+			help: "sends forged packets: replays, strangers (nonexistent members) or lies (false updates)",
+			do:   (*Cluster).doAttack},
+		{syntax: "reset WHO [at WHOM] [every GAP]",
+			help: "resets the nodes' TCP connections; with WHOM, only at those ends, as when a keep-alive is rejected", do: (*Cluster).doReset},
+		{syntax: "close WHO [every GAP]", help: "closes the nodes' TCP connections with FIN, as a middlebox would", do: (*Cluster).doClose},
+		{syntax: "reject WHO for TIME [every GAP]",
+			help: "makes a firewall REJECT all inbound TCP and UDP; outbound packets still arrive", do: (*Cluster).doReject},
+		{syntax: "proxy WHO restarts for TIME [every GAP]",
+			help: "restarts a proxy for inbound TCP and UDP: it closes its connections and refuses new ones", do: (*Cluster).doProxy},
+		{syntax: "heal", help: "ends all network faults, and all commands that repeat every GAP", do: (*Cluster).doHeal},
 
-		{text: "voters WHO", means: "sets the voters for quorum, also on nodes that start later", do: (*Cluster).doVoters},
-		{text: "change voters to WHOM [by WHO]",
-			means: "changes the voters of the whole cluster, one at a time, through the first running node of WHO", do: (*Cluster).doChange},
-		{text: "publish WHO KEY [of NUMBER]", means: "sets a new metadata value; NUMBER is its size in bytes", do: (*Cluster).doPublish},
-		{text: "delete WHO KEY", means: "deletes a metadata value", do: (*Cluster).doDelete},
+		{syntax: "voters WHO", help: "sets the voters for quorum, also on nodes that start later", do: (*Cluster).doVoters},
+		{syntax: "change voters to WHOM [by WHO]",
+			help: "changes the voters of the whole cluster, one at a time, through the first running node of WHO", do: (*Cluster).doChange},
+		{syntax: "publish WHO KEY [of NUMBER]", help: "sets a new metadata value; NUMBER is its size in bytes", do: (*Cluster).doPublish},
+		{syntax: "delete WHO KEY", help: "deletes a metadata value", do: (*Cluster).doDelete},
 
-		{text: "wait TIME", means: "advances virtual time", do: func(c *Cluster, a *Action) error { return c.pass(a.For) }},
-		{text: "calm",
-			means: "heals, starts the first node if it is down, and expects the cluster to converge and go idle", do: (*Cluster).doCalm},
-		{text: "expect agreed [within TIME]", means: "every running node sees exactly the running nodes as alive",
-			lacks: (*Cluster).lacksAgreement},
-		{text: "expect WHO hold WHOM STATE [within TIME]",
-			means: "WHO see WHOM as alive or suspect (either: listed), or as dead, left or unknown (any: gone)", lacks: (*Cluster).lacksState},
-		{text: "expect WHO read WHOM KEY [within TIME]",
-			means: "WHO have the latest value of WHOM's metadata key", lacks: (*Cluster).lacksReading},
-		{text: "expect WHO in majority [within TIME]", means: "Node.InMajority is true: the nodes have quorum",
-			lacks: func(c *Cluster, a *Action) string { return c.lacksMajority(a, true) }},
-		{text: "expect WHO out of majority [within TIME]", means: "Node.InMajority is false: use this to time the loss of quorum",
-			lacks: func(c *Cluster, a *Action) string { return c.lacksMajority(a, false) }},
-		{text: "expect WHO in quorum [within TIME]", means: "for the legacy API, package gossip: the status is UP",
-			lacks: func(c *Cluster, a *Action) string { return c.lacksStatus(a, types.NODE_STATUS_UP) }},
-		{text: "expect WHO out of quorum [within TIME]",
-			means: "for the legacy API: the status is NOT_IN_QUORUM, which follows InMajority after QuorumTimeout (1m)",
-			lacks: func(c *Cluster, a *Action) string { return c.lacksStatus(a, types.NODE_STATUS_NOT_IN_QUORUM) }},
-		{text: "expect WHO have voters WHOM [within TIME]", means: "WHO have exactly WHOM as their voter list", lacks: (*Cluster).lacksVoters},
-		{text: "expect no deaths [among WHO]",
-			means: "no false positives so far: none of WHO has declared another one dead while it was running", lacks: (*Cluster).lacksPeace},
+		{syntax: "wait TIME", help: "advances virtual time", do: func(c *Cluster, a *Action) error { return c.advance(a.For) }},
+		{syntax: "calm",
+			help: "heals, starts the first node if it is down, and expects the cluster to converge and go idle", do: (*Cluster).doCalm},
+		{syntax: "expect agreed [within TIME]", help: "every running node sees exactly the running nodes as alive",
+			check: (*Cluster).checkAgreement},
+		{syntax: "expect WHO hold WHOM STATE [within TIME]",
+			help: "WHO see WHOM as alive or suspect (either: listed), or as dead, left or unknown (any: gone)", check: (*Cluster).checkState},
+		{syntax: "expect WHO read WHOM KEY [within TIME]",
+			help: "WHO have the latest value of WHOM's metadata key", check: (*Cluster).checkRead},
+		{syntax: "expect WHO in majority [within TIME]", help: "Node.InMajority is true: the nodes have quorum",
+			check: func(c *Cluster, a *Action) string { return c.checkMajority(a, true) }},
+		{syntax: "expect WHO out of majority [within TIME]", help: "Node.InMajority is false: use this to time the loss of quorum",
+			check: func(c *Cluster, a *Action) string { return c.checkMajority(a, false) }},
+		{syntax: "expect WHO in quorum [within TIME]", help: "for the legacy API, package gossip: the status is UP",
+			check: func(c *Cluster, a *Action) string { return c.checkStatus(a, types.NODE_STATUS_UP) }},
+		{syntax: "expect WHO out of quorum [within TIME]",
+			help:  "for the legacy API: the status is NOT_IN_QUORUM, which follows InMajority after QuorumTimeout (1m)",
+			check: func(c *Cluster, a *Action) string { return c.checkStatus(a, types.NODE_STATUS_NOT_IN_QUORUM) }},
+		{syntax: "expect WHO have voters WHOM [within TIME]", help: "WHO have exactly WHOM as their voter list", check: (*Cluster).checkVoters},
+		{syntax: "expect no deaths [among WHO]",
+			help: "no false positives so far: none of WHO has declared another one dead while it was running", check: (*Cluster).checkNoDeaths},
 	}
 }
 
@@ -105,7 +105,7 @@ func forms() []form {
 func Language() string {
 	var b strings.Builder
 	for _, f := range forms() {
-		fmt.Fprintf(&b, "  %s\n    \t%s\n", f.text, f.means)
+		fmt.Fprintf(&b, "  %s\n    \t%s\n", f.syntax, f.help)
 	}
 	return b.String()
 }
@@ -121,41 +121,41 @@ func (c *Cluster) Do(line string, args ...any) error {
 
 func (c *Cluster) do(a Action) error {
 	switch {
-	case a.form.lacks != nil:
+	case a.form.check != nil:
 		return c.expect(&a)
 	case a.Every > 0:
-		return c.again(a, c.era)
+		return c.repeat(a, c.era)
 	}
 	return a.form.do(c, &a)
 }
 
-// again does an action now, and every so often until heal.
-func (c *Cluster) again(a Action, era int) error {
+// repeat runs an action now, and then at intervals of a.Every until the next heal.
+func (c *Cluster) repeat(a Action, era int) error {
 	if c.era != era {
 		return nil
 	}
-	c.After(a.Every, func() { _ = c.again(a, era) }) // it went well once
+	c.After(a.Every, func() { _ = c.repeat(a, era) }) // the first run has already reported any error
 	return a.form.do(c, &a)
 }
 
-// expect waits until a line is true.
+// expect advances time until an expectation is met or its timeout expires.
 func (c *Cluster) expect(a *Action) error {
 	for end := c.Later(a.For); ; {
-		lack := cmp.Or(c.misnamed(a), a.form.lacks(c, a))
-		if lack == "" {
+		reason := cmp.Or(c.checkNames(a), a.form.check(c, a))
+		if reason == "" {
 			return c.Err()
 		}
 		if c.Now() >= end {
-			return fmt.Errorf("%v: %s", a, lack)
+			return fmt.Errorf("%v: %s", a, reason)
 		}
-		if err := c.pass(min(10*time.Millisecond, end-c.Now())); err != nil {
+		if err := c.advance(min(10*time.Millisecond, end-c.Now())); err != nil {
 			return err
 		}
 	}
 }
 
-// pass lets time pass, and stops soon after a law is broken, or when the run has to end.
-func (c *Cluster) pass(d time.Duration) error {
+// advance runs the cluster for d. It returns early if an invariant is violated or the context is done.
+func (c *Cluster) advance(d time.Duration) error {
 	for end := c.Later(d); c.Now() < end && c.Err() == nil; {
 		if err := c.RunContext(c.ctx, min(time.Second, end-c.Now())); err != nil {
 			return err
@@ -165,12 +165,12 @@ func (c *Cluster) pass(d time.Duration) error {
 }
 
 func (c *Cluster) doSeed(a *Action) error {
-	c.chance.Seed(uint64(a.Number), 0)
+	c.source.Seed(uint64(a.Number), 0)
 	return nil
 }
 
 func (c *Cluster) doTell(a *Action) error {
-	c.tells = a.Key
+	c.traceLevel = a.Key
 	if a.Key != "packets" && a.Key != "events" && a.Key != "nothing" {
 		return fmt.Errorf("%v: want packets, events or nothing", a)
 	}
@@ -179,14 +179,14 @@ func (c *Cluster) doTell(a *Action) error {
 
 func (c *Cluster) doSet(a *Action) error {
 	if len(c.processes) > 0 && a.Key != "Cluster" {
-		return fmt.Errorf("%v: must come before the first start", a) // laws need one pace for all
+		return fmt.Errorf("%v: must come before the first start", a) // the invariants assume that all nodes have the same timing
 	}
 	return c.settings.set(a.Key, a.Value)
 }
 
-// each does something to each of the nodes that are meant, evenly over a time.
+// each calls do for each node in a.Who, and spreads the calls evenly over a.For.
 func (c *Cluster) each(a *Action, do func(name string) error) error {
-	who := c.choose(a.Who, nil)
+	who := c.resolve(a.Who, nil)
 	for i, name := range who {
 		if err := c.ctx.Err(); err != nil {
 			return err
@@ -200,16 +200,16 @@ func (c *Cluster) each(a *Action, do func(name string) error) error {
 	return nil
 }
 
-// begin does the same to nodes that start, now or later.
-func (c *Cluster) begin(a *Action, start func(name string) error) error {
-	for _, name := range c.choose(a.Who, nil) {
-		c.called[name] = true
+// startEach is like each, but first registers the names so that expectations can refer to nodes that start later.
+func (c *Cluster) startEach(a *Action, start func(name string) error) error {
+	for _, name := range c.resolve(a.Who, nil) {
+		c.declared[name] = true
 	}
 	return c.each(a, start)
 }
 
-// running does something to the processes that run of the nodes that are meant.
-func (c *Cluster) running(a *Action, do func(p *process)) error {
+// eachRunning is like each, but skips nodes that are not running. A node that was never started is an error.
+func (c *Cluster) eachRunning(a *Action, do func(p *process)) error {
 	return c.each(a, func(name string) error {
 		p := c.latest(name)
 		if p == nil {
@@ -225,9 +225,9 @@ func (c *Cluster) running(a *Action, do func(p *process)) error {
 func (c *Cluster) doStart(a *Action) error {
 	var through []string
 	if a.Whom != nil {
-		through = c.choose(a.Whom, a.Who)
+		through = c.resolve(a.Whom, a.Who)
 	}
-	return c.begin(a, func(name string) error {
+	return c.startEach(a, func(name string) error {
 		if c.Running(name) {
 			return nil
 		}
@@ -236,7 +236,7 @@ func (c *Cluster) doStart(a *Action) error {
 }
 
 func (c *Cluster) doRestart(a *Action) error {
-	return c.begin(a, func(name string) error {
+	return c.startEach(a, func(name string) error {
 		if p := c.latest(name); p != nil {
 			p.kill()
 		}
@@ -245,7 +245,7 @@ func (c *Cluster) doRestart(a *Action) error {
 }
 
 func (c *Cluster) doMove(a *Action) error {
-	return c.begin(a, func(name string) error {
+	return c.startEach(a, func(name string) error {
 		if p := c.latest(name); p != nil {
 			p.kill()
 		}
@@ -255,18 +255,18 @@ func (c *Cluster) doMove(a *Action) error {
 }
 
 func (c *Cluster) doTwin(a *Action) error {
-	return c.running(a, func(p *process) {
-		twins := slices.DeleteFunc(slices.Clone(c.lives[p.name]), func(q *process) bool { return !q.runs() })
+	return c.eachRunning(a, func(p *process) {
+		twins := slices.DeleteFunc(slices.Clone(c.byName[p.name]), func(q *process) bool { return !q.runs() })
 		if p.name == c.names[0] || len(twins) > 1 {
-			return // two seeds, each of which holds itself for the only one, do not meet
+			return // a duplicate of the only seed would have no node to join through
 		}
-		c.Run(time.Millisecond) // a process that starts in the same one has the same identity
+		c.Run(time.Millisecond) // processes that start in the same millisecond get the same instance ID
 		c.move(p.name)
 		_ = c.start(p.name, nil) // the address is free
 	})
 }
 
-func (c *Cluster) doKill(a *Action) error { return c.running(a, (*process).kill) }
+func (c *Cluster) doKill(a *Action) error { return c.eachRunning(a, (*process).kill) }
 
 func (c *Cluster) doPowerOff(a *Action) error {
 	return c.each(a, func(name string) error {
@@ -274,29 +274,29 @@ func (c *Cluster) doPowerOff(a *Action) error {
 		if p == nil {
 			return fmt.Errorf("%s was never started", name)
 		}
-		p.powerOff() // also if the process has ended before
+		p.powerOff() // even if the process has already exited
 		return nil
 	})
 }
 
 func (c *Cluster) doPause(a *Action) error {
-	return c.running(&Action{Who: a.Who}, func(p *process) { p.pause(a.For) })
+	return c.eachRunning(&Action{Who: a.Who}, func(p *process) { p.pause(a.For) })
 }
 
 func (c *Cluster) doStall(a *Action) error {
-	return c.running(&Action{Who: a.Who}, func(p *process) { p.stall(a.For) })
+	return c.eachRunning(&Action{Who: a.Who}, func(p *process) { p.stall(a.For) })
 }
 
 func (c *Cluster) doClock(a *Action) error {
-	return c.running(a, func(p *process) { p.ahead, p.hindered = p.ahead+a.By, c.Now() })
+	return c.eachRunning(a, func(p *process) { p.ahead, p.impairedAt = p.ahead+a.By, c.Now() })
 }
 
 func (c *Cluster) doLeave(a *Action) error {
-	return c.running(a, func(p *process) { c.Leave(p.name, 10*time.Second) })
+	return c.eachRunning(a, func(p *process) { c.Leave(p.name, 10*time.Second) })
 }
 
-// ways returns a function that reports whether a packet goes from some nodes to others.
-func ways(from, to []string) func(x, y *network.Host) bool {
+// linksBetween returns a predicate that matches traffic from any node in from to any node in to.
+func linksBetween(from, to []string) func(x, y *network.Host) bool {
 	sources, targets := map[string]bool{}, map[string]bool{}
 	for _, name := range from {
 		sources[name] = true
@@ -307,26 +307,26 @@ func ways(from, to []string) func(x, y *network.Host) bool {
 	return func(x, y *network.Host) bool { return sources[x.Name] && targets[y.Name] }
 }
 
-// worsen adds a fault to the network, for the ways that are meant.
-func (c *Cluster) worsen(a *Action, f network.Fault) error {
+// injectFault applies a network fault to the traffic from a.Who to a.Whom, or to all traffic if the command names no nodes.
+func (c *Cluster) injectFault(a *Action, f network.Fault) error {
 	if a.Who != nil || a.Whom != nil {
-		f.Between = ways(c.choose(a.Who, a.Whom), c.choose(a.Whom, a.Who))
+		f.Between = linksBetween(c.resolve(a.Who, a.Whom), c.resolve(a.Whom, a.Who))
 	}
 	c.breakFor(f, a.For)
 	return nil
 }
 
-// breakFor makes the network worse, for a while or until heal.
+// breakFor injects a network fault for d, or until the next heal if d is zero.
 func (c *Cluster) breakFor(f network.Fault, d time.Duration) {
 	if mend := c.Break(f); d > 0 {
 		c.After(d, mend)
 	}
 }
 
-func (c *Cluster) doCut(a *Action) error { return c.worsen(a, network.Fault{Lose: 1}) }
+func (c *Cluster) doCut(a *Action) error { return c.injectFault(a, network.Fault{Lose: 1}) }
 
 func (c *Cluster) doSplit(a *Action) error {
-	there := ways(c.choose(a.Who, a.Whom), c.choose(a.Whom, a.Who))
+	there := linksBetween(c.resolve(a.Who, a.Whom), c.resolve(a.Whom, a.Who))
 	c.breakFor(network.Fault{Lose: 1, Between: func(x, y *network.Host) bool { return there(x, y) || there(y, x) }}, a.For)
 	return nil
 }
@@ -336,16 +336,16 @@ func (c *Cluster) doBlock(a *Action) error {
 	if !ok {
 		return fmt.Errorf("%v: want packets, streams or entry", a)
 	}
-	return c.worsen(a, network.Fault{Lose: 1, Only: only})
+	return c.injectFault(a, network.Fault{Lose: 1, Only: only})
 }
 
 func (c *Cluster) doRefuse(a *Action) error {
-	return c.worsen(a, network.Fault{Lose: 1, Only: network.Streams, Refuse: true})
+	return c.injectFault(a, network.Fault{Lose: 1, Only: network.Streams, Refuse: true})
 }
 
-func (c *Cluster) doLose(a *Action) error   { return c.worsen(a, network.Fault{Lose: a.Share}) }
-func (c *Cluster) doRepeat(a *Action) error { return c.worsen(a, network.Fault{Repeat: a.Share}) }
-func (c *Cluster) doDelay(a *Action) error  { return c.worsen(a, network.Fault{Delay: a.By}) }
+func (c *Cluster) doLose(a *Action) error   { return c.injectFault(a, network.Fault{Lose: a.Share}) }
+func (c *Cluster) doRepeat(a *Action) error { return c.injectFault(a, network.Fault{Repeat: a.Share}) }
+func (c *Cluster) doDelay(a *Action) error  { return c.injectFault(a, network.Fault{Delay: a.By}) }
 
 func (c *Cluster) doHeal(*Action) error {
 	c.era++
@@ -356,28 +356,28 @@ func (c *Cluster) doHeal(*Action) error {
 }
 
 func (c *Cluster) doVoters(a *Action) error {
-	c.voters.config = slices.Clone(c.choose(a.Who, nil))
-	c.tellVoters()
+	c.voters.config = slices.Clone(c.resolve(a.Who, nil))
+	c.applyVoters()
 	return nil
 }
 
 func (c *Cluster) doPublish(a *Action) error {
-	return c.running(a, func(p *process) {
+	return c.eachRunning(a, func(p *process) {
 		if !slices.Contains(c.keys, a.Key) {
 			c.keys = append(c.keys, a.Key)
 		}
-		c.owners[owned{p.name, a.Key}] = nil
+		c.owners[nodeKey{p.name, a.Key}] = nil
 		c.serial++
 		c.changed[c.serial] = c.Now()
 		value := []byte(strconv.Itoa(c.serial) + " ")
-		size := max(0, min(a.Number, store.DefaultMaxValue+1)) // no node takes that, or more
+		size := max(0, min(a.Number, store.DefaultMaxValue+1)) // one byte over the limit is enough to be rejected
 		value = append(value, make([]byte, max(0, size-len(value)))...)
-		p.do(func(now time.Duration) { c.owners[owned{p.name, a.Key}] = p.node.Publish(now, a.Key, value) })
+		p.do(func(now time.Duration) { c.owners[nodeKey{p.name, a.Key}] = p.node.Publish(now, a.Key, value) })
 	})
 }
 
 func (c *Cluster) doDelete(a *Action) error {
-	return c.running(a, func(p *process) {
+	return c.eachRunning(a, func(p *process) {
 		p.do(func(now time.Duration) { p.node.Delete(now, a.Key) })
 	})
 }

@@ -17,8 +17,8 @@ type Passage struct {
 	Refused  bool          // the connection attempt is refused
 }
 
-// A describer also says what is in a frame of a stream, for people. It stands beside [Node], since programs may
-// have nodes of their own.
+// A describer returns a human-readable summary of a TCP frame. It is separate from [Node], because a new method would break other
+// implementations of that interface.
 type describer interface{ DescribeFrame(frame []byte) string }
 
 // Passages calls observe for everything that nodes send from now on, at the time of sending. It replaces any earlier observer.
@@ -64,7 +64,7 @@ func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 	}
 	now = Condition{
 		Started: p.started, Runs: p.runs(), Paused: p.runs() && p.pauses > 0, Leaving: p.runs() && p.leaving != notYet,
-		CutOff: p.runs() && p.alone, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
+		CutOff: p.runs() && p.isolated, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
 	}
 	if !now.Runs {
 		now.Ended = p.end

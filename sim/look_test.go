@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Whoever watches a cluster sees how a death is found: pings that nobody answers, a refused connection, and the news.
-func TestPassagesTellWhatNodesSend(t *testing.T) {
+// An observer sees the traffic of a crash detection: lost pings and a refused connection.
+func TestPassagesReportTraffic(t *testing.T) {
 	c := New(LAN())
 	var seen []Passage
 	c.Passages(func(p Passage) { seen = append(seen, p) })
 	has := func(what string, ok func(Passage) bool) {
 		t.Helper()
 		if !slices.ContainsFunc(seen, ok) {
-			t.Errorf("%s was not told, but %+v", what, seen)
+			t.Errorf("%s is missing from %+v", what, seen)
 		}
 		seen = nil
 	}
@@ -42,7 +42,7 @@ func TestPassagesTellWhatNodesSend(t *testing.T) {
 	has("a refused connection", func(p Passage) bool { return p.What == "connect" && p.To == "b" && p.Refused && p.Stream })
 }
 
-func TestTheConditionOfANode(t *testing.T) {
+func TestConditionReportsTheProcessState(t *testing.T) {
 	c := New(LAN())
 	if _, ok := c.Condition("a"); ok {
 		t.Error("a was never started")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Simulated clusters make much garbage and keep little, so the collector would run all the time.
+// Simulations allocate heavily but have a small live heap, so the garbage collector would run constantly at its default setting.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
 	m.Run()

@@ -23,38 +23,38 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// real is a node of package node behind [Node]. It turns structs into bytes, as the engine does.
-type real struct {
+// A nodeAdapter implements [Node] with the production code of package node. Like the engine, it encodes and decodes all messages.
+type nodeAdapter struct {
 	*node.Node
 	name string
 	*scratch
-	wire    node.Wire
-	streams map[uint64]*swim.Dial // nil: opened by somebody else
-	idle    map[uint64]idle       // streams that stay open
-	last    uint64
-	alone   bool
-	major   bool // as nekton.Node.InMajority
-	leaving bool
-	domains bool
+	wire       node.Wire
+	streams    map[uint64]*swim.Dial // open connections; the value is nil for inbound ones
+	idle       map[uint64]idleConn   // idle connections, which stay open for crash detection
+	last       uint64
+	isolated   bool
+	inMajority bool // what nekton.Node.InMajority would return
+	leaving    bool
+	domains    bool
 }
 
-// A scratch is memory that all nodes of a cluster share, since only one of them runs at a time. Thousands of copies would not fit
-// the caches of the processor.
+// A scratch holds buffers that all nodes of a cluster share, which is safe because only one node runs at a time. Separate buffers for
+// thousands of nodes would not fit in the CPU caches.
 type scratch struct {
-	names   map[string]string // one copy of each
-	packet  swim.Packet       // that was read last
-	written []byte            // the packet that was written last
+	names   map[string]string // interned node names
+	packet  swim.Packet       // the last decoded packet
+	written []byte            // the last encoded packet
 	ready   swim.Ready
 	events  []node.Event
 }
 
-// An idle stream has begun with a ping of this number. It has a slot at its node.
-type idle struct {
-	seq   uint32
-	place int
+// An idleConn identifies an idle connection by the sequence number of the ping that opened it, and by its slot at the node.
+type idleConn struct {
+	seq  uint32
+	slot int
 }
 
-// newNode starts a node of package node.
+// newNode creates and starts a node that runs the production protocol code.
 func newNode(s setup) (Node, error) {
 	protocol := node.Protocol(s.GossipIntervals)
 	protocol.Rules, protocol.ForgivenPause = s.Rules, s.ForgivenPause
@@ -74,9 +74,9 @@ func newNode(s setup) (Node, error) {
 			return nil, err
 		}
 	}
-	r := &real{
+	r := &nodeAdapter{
 		Node: n, name: s.Name, scratch: cmp.Or(s.Scratch, new(scratch)), domains: s.Domains, wire: wireOf(s.Settings),
-		streams: map[uint64]*swim.Dial{}, idle: map[uint64]idle{},
+		streams: map[uint64]*swim.Dial{}, idle: map[uint64]idleConn{},
 	}
 	n.Open(s.Now, s.Addr, member.NewLife(1, s.Wall, s.Rand), r.wire, s.Rand)
 	n.SetEncrypted(s.Keys)
@@ -93,27 +93,27 @@ func wireOf(s Settings) node.Wire {
 	return wirev2.New(s.Cluster)
 }
 
-func (r *real) Receive(now time.Duration, from netip.AddrPort, b []byte) {
+func (r *nodeAdapter) Receive(now time.Duration, from netip.AddrPort, b []byte) {
 	_ = r.wire.ParsePacket(b, &r.packet) // the part that was read before an error is valid
-	r.share(&r.packet.From)
+	r.intern(&r.packet.From)
 	for i := range r.packet.Claims {
-		r.share(&r.packet.Claims[i].Name)
+		r.intern(&r.packet.Claims[i].Name)
 	}
 	r.Node.Receive(now, from, &r.packet)
 }
 
-// share replaces the name of a node by the copy that all nodes have.
-func (r *real) share(name *string) {
+// intern replaces a node name with its shared copy, to save memory.
+func (r *nodeAdapter) intern(name *string) {
 	if shared, ok := r.names[*name]; ok {
 		*name = shared
 	}
 }
 
-func (r *real) Tick(now time.Duration, wall time.Time) {
+func (r *nodeAdapter) Tick(now time.Duration, wall time.Time) {
 	r.Node.Tick(now, time.Duration(wall.UnixNano()))
 }
 
-func (r *real) Ready(now time.Duration) (ready Ready) {
+func (r *nodeAdapter) Ready(now time.Duration) (ready Ready) {
 	r.events = r.Node.Ready(now, &r.ready, r.events[:0])
 	ready.Packets = slices.Grow(ready.Packets, len(r.ready.Packets))
 	for i := range r.ready.Packets {
@@ -130,19 +130,19 @@ func (r *real) Ready(now time.Duration) (ready Ready) {
 		if e := r.translate(&r.events[i]); e.Kind != 0 {
 			ready.Events = append(ready.Events, e)
 		}
-		if r.events[i].Kind == node.Status && r.major != r.Quorum.InQuorum() {
-			r.major = !r.major
+		if r.events[i].Kind == node.Status && r.inMajority != r.Quorum.InQuorum() {
+			r.inMajority = !r.inMajority
 			kind := MajorityLost
-			if r.major {
+			if r.inMajority {
 				kind = MajorityGained
 			}
 			ready.Events = append(ready.Events, Event{Kind: kind})
 		}
 	}
-	if r.alone != r.Core().CutOff() {
-		r.alone = !r.alone
+	if r.isolated != r.Core().CutOff() {
+		r.isolated = !r.isolated
 		kind := Connected
-		if r.alone {
+		if r.isolated {
 			kind = CutOff
 		}
 		ready.Events = append(ready.Events, Event{Kind: kind})
@@ -155,7 +155,7 @@ func (r *real) Ready(now time.Duration) (ready Ready) {
 	return ready
 }
 
-func (r *real) translate(e *node.Event) Event {
+func (r *nodeAdapter) translate(e *node.Event) Event {
 	m := e.Change.Member
 	out := Event{Name: e.Name}
 	switch e.Kind {
@@ -186,28 +186,28 @@ func (r *real) translate(e *node.Event) Event {
 	return out
 }
 
-func (r *real) Accept(time.Duration, netip.AddrPort) uint64 {
+func (r *nodeAdapter) Accept(time.Duration, netip.AddrPort) uint64 {
 	r.last++
 	r.streams[r.last] = nil
 	return r.last
 }
 
-func (r *real) Frame(now time.Duration, stream uint64, b []byte) (reply []byte, more bool) {
+func (r *nodeAdapter) Frame(now time.Duration, stream uint64, b []byte) (reply []byte, more bool) {
 	var f swim.Frame
 	if r.wire.ParseFrame(b, &f) != nil || f.Kind == swim.FrameRefusal {
 		delete(r.streams, stream)
 		return nil, false
 	}
-	r.share(&f.From.Name)
+	r.intern(&f.From.Name)
 	for i := range f.Rows {
-		r.share(&f.Rows[i].Name)
+		r.intern(&f.Rows[i].Name)
 	}
 	answer, more := r.Node.Frame(now, r.streams[stream], &f)
 	if answer.Kind != 0 {
 		reply = r.wire.AppendFrame(nil, &answer)
 	}
 	if place := f.Idle + answer.Idle; place != 0 {
-		r.idle[stream], more = idle{f.Seq, place}, true
+		r.idle[stream], more = idleConn{f.Seq, place}, true
 	}
 	if !more {
 		delete(r.streams, stream)
@@ -215,7 +215,7 @@ func (r *real) Frame(now time.Duration, stream uint64, b []byte) (reply []byte, 
 	return reply, more
 }
 
-func (r *real) Broken(now time.Duration, stream uint64, err error) {
+func (r *nodeAdapter) Broken(now time.Duration, stream uint64, err error) {
 	if s, is := r.idle[stream]; is {
 		r.Node.StreamEnded(now, s.seq, errors.Is(err, io.EOF))
 	} else if d := r.streams[stream]; d != nil {
@@ -225,10 +225,10 @@ func (r *real) Broken(now time.Duration, stream uint64, err error) {
 	delete(r.idle, stream)
 }
 
-// Idle is part of [idler].
-func (r *real) Idle(stream uint64) int { return r.idle[stream].place }
+// Idle implements [idler].
+func (r *nodeAdapter) Idle(stream uint64) int { return r.idle[stream].slot }
 
-func (r *real) SetVoters(now time.Duration, names []string) {
+func (r *nodeAdapter) SetVoters(now time.Duration, names []string) {
 	if !r.domains {
 		r.Vote(now, names)
 		return
@@ -242,36 +242,36 @@ func (r *real) SetVoters(now time.Duration, names []string) {
 	r.Node.SetVoters(now, peers)
 }
 
-func (r *real) Publish(_ time.Duration, key string, value []byte) error {
+func (r *nodeAdapter) Publish(_ time.Duration, key string, value []byte) error {
 	err := r.Values.Set(time.Time{}, types.StoreKey(key), value)
 	r.Node.Publish()
 	return err
 }
 
-func (r *real) Delete(_ time.Duration, key string) {
+func (r *nodeAdapter) Delete(_ time.Duration, key string) {
 	r.Values.Delete(time.Time{}, types.StoreKey(key))
 	r.Node.Publish()
 }
 
-func (r *real) Leave(now time.Duration) { r.leaving = true; r.Node.Leave(now) }
+func (r *nodeAdapter) Leave(now time.Duration) { r.leaving = true; r.Node.Leave(now) }
 
-func (r *real) Members() iter.Seq[member.Member] { return r.Core().View().All() }
+func (r *nodeAdapter) Members() iter.Seq[member.Member] { return r.Core().View().All() }
 
-func (r *real) Member(name string) (member.Member, bool) {
-	if name == r.name { // the laws ask after each input
+func (r *nodeAdapter) Member(name string) (member.Member, bool) {
+	if name == r.name { // fast path: the invariant checker calls this after every input
 		return r.Core().View().Self(), true
 	}
 	m := r.Core().View().Get(name)
 	return m, m.State != member.Unknown
 }
 
-func (r *real) Value(of, key string) ([]byte, bool) {
+func (r *nodeAdapter) Value(of, key string) ([]byte, bool) {
 	return r.Values.Get(types.NodeId(of), types.StoreKey(key))
 }
 
-func (r *real) Status() types.NodeStatus { return r.Quorum.SelfStatus() }
+func (r *nodeAdapter) Status() types.NodeStatus { return r.Quorum.SelfStatus() }
 
-func (r *real) Describe(b []byte) string {
+func (r *nodeAdapter) Describe(b []byte) string {
 	var p swim.Packet
 	if r.wire.ParsePacket(b, &p) != nil {
 		return "unreadable"
@@ -296,8 +296,8 @@ func (r *real) Describe(b []byte) string {
 	return strings.Join(words, ", ")
 }
 
-// DescribeFrame is part of [describer].
-func (r *real) DescribeFrame(b []byte) string {
+// DescribeFrame implements [describer].
+func (r *nodeAdapter) DescribeFrame(b []byte) string {
 	var f swim.Frame
 	if r.wire.ParseFrame(b, &f) != nil {
 		return "unreadable"

@@ -74,7 +74,7 @@ type Node interface {
 	Describe(packet []byte) string
 }
 
-// A setup is what a process is started with.
+// A setup holds the parameters for starting a node.
 type setup struct {
 	Settings
 	Name string
@@ -83,7 +83,7 @@ type setup struct {
 	Wall time.Time
 	Rand *rand.Rand
 
-	Scratch *scratch // nil: the node has its own
+	Scratch *scratch // if nil, the node allocates its own
 }
 
 // An Event is a change that a node has observed.
@@ -113,7 +113,7 @@ const (
 	Ended                     // the node must stop: it was rejected, or a newer process has its name
 
 	MajorityLost   // nekton.Node.InMajority has turned false
-	MajorityGained // it has turned true
+	MajorityGained // nekton.Node.InMajority has turned true
 )
 
 // String returns the name of the kind as it appears in traces.

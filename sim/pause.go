@@ -26,7 +26,7 @@ func (p *process) stall(d time.Duration) {
 func (p *process) suspend(d time.Duration, timersFirst func() bool) {
 	p.pauses, p.paused = p.pauses+1, p.cluster.Now()
 	p.cluster.After(d, func() {
-		p.hindered, p.resumed = p.cluster.Now(), p.cluster.Now()
+		p.impairedAt, p.resumed = p.cluster.Now(), p.cluster.Now()
 		p.pauses--
 		if p.pauses > 0 || !p.runs() {
 			return
@@ -34,9 +34,9 @@ func (p *process) suspend(d time.Duration, timersFirst func() bool) {
 		waiting := p.inbox
 		p.inbox, p.ticking, p.wake = nil, false, p.cluster.Now()
 		if timersFirst() {
-			waiting = slices.Insert(waiting, 0, p.woken)
+			waiting = slices.Insert(waiting, 0, p.onTimer)
 		} else {
-			waiting = append(waiting, p.woken)
+			waiting = append(waiting, p.onTimer)
 		}
 		for _, do := range waiting {
 			do()

@@ -13,7 +13,7 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A process is a node at work, from its start to its end.
+// A process is one run of a node, from start to exit. A restart creates a new process.
 type process struct {
 	cluster *Cluster
 	name    string
@@ -22,12 +22,12 @@ type process struct {
 	node    Node
 
 	started time.Duration
-	ended   time.Duration // when it ended, or never
-	leaving time.Duration // when it was told to leave, or never
-	end     string        // the kind of line that has ended it
+	ended   time.Duration // when it exited, or notYet
+	leaving time.Duration // when its graceful leave began, or notYet
+	end     string        // the command that ended it: kill, poweroff or leave
 	ahead   time.Duration // how far the wall clock is ahead
 
-	idle map[int]*talk // idle streams, by slot
+	idle map[int]*connection // idle connections, by slot
 
 	inMajority bool
 
@@ -35,30 +35,30 @@ type process struct {
 	paused  time.Duration // when the latest pause began
 	resumed time.Duration // when the latest pause ended
 	ticking bool          // it is stalled, and its timers still run: see stall
-	inbox   []func()      // what waits for the end of a pause
-	due     time.Duration // when the node wants its Tick
-	wake    time.Duration // when woken is called next
+	inbox   []func()      // work that is queued until the process resumes
+	due     time.Duration // when the node's next Tick is due
+	wake    time.Duration // when the next call of onTimer is scheduled
 
-	// For the laws.
-	list      []string      // of voters
-	lives     []member.Life // that it has had: it begins another one to outlive a later one of its name
-	hindered  time.Duration // when it last began to act as it should: see busy
-	alone     bool          // it hears nobody
-	goodbye   bool          // it has said that it goes, or lost its name
-	agreed    bool          // when it left, all agreed
-	doubts    time.Duration // since when it has its status
-	counts    bool          // its majority has to be counted again
-	justified time.Duration // when it was last right about its quorum
-	accepted  time.Duration // when there was last no majority without it
-	sent, got int           // packets since counted
-	counted   time.Duration
+	// State of the invariant checker.
+	list        []string      // the voter list at the last check
+	lives       []member.Life // all its instance IDs; it takes a new one to supersede another instance
+	impairedAt  time.Duration // when it last started, resumed, reconnected or had its clock changed
+	isolated    bool          // no member responds to it
+	sentLeave   bool          // it has started a graceful leave, or was evicted
+	agreed      bool          // the cluster had converged when its leave began
+	statusSince time.Duration // when its legacy status last changed
+	recount     bool          // its live voters must be counted again
+	justified   time.Duration // when it last satisfied the invariant "majority"
+	accepted    time.Duration // when it last satisfied the invariant "one majority"
+	sent, got   int           // packets sent and received since countedAt
+	countedAt   time.Duration
 }
 
-// notYet stands for the time of what has not happened.
+// notYet is the timestamp of an event that has not occurred.
 const notYet = time.Duration(-1)
 
-// start starts a node at the address of its name. If through is nil, it has the seeds of its last
-// life, or in its first life the first node of all.
+// start starts a process at the node's address, with the seeds in through. If through is nil, a restarted node keeps its previous seeds,
+// and a new node uses the first node of the scenario.
 func (c *Cluster) start(name string, through []string) error {
 	addr := c.address(name)
 	if last := c.latest(name); through == nil && last != nil {
@@ -67,8 +67,8 @@ func (c *Cluster) start(name string, through []string) error {
 		through = c.names[:1]
 	}
 	now := c.Now()
-	p := &process{cluster: c, name: name, through: through, started: now, ended: notYet, leaving: notYet, hindered: now, counted: now,
-		wake: math.MaxInt64, idle: map[int]*talk{}}
+	p := &process{cluster: c, name: name, through: through, started: now, ended: notYet, leaving: notYet, impairedAt: now, countedAt: now,
+		wake: math.MaxInt64, idle: map[int]*connection{}}
 	host, err := c.net.Start(name, addr, p)
 	if err != nil {
 		return err
@@ -82,9 +82,9 @@ func (c *Cluster) start(name string, through []string) error {
 		host.Stop()
 		return err
 	}
-	c.voters.relapse = c.voters.relapse || c.voters.open || c.relapses()
+	c.voters.staleStart = c.voters.staleStart || c.voters.changing || c.isConfigStale()
 	c.processes = append(c.processes, p)
-	c.lives[name] = append(c.lives[name], p)
+	c.byName[name] = append(c.byName[name], p)
 	p.do(func(now time.Duration) {
 		p.node.SetVoters(now, c.voters.config)
 		p.node.Join(now, c.seeds(p))
@@ -94,21 +94,20 @@ func (c *Cluster) start(name string, through []string) error {
 
 func (p *process) runs() bool { return p.ended == notYet }
 
-// up: it runs and takes part.
+// up reports whether the process is running and not leaving.
 func (p *process) up() bool { return p.ended == notYet && p.leaving == notYet }
 
-// busy reports whether something has kept it from acting since a moment: a pause, its start,
-// a new wall clock, or that it heard nobody.
-func (p *process) busy(since time.Duration) bool {
-	return p.pauses > 0 || p.alone || p.hindered >= since
+// impairedSince reports whether the process has started, been paused or isolated, or had its wall clock changed since the given time.
+func (p *process) impairedSince(since time.Duration) bool {
+	return p.pauses > 0 || p.isolated || p.impairedAt >= since
 }
 
-// wall is what its wall clock reads. The world begins in 2024.
+// wall returns the process's wall-clock time. Every simulation starts on January 1, 2024.
 func (p *process) wall() time.Time {
 	return time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC).Add(p.cluster.Now() + p.ahead)
 }
 
-// do lets the node have an input: now, or when it runs again.
+// do delivers an input to the node, or queues it while the process is paused.
 func (p *process) do(input func(now time.Duration)) {
 	switch {
 	case !p.runs():
@@ -116,23 +115,23 @@ func (p *process) do(input func(now time.Duration)) {
 		p.inbox = append(p.inbox, func() { p.do(input) })
 	default:
 		input(p.cluster.Now())
-		p.settle()
+		p.handleReady()
 	}
 }
 
-// settle does what the node wants done.
-func (p *process) settle() {
+// handleReady processes the node's output: it reports events, sends packets, opens connections and schedules the next Tick.
+func (p *process) handleReady() {
 	c := p.cluster
 	if own, _ := p.node.Member(p.name); !p.had(own.Stamp.Life) {
 		p.lives = append(p.lives, own.Stamp.Life)
 	}
 	if list := p.voters(); len(list) != len(p.list) || len(list) > 0 && &list[0] != &p.list[0] {
-		p.list, p.counts = list, true
-		c.laws.lists()
+		p.list, p.recount = list, true
+		c.checker.checkVoterLists()
 	}
 	ready := p.node.Ready(c.Now())
 	for _, e := range ready.Events {
-		c.happened(p, e)
+		c.handleEvent(p, e)
 	}
 	p.sent += len(ready.Packets)
 	c.Traffic.Packets += len(ready.Packets)
@@ -140,7 +139,7 @@ func (p *process) settle() {
 	for _, packet := range ready.Packets {
 		c.Traffic.PacketBytes += len(packet.Data)
 		if len(packet.Data) > 1400 {
-			c.laws.fails("packet size", "%s sends %d bytes", p.name, len(packet.Data))
+			c.checker.fails("packet size", "%s sends %d bytes", p.name, len(packet.Data))
 		}
 	}
 	if p.pauses > 0 {
@@ -150,7 +149,7 @@ func (p *process) settle() {
 	}
 	if p.due = ready.Next; p.due < p.wake {
 		p.wake = max(p.due, c.Now())
-		c.After(p.wake-c.Now(), p.woken)
+		c.After(p.wake-c.Now(), p.onTimer)
 	}
 }
 
@@ -164,9 +163,8 @@ func (p *process) transmit(ready Ready) {
 	}
 }
 
-// woken is called when the node may have something to do. It is also called if the node wants its
-// Tick later by now.
-func (p *process) woken() {
+// onTimer calls Tick if it is due. Timers are never canceled, so the node may have postponed its deadline since this one was set.
+func (p *process) onTimer() {
 	now := p.cluster.Now()
 	if now < p.wake || !p.runs() || p.pauses > 0 && !p.ticking {
 		return
@@ -175,10 +173,10 @@ func (p *process) woken() {
 	if p.due <= now {
 		p.node.Tick(now, p.wall())
 	}
-	p.settle()
+	p.handleReady()
 }
 
-// kill ends the process; its host lives, and refuses connections.
+// kill ends the process. Its host stays up and refuses connections.
 func (p *process) kill() {
 	if p.runs() {
 		p.ended, p.end = p.cluster.Now(), cmp.Or(p.end, "kill")
@@ -186,7 +184,7 @@ func (p *process) kill() {
 	}
 }
 
-// powerOff ends the process with its host.
+// powerOff ends the process and powers off its host, which stops responding.
 func (p *process) powerOff() {
 	if p.runs() {
 		p.ended, p.end = p.cluster.Now(), "poweroff"
@@ -194,61 +192,61 @@ func (p *process) powerOff() {
 	p.host.PowerOff()
 }
 
-// Packet is part of [network.Server].
-func (p *process) Packet(from *network.Host, packet []byte) { p.take(from, from.Addr, packet) }
+// Packet implements [network.Server].
+func (p *process) Packet(from *network.Host, packet []byte) { p.receive(from, from.Addr, packet) }
 
-// take takes a packet. sender is nil if an attacker has made it up, or sends it again.
-func (p *process) take(sender *network.Host, from netip.AddrPort, packet []byte) {
+// receive delivers a UDP packet to the node. sender is nil if the packet is forged or replayed.
+func (p *process) receive(sender *network.Host, from netip.AddrPort, packet []byte) {
 	p.do(func(now time.Duration) {
 		p.got++
-		p.cluster.laws.heard[sender] = now
+		p.cluster.checker.heard[sender] = now
 		p.node.Receive(now, from, packet)
 	})
 }
 
-// serveTimeout is how long a process serves a stream that somebody else has opened.
+// serveTimeout limits the duration of an exchange on an inbound connection.
 const serveTimeout = 10 * time.Second
 
-// Accept is part of [network.Server].
+// Accept implements [network.Server].
 func (p *process) Accept(s *network.Stream) network.Handler {
-	t := &talk{process: p, stream: s}
+	t := &connection{process: p, stream: s}
 	p.do(func(now time.Duration) { t.id, t.open = p.node.Accept(now, s.Addr()), true })
 	p.cluster.After(serveTimeout, t.timeout)
 	return t
 }
 
 func (p *process) dial(d Dial) {
-	t := &talk{process: p, id: d.Stream, open: true, first: d.Frame}
+	t := &connection{process: p, id: d.Stream, open: true, first: d.Frame}
 	t.stream = p.host.Dial(d.To, t)
 	p.cluster.After(d.Timeout, t.timeout)
 }
 
-// A talk is a stream that a node serves or has opened.
-type talk struct {
+// A connection is a node's end of an inbound or outbound TCP connection.
+type connection struct {
 	process *process
 	stream  *network.Stream
 	id      uint64
-	open    bool   // the node takes part in it
-	idle    bool   // it stays open
-	first   []byte // to be sent when the stream is open
+	open    bool   // the node is still using the connection
+	idle    bool   // it is kept open for crash detection, and has no timeout
+	first   []byte // the frame to send once the connection is established
 }
 
-// Opened is part of [network.Handler].
-func (t *talk) Opened() { t.process.do(func(time.Duration) { t.send(t.first) }) }
+// Opened implements [network.Handler].
+func (t *connection) Opened() { t.process.do(func(time.Duration) { t.send(t.first) }) }
 
-func (t *talk) send(frame []byte) {
+func (t *connection) send(frame []byte) {
 	t.process.cluster.Traffic.StreamBytes += len(frame)
 	t.stream.Send(frame)
 }
 
-// Received is part of [network.Handler].
-func (t *talk) Received(frame []byte) {
+// Received implements [network.Handler].
+func (t *connection) Received(frame []byte) {
 	t.process.do(func(now time.Duration) {
 		if !t.open {
 			return
 		}
-		if peer, ok := t.stream.Peer().(*talk); ok {
-			t.process.cluster.laws.heard[peer.process.host] = now
+		if peer, ok := t.stream.Peer().(*connection); ok {
+			t.process.cluster.checker.heard[peer.process.host] = now
 		}
 		reply, more := t.process.node.Frame(now, t.id, frame)
 		if reply != nil {
@@ -259,19 +257,19 @@ func (t *talk) Received(frame []byte) {
 			t.stream.Close()
 		}
 		if i, ok := t.process.node.(idler); ok && t.open && i.Idle(t.id) != 0 {
-			t.stay(i.Idle(t.id))
+			t.keepIdle(i.Idle(t.id))
 		}
 	})
 }
 
-// An idler is a node that keeps idle streams.
+// An idler is a node that keeps idle TCP connections open to detect crashes.
 type idler interface {
-	// Idle returns the slot of a stream if it stays open without a limit; otherwise 0.
+	// Idle returns the slot that an idle connection occupies, or 0 for any other connection.
 	Idle(stream uint64) int
 }
 
-// stay lets an idle stream take the place of the one before, which ends.
-func (t *talk) stay(place int) {
+// keepIdle stores the connection in a slot for idle connections, and closes the previous connection in that slot.
+func (t *connection) keepIdle(place int) {
 	before := t.process.idle[place]
 	if t.idle, t.process.idle[place] = true, t; before != nil && before.open {
 		before.open = false
@@ -280,21 +278,21 @@ func (t *talk) stay(place int) {
 	}
 }
 
-// Ended is part of [network.Handler].
-func (t *talk) Ended(err error) {
+// Ended implements [network.Handler].
+func (t *connection) Ended(err error) {
 	t.process.do(func(now time.Duration) {
 		if t.open {
 			t.open = false
 			if t.idle {
-				t.process.cluster.ended = t.process.cluster.Now()
+				t.process.cluster.idleClosed = t.process.cluster.Now()
 			}
 			t.process.node.Broken(now, t.id, err)
 		}
 	})
 }
 
-// timeout ends a stream that has taken too long.
-func (t *talk) timeout() {
+// timeout resets the connection if its exchange has not finished.
+func (t *connection) timeout() {
 	t.process.do(func(now time.Duration) {
 		if t.open && !t.idle {
 			t.open = false

@@ -72,7 +72,7 @@ func Random(seed uint64, set ...string) Script {
 		if !excluded {
 			g.add("%s", action)
 		}
-		if strings.HasPrefix(action, "change") && g.chance(50) { // two at once
+		if strings.HasPrefix(action, "change") && g.chance(50) { // two concurrent changes
 			g.add("change voters to %s by %s", g.some(), g.node())
 		}
 		g.add("wait %v", g.pick(g.millis(300), g.millis(3000), g.millis(3000), g.millis(9000)))
@@ -86,7 +86,7 @@ func Random(seed uint64, set ...string) Script {
 // Search calls run for count consecutive seeds starting at from, in parallel on all CPUs. It returns the lowest failing seed and its
 // error, or a nil error if none fails.
 func Search(from, count uint64, run func(seed uint64) error) (seed uint64, err error) {
-	var mu sync.Mutex // guards what follows
+	var mu sync.Mutex // guards next, end, seed and err
 	next, end := from, from+count
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
@@ -104,7 +104,7 @@ func Search(from, count uint64, run func(seed uint64) error) (seed uint64, err e
 				if failed := run(mine); failed != nil {
 					mu.Lock()
 					if err == nil || mine < seed {
-						seed, err, end = mine, failed, mine // lower ones are still run
+						seed, err, end = mine, failed, mine // workers still finish the lower seeds
 					}
 					mu.Unlock()
 				}
@@ -123,11 +123,11 @@ type generator struct {
 	papers     bool // the rules are plain SWIM or Lifeguard
 }
 
-// add appends a line.
+// add appends a command to the script.
 func (g *generator) add(format string, args ...any) {
 	a, err := Parse(fmt.Sprintf(format, args...))
 	if err != nil {
-		panic(err) // this file has made it up
+		panic(err) // a bug in the generator
 	}
 	g.script = append(g.script, a)
 }
@@ -140,14 +140,14 @@ func (g *generator) millis(most int) time.Duration {
 	return time.Duration(1+g.IntN(most)) * time.Millisecond
 }
 
-// span is how long something lasts: moments, seconds, now and then long.
+// span returns a random fault duration: usually a few seconds, and at most a minute.
 func (g *generator) span() any {
 	return g.pick(g.millis(900), g.millis(10_000), g.millis(10_000), g.millis(60_000))
 }
 
 func (g *generator) node() string { return g.nodes[g.IntN(len(g.nodes))] }
 
-// some are at least one of the nodes, and not all.
+// some returns a random nonempty proper subset of the nodes, separated by commas.
 func (g *generator) some() string {
 	order := g.Perm(len(g.nodes))[:1+g.IntN(len(g.nodes)-1)]
 	var some []string
@@ -177,7 +177,7 @@ func (g *generator) settings() {
 	}
 }
 
-// disturbance makes up a disturbance that must cause no false positive, with a few events during it, and the time to recover.
+// disturbance generates a [disturbance] that must not cause a false positive, a few faults during it, and a wait for recovery.
 func (g *generator) disturbance() {
 	who, lasts := g.pick(g.node(), g.node(), g.node(), g.node(), g.some(), "all"), g.pick(g.millis(3000), toleratedDisturbance).(time.Duration)
 	g.add(g.pick("reject %s for %v", "proxy %s restarts for %v").(string), who, lasts)
@@ -193,7 +193,7 @@ func (g *generator) disturbance() {
 	}
 }
 
-// action makes up one line. A kind of line that is listed more often comes more often.
+// action generates one random command. Some commands are listed several times to make them more likely.
 func (g *generator) action() string {
 	key, share := g.pick("red", "green", "blue"), g.pick("2%", "10%", "30%", "50%", "80%")
 	way := ""

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A run of many seeds: NEKTON_SEEDS="1 100000" go test -run Random ./sim.
+// seeds returns the range of seeds to test. To test more, run NEKTON_SEEDS="1 100000" go test -run Random ./sim.
 func seeds(t *testing.T) (from, count uint64) {
 	from, count = 1, 300
 	if testing.Short() {
@@ -20,14 +20,14 @@ func seeds(t *testing.T) (from, count uint64) {
 	return from, count
 }
 
-func TestLawsHoldInRandomRuns(t *testing.T) {
+func TestInvariantsHoldInRandomRuns(t *testing.T) {
 	from, count := seeds(t)
 	if seed, err := Search(from, count, func(seed uint64) error { return Random(seed).Run() }); err != nil {
 		t.Errorf("go run ./cmd/nekton sim -seed %d: %v", seed, err)
 	}
 }
 
-func TestLawsHoldOnMemberlistsWire(t *testing.T) {
+func TestInvariantsHoldOnMemberlistsWire(t *testing.T) {
 	from, count := seeds(t)
 	wire := "set Memberlist on"
 	if seed, err := Search(from, 1+count/10, func(seed uint64) error { return Random(seed, wire).Run() }); err != nil {

@@ -11,29 +11,29 @@ import (
 
 // A Report collects the statistics of a run: propagation times, false positives and traffic.
 type Report struct {
-	c    *Cluster
-	news []*news
-	of   map[any]*news
+	c       *Cluster
+	changes []*propagation
+	of      map[any]*propagation
 }
 
-// A news is something that all others have to hear of.
-type news struct {
-	what  string                     // the kind of line that caused it
-	heard map[*process]time.Duration // how long it took
+// A propagation records how long one change took to reach each node.
+type propagation struct {
+	what   string                     // the command that caused the change
+	delays map[*process]time.Duration // the delay until each process observed it
 }
 
 // Report starts collecting statistics, and returns the report that accumulates them.
 func (c *Cluster) Report() *Report {
-	r := &Report{c: c, of: map[any]*news{}}
-	c.observers = append(c.observers, r.note)
+	r := &Report{c: c, of: map[any]*propagation{}}
+	c.observers = append(c.observers, r.recordEvent)
 	return r
 }
 
-// note takes in what a node has heard.
-func (r *Report) note(p *process, e Event) {
+// recordEvent attributes an event at p to the change that caused it.
+func (r *Report) recordEvent(p *process, e Event) {
 	if e.Kind == MajorityLost && p.up() {
 		cause := r.c.lastFailure()
-		r.hear(p, majorityLost, [2]any{cause, majorityLost}, cause)
+		r.recordDelay(p, majorityLost, [2]any{cause, majorityLost}, cause)
 	}
 	about := r.c.latest(e.Name)
 	if about == nil || about == p {
@@ -41,13 +41,13 @@ func (r *Report) note(p *process, e Event) {
 	}
 	switch {
 	case e.Kind == Joined && about.runs():
-		r.hear(p, "start", [2]any{about, "start"}, about.started)
+		r.recordDelay(p, "start", [2]any{about, "start"}, about.started)
 	case (e.Kind == Failed || e.Kind == Departure) && !about.up():
-		r.hear(p, about.end, [2]any{about, "end"}, max(about.ended, about.leaving))
+		r.recordDelay(p, about.end, [2]any{about, "end"}, max(about.ended, about.leaving))
 	case e.Kind == Published:
 		for _, key := range r.c.keys {
 			if number := p.read(e.Name, key); number > 0 && number == about.read(e.Name, key) {
-				r.hear(p, "publish", number, r.c.changed[number])
+				r.recordDelay(p, "publish", number, r.c.changed[number])
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (r *Report) note(p *process, e Event) {
 // majorityLost is the row for the time from a failure until InMajority is false.
 const majorityLost = "quorum lost"
 
-// lastFailure is when the latest network fault or pause began, a process ended, or the voters were set.
+// lastFailure returns the time of the most recent network fault, pause, process exit or voter change.
 func (c *Cluster) lastFailure() time.Duration {
 	at := c.voters.since
 	for _, f := range c.faults {
@@ -68,19 +68,19 @@ func (c *Cluster) lastFailure() time.Duration {
 	return at
 }
 
-// hear notes that a node has heard a news for the first time, if it was there when that began.
-func (r *Report) hear(p *process, what string, about any, began time.Duration) {
+// recordDelay records when p first observed a change. It ignores processes that started after the change.
+func (r *Report) recordDelay(p *process, what string, about any, began time.Duration) {
 	if p.started > began {
 		return
 	}
 	n := r.of[about]
 	if n == nil {
-		n = &news{what, map[*process]time.Duration{}}
+		n = &propagation{what, map[*process]time.Duration{}}
 		r.of[about] = n
-		r.news = append(r.news, n)
+		r.changes = append(r.changes, n)
 	}
-	if _, again := n.heard[p]; !again {
-		n.heard[p] = r.c.Now() - began
+	if _, again := n.delays[p]; !again {
+		n.delays[p] = r.c.Now() - began
 	}
 }
 
@@ -91,9 +91,9 @@ func (r *Report) Write(w io.Writer) {
 	fmt.Fprintln(table, "event\tcount\tfirst node\tall nodes\tmax\t")
 	for _, what := range []string{"start", "kill", "poweroff", "leave", "publish", majorityLost} {
 		var first, last []time.Duration
-		for _, n := range r.news {
+		for _, n := range r.changes {
 			if n.what == what {
-				times := slices.Sorted(maps.Values(n.heard))
+				times := slices.Sorted(maps.Values(n.delays))
 				first, last = append(first, times[0]), append(last, times[len(times)-1])
 			}
 		}
@@ -105,22 +105,22 @@ func (r *Report) Write(w io.Writer) {
 		fmt.Fprintf(table, "%s\t%d\t%.3f s\t%.3f s\t%.3f s\t\n", what, len(first),
 			first[len(first)/2].Seconds(), last[len(last)/2].Seconds(), last[len(last)-1].Seconds())
 	}
-	_ = table.Flush() // w is the caller's
+	_ = table.Flush() // Write does not report errors of w
 	wrong := 0
-	for _, d := range r.c.laws.deaths {
-		if d.false {
+	for _, d := range r.c.checker.deaths {
+		if d.falsePositive {
 			wrong++
 		}
 	}
-	var ran time.Duration // all processes together
+	var ran time.Duration // total running time of all processes
 	for _, p := range r.c.processes {
 		if ran += p.ended - p.started; p.runs() {
 			ran += r.c.Now() - p.ended
 		}
 	}
 	units, t := max(1, ran.Seconds()), r.c.Traffic
-	fmt.Fprintf(w, "false positives: %d of %d failure declarations\n", wrong, len(r.c.laws.deaths))
+	fmt.Fprintf(w, "false positives: %d of %d failure declarations\n", wrong, len(r.c.checker.deaths))
 	fmt.Fprintf(w, "per node per second: %.1f UDP packets (mean %.0f bytes), %.2f TCP connections\n",
 		float64(t.Packets)/units, float64(t.PacketBytes)/float64(max(1, t.Packets)), float64(t.Streams)/units)
-	fmt.Fprintf(w, "%v simulated, %d invariants held\n", r.c.Now().Round(time.Millisecond), r.c.laws.checked())
+	fmt.Fprintf(w, "%v simulated, %d invariants held\n", r.c.Now().Round(time.Millisecond), r.c.checker.checked())
 }

@@ -70,7 +70,7 @@ func (s *Settings) set(name, value string) error {
 	case time.Duration:
 		var d time.Duration
 		d, err = time.ParseDuration(value)
-		if (name == "ProbeInterval" || name == "GossipInterval") && d > 0 && d < shortest {
+		if (name == "ProbeInterval" || name == "GossipInterval") && d > 0 && d < minInterval {
 			return fmt.Errorf("%s is %v, which is too short: the run would never end", name, d)
 		}
 		field.SetInt(int64(d))
@@ -94,7 +94,7 @@ func (s *Settings) set(name, value string) error {
 	return err
 }
 
-// domain is the failure domain of a node.
+// domain returns a node's failure domain: the part of its name before the slash.
 func domain(name string) string {
 	domain, _, found := strings.Cut(name, "/")
 	if !found {

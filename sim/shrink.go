@@ -17,7 +17,7 @@ func (s Script) ShrinkContext(ctx context.Context, tries int) Script {
 	return s.reduce(tries, func(s Script) bool { return failure(s.RunContext(ctx)) == want && ctx.Err() == nil })
 }
 
-// failure says how a run has failed: a law, or the first words of an error.
+// failure classifies the error of a run by the name of the violated invariant, or else by the first word of the message.
 func failure(err error) string {
 	var v *Violation
 	switch {
@@ -30,8 +30,8 @@ func failure(err error) string {
 	return words
 }
 
-// reduce is delta debugging (Zeller, Hildebrandt 2002): first without lines, many at a time,
-// then with simpler lines.
+// reduce implements delta debugging (Zeller and Hildebrandt, 2002). It removes ever smaller blocks of commands, and then simplifies the
+// remaining ones.
 func (s Script) reduce(tries int, fails func(Script) bool) Script {
 	try := func(smaller Script) bool {
 		if tries--; tries < 0 || !fails(smaller) {
@@ -60,7 +60,7 @@ func (s Script) reduce(tries int, fails func(Script) bool) Script {
 	return s
 }
 
-// simpler are lines like a with less in them.
+// simpler returns variants of the command with fewer nodes, no repetition or a shorter duration.
 func (a Action) simpler() []Action {
 	var all []Action
 	add := func(change func(*Action)) {

@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-func TestALineIsWrittenAsItIsRead(t *testing.T) {
+func TestCommandsRoundTripThroughParseAndString(t *testing.T) {
 	for _, line := range []string{
 		"start n0..n9,a,b through n0 over 1m", "pause a for 300ms every 5s", "cut a to others for 1h30m", "lose 2.5%",
 		"lose 20% from a,b to c", "block streams to c", "delay 50ms for 10s", "publish all colour of 3000", "clock a ahead -1h",
@@ -45,8 +45,8 @@ func TestALineIsWrittenAsItIsRead(t *testing.T) {
 	}
 }
 
-// An expectation that holds whatever happens has a typing error, and fails.
-func TestWhatIsExpectedIsThere(t *testing.T) {
+// An expectation that would be vacuously true probably contains a typo, so it fails.
+func TestVacuousExpectationsFail(t *testing.T) {
 	for line, want := range map[string]string{
 		"expect b read a color":                   "color of a was never published",
 		"expect a read b colour":                  "colour of b was never published",
@@ -98,8 +98,8 @@ func TestPartitionIsSplitOrCut(t *testing.T) {
 	}
 }
 
-// A run ends with its context, wherever it is.
-func TestARunEndsWhenItIsToldTo(t *testing.T) {
+// Every kind of long-running command stops when the context is done.
+func TestARunStopsWhenItsContextIsDone(t *testing.T) {
 	for _, line := range []string{"wait 2562047h", "start x0..x9999", "expect a hold b dead within 2562047h",
 		"publish all colour\nrestart all every 1us\nwait 1h"} {
 		ctx := &budget{context.Background(), 500}
@@ -109,7 +109,7 @@ func TestARunEndsWhenItIsToldTo(t *testing.T) {
 	}
 }
 
-func TestOneSeedIsOneRun(t *testing.T) {
+func TestRunsAreDeterministic(t *testing.T) {
 	skipIfShort(t)
 	tell := func(seed uint64) string {
 		var out strings.Builder
@@ -123,7 +123,7 @@ func TestOneSeedIsOneRun(t *testing.T) {
 	if first := tell(3); len(first) < 1000 || first != tell(3) || first == tell(4) {
 		t.Errorf("seed 3 tells %d bytes; again the same: %v; seed 4 the same: %v", len(first), first == tell(3), first == tell(4))
 	}
-	for _, seed := range []uint64{44, 138, 758} { // several voters do not answer at once, or several members are forgotten
+	for _, seed := range []uint64{44, 138, 758} { // seeds in which several voters time out, or several members are purged, at once
 		first := tell(seed)
 		for range 8 {
 			if tell(seed) != first {
@@ -133,26 +133,26 @@ func TestOneSeedIsOneRun(t *testing.T) {
 	}
 }
 
-// After a false death a node is alive again, and with each value all others of its owner are looked at.
-func TestAReportCountsOnlyTheFirstTimeThatNewsIsHeard(t *testing.T) {
+// A member that returns after a false positive is not a new start, and a metadata event does not count the owner's other keys again.
+func TestAReportCountsOnlyTheFirstObservationOfAChange(t *testing.T) {
 	c := New(LAN())
 	r := c.Report()
 	if err := c.Play("start a,b\npublish a x\nwait 5s\nsplit a from b for 1m\nwait 2m\npublish a y\nwait 5s", io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range r.news {
-		for p, took := range n.heard {
+	for _, n := range r.changes {
+		for p, took := range n.delays {
 			if took > time.Second {
 				t.Errorf("%s hears of %q after %v", p.name, n.what, took)
 			}
 		}
 	}
-	if len(r.news) != 4 {
-		t.Errorf("two starts and two values are %d news", len(r.news))
+	if len(r.changes) != 4 {
+		t.Errorf("two starts and two values are %d news", len(r.changes))
 	}
 }
 
-func TestAScriptIsMadeSmallerUntilEveryLineCounts(t *testing.T) {
+func TestShrinkingFindsAMinimalScript(t *testing.T) {
 	script := Random(8)
 	for _, line := range []string{"kill a,b,c", "wait 17s", "pause b for 90s"} {
 		a, err := Parse(line)
@@ -170,7 +170,7 @@ func TestAScriptIsMadeSmallerUntilEveryLineCounts(t *testing.T) {
 	}
 }
 
-// A liar is node a, and breaks a law.
+// A liar wraps node a, and falsifies its output to violate an invariant.
 type liar struct {
 	Node
 	member func(l *liar, m member.Member) member.Member
@@ -221,8 +221,8 @@ func (l *liar) Status() types.NodeStatus {
 	return l.Node.Status()
 }
 
-// Every law can be broken, by a node that does just that.
-func TestEveryLawCanBeBroken(t *testing.T) {
+// The checker reports a violation when a node is modified to commit it.
+func TestInvariantViolationsAreDetected(t *testing.T) {
 	alive := func(_ *liar, m member.Member) member.Member { m.State = member.Alive; return m }
 	event := func(kind Kind) func(*liar, Ready) Ready {
 		return func(l *liar, r Ready) Ready {
@@ -244,7 +244,7 @@ func TestEveryLawCanBeBroken(t *testing.T) {
 			if l.calls > 0 {
 				l.calls++
 			}
-			if l.calls == 1000 { // it has been dead for long, and comes back as it was
+			if l.calls == 1000 { // long after its death, b reappears with the same version
 				r.Events = append(r.Events, Event{Kind: Joined, Name: "b"})
 			}
 			for _, e := range r.Events {
@@ -315,8 +315,9 @@ func TestEveryLawCanBeBroken(t *testing.T) {
 	}
 }
 
-// A lost node keeps its vote while its siblings are asked, and no longer if one of them moves meanwhile.
-func TestTheLostHaveNoVoteThoughTheirSiblingMoves(t *testing.T) {
+// An unreachable voter still counts while the other nodes of its failure domain are queried. It must stop counting even if one of them
+// changes its address during the query.
+func TestFailedVotersStopCountingWhenADomainPeerMoves(t *testing.T) {
 	skipIfShort(t)
 	for after := 5 * time.Second; after < 15*time.Second; after += 100 * time.Millisecond {
 		c := New(LAN())
@@ -327,7 +328,7 @@ func TestTheLostHaveNoVoteThoughTheirSiblingMoves(t *testing.T) {
 		}
 		for _, observer := range []string{"a/n0", "a/n1"} {
 			for _, failed := range []types.NodeId{"b/n2", "b/n3", "b/n4"} {
-				if n, known := c.Node(observer).(*real).Quorum.Node(failed); !known || n.Status == types.NODE_STATUS_UP {
+				if n, known := c.Node(observer).(*nodeAdapter).Quorum.Node(failed); !known || n.Status == types.NODE_STATUS_UP {
 					t.Errorf("it moves after %v: %s has %s as %v; known: %v", after, observer, failed, n.Status, known)
 				}
 			}
@@ -335,9 +336,9 @@ func TestTheLostHaveNoVoteThoughTheirSiblingMoves(t *testing.T) {
 	}
 }
 
-// A process crashes, and comes back under a new name at its old address. It accepts the connections that the dead one
-// would refuse.
-func TestANewNameAtAnOldAddressHidesNoDeath(t *testing.T) {
+// A process crashes and restarts at the same address under a new name. Connections to the address are then accepted, but the old name must
+// still be declared dead.
+func TestACrashIsDetectedDespiteAddressReuse(t *testing.T) {
 	for wire, bound := range map[string]time.Duration{"off": 3500 * time.Millisecond, "on": 6500 * time.Millisecond} {
 		for seed := range 24 {
 			c := New(LAN())
@@ -360,9 +361,9 @@ func TestANewNameAtAnOldAddressHidesNoDeath(t *testing.T) {
 	}
 }
 
-// Two voters of six can reach the others, and not the other way round. They ping each other, so only tables tell them, which
-// seldom travel on memberlist's wire.
-func TestTwoBehindAFirewallGiveUpTheMajority(t *testing.T) {
+// Two of six voters are behind an ingress firewall. They still receive pings from each other, so they learn that they were declared dead
+// only through push-pull, which is infrequent on memberlist's wire protocol.
+func TestTwoVotersBehindAFirewallLoseQuorum(t *testing.T) {
 	skipIfShort(t)
 	for seed := range 12 {
 		c := New(LAN())
@@ -374,8 +375,8 @@ func TestTwoBehindAFirewallGiveUpTheMajority(t *testing.T) {
 	}
 }
 
-// A node stands still while it joins. It does not give up the values that have come to it meanwhile.
-func TestAPauseCostsNobodyItsValues(t *testing.T) {
+// A node that is paused while it joins keeps the metadata that arrived during the pause.
+func TestAPauseDuringAJoinLosesNoMetadata(t *testing.T) {
 	for ms := range 10 {
 		script := fmt.Sprintf("set Values 3000\nstart n0..n2\nwait 3s\nrestart n0\nwait %dms\npause n0 for 7s\ncalm", ms)
 		if err := New(LAN()).Play(script, io.Discard); err != nil {
@@ -384,9 +385,9 @@ func TestAPauseCostsNobodyItsValues(t *testing.T) {
 	}
 }
 
-// Two were cut off, and hold each other dead. When they are heard again, each tells at once what refutes that. Otherwise their tables
-// would differ until a stream compares them, long after all is calm.
-func TestWhoeverWasCutOffRefutesAtOnce(t *testing.T) {
+// Two isolated nodes have declared each other dead. When they reconnect, each sends its refutation at once. Otherwise their member lists
+// would differ until the next push-pull, when the cluster should already be idle.
+func TestAReconnectedNodeRefutesAtOnce(t *testing.T) {
 	for seed := range 60 {
 		script := fmt.Sprintf("seed %d\nset Values 3000\nstart n0,n1\nwait 3s\ncut n0 to n1 for 10s\nwait 7.2s\npause n0 for 800ms\n"+
 			"wait 1.8s\npause n1 for 4.6s\nwait 5s\ncalm", seed)

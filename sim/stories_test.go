@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// The traces are for readers. When one changes, look at it, and keep the new one:
+// The traces in scenario files are documentation. When one changes, review the difference and update the file:
 //
 //	go test ./sim -run Stories -rewrite
 var rewrite = flag.Bool("rewrite", false, "write what happened into the stories that have a trace")
 
-// play lets every story happen.
+// play runs every built-in scenario, and passes its text and its output to then.
 func play(t *testing.T, then func(t *testing.T, file, story, came string)) {
 	files, err := fs.Glob(Stories, "stories/*.txt")
 	if err != nil || len(files) == 0 {
@@ -35,7 +35,7 @@ func play(t *testing.T, then func(t *testing.T, file, story, came string)) {
 	}
 }
 
-func TestStoriesEndAsTheySay(t *testing.T) {
+func TestStoriesMeetExpectations(t *testing.T) {
 	skipIfShort(t)
 	play(t, func(t *testing.T, file, story, came string) {
 		t.Run("trace", func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestStoriesEndAsTheySay(t *testing.T) {
 					t.Fatal(err)
 				}
 			default:
-				t.Errorf("it is another one; -rewrite keeps it:\n%s", came)
+				t.Errorf("the trace has changed; -rewrite updates the file:\n%s", came)
 			}
 		})
 	})

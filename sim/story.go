@@ -39,7 +39,7 @@ func (s Script) RunContext(ctx context.Context) error {
 	return nil
 }
 
-// try does an action, and returns a panic as an error.
+// try runs an action, and converts a panic into an error.
 func (c *Cluster) try(a Action) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -49,7 +49,7 @@ func (c *Cluster) try(a Action) (err error) {
 	return c.do(a)
 }
 
-// The line that stands above a trace in a story.
+// traceBelow is the line that starts a trace in a scenario file.
 const traceBelow = "----"
 
 // Stories holds the built-in scenarios for [Cluster.Play], in the directory stories. Some show a protocol exchange with its trace. Most
@@ -75,7 +75,7 @@ func (c *Cluster) PlayContext(ctx context.Context, story string, out io.Writer) 
 	if c.trace == nil {
 		c.Trace(&trace)
 	}
-	old := false // we are in a trace of the old text
+	old := false // true while skipping a trace in the input
 	for i, line := range strings.Split(strings.TrimSuffix(story, "\n"), "\n") {
 		if old = old && line != ""; old {
 			continue
@@ -106,12 +106,12 @@ func (c *Cluster) PlayContext(ctx context.Context, story string, out io.Writer) 
 // Trace writes events to w as they happen. The command tell adds packets to the trace, or silences it.
 func (c *Cluster) Trace(w io.Writer) {
 	c.trace = w
-	if c.tells == "" {
-		c.tells = "events"
+	if c.traceLevel == "" {
+		c.traceLevel = "events"
 	}
 	c.observers = append(c.observers, func(p *process, e Event) {
 		switch {
-		case c.tells == "nothing":
+		case c.traceLevel == "nothing":
 		case e.Kind == Refuted && e.Name == p.name:
 			fmt.Fprintf(w, "%9.3f  %s: refutes\n", c.Now().Seconds(), p.name)
 		default:
@@ -120,20 +120,20 @@ func (c *Cluster) Trace(w io.Writer) {
 	})
 }
 
-// sent is told of each packet that a node sends.
+// sent is called for every UDP packet. It passes the packet to the attacker and to the trace.
 func (c *Cluster) sent(from *network.Host, to netip.AddrPort, packet []byte, lost bool) {
-	kept, arrow := overheard{from: from.Addr, to: to, data: packet}, "->"
+	kept, arrow := rawPacket{from: from.Addr, to: to, data: packet}, "->"
 	if lost {
 		kept.lost, arrow = from, "-x"
 	}
-	c.attacker.hear(kept)
-	if c.tells == "packets" && c.trace != nil {
+	c.attacker.capture(kept)
+	if c.traceLevel == "packets" && c.trace != nil {
 		fmt.Fprintf(c.trace, "%9.3f    %s %s %s  %s\n", c.Now().Seconds(), from.Name, arrow, c.nameAt(to),
 			c.latest(from.Name).node.Describe(packet))
 	}
 }
 
-// nameAt is the name of the node that lives or has lived at an address.
+// nameAt returns the name of the first node that used an address, or the address itself if there is none.
 func (c *Cluster) nameAt(addr netip.AddrPort) string {
 	for _, p := range c.processes {
 		if p.host.Addr == addr {

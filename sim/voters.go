@@ -5,41 +5,41 @@ import (
 	"time"
 )
 
-// An election is what the operator knows of the voters.
-type election struct {
-	config  []string // that nodes start with
-	goal    []string // of the latest change
-	open    bool     // that change is not done, so some may have other voters than config
-	relapse bool     // a node has started with older voters than others have
+// A voterConfig is the voter configuration as a simulated operator maintains it.
+type voterConfig struct {
+	config     []string // the list that new processes start with
+	goal       []string // the target list of the latest change
+	changing   bool     // that change is incomplete, so some nodes' lists may differ from config
+	staleStart bool     // a node has started with an outdated list
 
 	since time.Duration // when the voters were last set, or began to change
 }
 
-func (c *Cluster) tellVoters() {
-	c.voters.goal, c.voters.open, c.voters.since = c.voters.config, false, c.Now()
+func (c *Cluster) applyVoters() {
+	c.voters.goal, c.voters.changing, c.voters.since = c.voters.config, false, c.Now()
 	for _, p := range c.processes {
-		p.counts = true
+		p.recount = true
 		p.do(func(now time.Duration) { p.node.SetVoters(now, c.voters.config) })
 	}
 }
 
-// patienceOfOperators is how long an operator waits for a change of the voters.
-const patienceOfOperators = time.Minute
+// voterChangeTimeout is how long the simulated operator waits before canceling a voter change.
+const voterChangeTimeout = time.Minute
 
-// changeVoters lets a node change the voters of all. When that is done, nodes start with the new ones.
+// changeVoters starts a cluster-wide voter change at p. After it completes, new processes start with the new list.
 func (c *Cluster) changeVoters(p *process, names []string) {
-	n, ok := p.node.(*real) // a program may have nodes of its own, which cannot
+	n, ok := p.node.(*nodeAdapter) // other implementations of Node do not support voter changes
 	if !ok {
 		return
 	}
 	p.do(func(now time.Duration) {
-		c.voters.goal, c.voters.open, c.voters.since = names, true, now
-		change, end := n.ChangeVoters(now, names), c.Later(patienceOfOperators)
+		c.voters.goal, c.voters.changing, c.voters.since = names, true, now
+		change, end := n.ChangeVoters(now, names), c.Later(voterChangeTimeout)
 		var look func()
 		look = func() {
 			switch {
 			case change.Done && change.Err == nil && slices.Equal(c.voters.goal, names):
-				c.voters.config, c.voters.open = names, false
+				c.voters.config, c.voters.changing = names, false
 			case change.Done || !p.runs():
 			case c.Now() >= end:
 				p.do(func(time.Duration) { n.Voting.StopChange(change) })
@@ -52,44 +52,44 @@ func (c *Cluster) changeVoters(p *process, names []string) {
 }
 
 func (c *Cluster) doChange(a *Action) error {
-	by := c.choose(a.Who, nil)
+	by := c.resolve(a.Who, nil)
 	if a.Who == nil {
 		by = c.names
 	}
 	for _, name := range by {
 		if p := c.latest(name); p != nil && p.up() {
-			c.changeVoters(p, slices.Clone(c.choose(a.Whom, nil)))
+			c.changeVoters(p, slices.Clone(c.resolve(a.Whom, nil)))
 			return nil
 		}
 	}
-	return nil // as if the operator found no node
+	return nil // none of the nodes is running, so the command has no effect
 }
 
-// voters are those of a process, sorted.
+// voters returns the process's current voter list.
 func (p *process) voters() []string {
-	if n, ok := p.node.(*real); ok && !p.cluster.settings.Domains {
+	if n, ok := p.node.(*nodeAdapter); ok && !p.cluster.settings.Domains {
 		return n.Voting.List()
 	}
 	return p.cluster.voters.config
 }
 
-func (c *Cluster) lacksVoters(a *Action) string {
-	want := slices.Sorted(slices.Values(c.choose(a.Whom, nil)))
-	return c.witnesses(&Action{Who: a.Who}, func(p *process) string {
+func (c *Cluster) checkVoters(a *Action) string {
+	want := slices.Sorted(slices.Values(c.resolve(a.Whom, nil)))
+	return c.checkNodes(&Action{Who: a.Who}, func(p *process) string {
 		if !slices.Equal(p.voters(), want) {
-			return "has voters " + short(p.voters())
+			return "has voters " + formatNames(p.voters())
 		}
 		return ""
 	})
 }
 
-// runsWith reports whether a voter runs, and has the same list as a process.
-func (p *process) runsWith(name string) bool {
+// sharesVoters reports whether the named node is running and has the same voter list as p.
+func (p *process) sharesVoters(name string) bool {
 	q := p.cluster.latest(name)
 	return q != nil && q.runs() && slices.Equal(q.voters(), p.voters())
 }
 
-// hasRival reports whether another voter list, at least as long as that of a process, has a quorum. That costs the process its own.
+// hasRival reports whether a different voter list, at least as long as p's, has a quorum. In that case p gives up its own quorum.
 func (p *process) hasRival() bool {
 	return slices.ContainsFunc(p.cluster.up(), func(q *process) bool {
 		if slices.Equal(q.voters(), p.voters()) || len(q.voters()) < len(p.voters()) {
@@ -100,9 +100,9 @@ func (p *process) hasRival() bool {
 	})
 }
 
-// lists checks that no two lists of voters have a majority at once, whoever believes what.
-func (l *laws) lists() {
-	var first *process // has a list with a majority
+// checkVoterLists checks that no two voter lists have a majority at once. It uses the actual state of the voters, not the nodes' views.
+func (l *checker) checkVoterLists() {
+	var first *process // a process whose list has a majority
 	for _, name := range l.c.names {
 		p := l.c.latest(name)
 		if p == nil || !p.runs() || first != nil && slices.Equal(p.voters(), first.voters()) {
@@ -111,24 +111,24 @@ func (l *laws) lists() {
 		votes := 0
 		for _, of := range p.voters() {
 			if l.twinned(of) {
-				return // it may vote on both sides
+				return // a duplicated voter can count for both lists
 			}
-			if p.runsWith(of) {
+			if p.sharesVoters(of) {
 				votes++
 			}
 		}
 		if 2*votes <= len(p.voters()) {
 			continue
 		}
-		if first != nil && !l.c.voters.relapse {
+		if first != nil && !l.c.voters.staleStart {
 			l.holds(false, "one list", "%s has voters %v, and %s %v; both lists have a majority", first.name, first.voters(), p.name, p.voters())
 		}
 		first = p
 	}
 }
 
-// relapses reports whether a process begins with voters that differ in more than one name from those that others have.
-func (c *Cluster) relapses() bool {
+// isConfigStale reports whether the configured voter list differs from that of a running node by more than one name.
+func (c *Cluster) isConfigStale() bool {
 	return slices.ContainsFunc(c.up(), func(p *process) bool {
 		differ := 0
 		for _, name := range p.voters() {

@@ -1,5 +1,5 @@
-// Package carrier makes the network of a program, such as that of tailscale or one with TLS, a [transport.Transport], also if it
-// carries no UDP.
+// Package carrier adapts a network that the application supplies, such as Tailscale or TLS, to [transport.Transport]. If the network does
+// not support UDP, packets are tunneled over TCP.
 package carrier
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A Network is that of github.com/nekton-go/nekton, which says what its methods do.
+// Network mirrors nekton.Network, which documents the methods.
 type Network interface {
 	Listen(network, address string) (net.Listener, error)
 	ListenPacket(network, address string) (net.PacketConn, error)
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Listen opens an address for packets and streams.
+// Listen listens on addr for TCP connections and, if the network supports them, UDP packets.
 func Listen(network Network, addr string) (transport.Transport, error) {
 	streams, err := network.Listen("tcp", addr)
 	if err != nil {
@@ -32,7 +32,7 @@ func Listen(network Network, addr string) (transport.Transport, error) {
 	c.streams = transport.KeepListening(streams, c.listenAgain)
 	packets, err := network.ListenPacket("udp", at.String())
 	if errors.Is(err, errors.ErrUnsupported) {
-		return newLinked(c), nil
+		return newTunnel(c), nil
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("listen: %w", err), streams.Close())
@@ -41,7 +41,7 @@ func Listen(network Network, addr string) (transport.Transport, error) {
 	return c, nil
 }
 
-// listenAgain replaces a lost listener. If the UDP socket was closed too, the application has shut its network down.
+// listenAgain reopens the TCP listener after it has failed. If the UDP socket is closed too, the application has shut its network down.
 func (c *carrier) listenAgain() (net.Listener, error) {
 	if c.shutDown.Load() {
 		return nil, net.ErrClosed
@@ -49,13 +49,13 @@ func (c *carrier) listenAgain() (net.Listener, error) {
 	return c.network.Listen("tcp", c.addr.String())
 }
 
-// HasPackets reports whether packets go their own way. Otherwise all that ends the streams of a node stops its packets, too.
+// HasPackets reports whether t sends packets over UDP. If it tunnels them over TCP, any fault that breaks connections also stops packets.
 func HasPackets(t transport.Transport) bool {
-	_, linked := t.(*linked)
-	return !linked
+	_, tunneled := t.(*tunnel)
+	return !tunneled
 }
 
-// A carrier makes a Network a [transport.Transport], which the engine needs.
+// A carrier implements [transport.Transport] on a Network.
 type carrier struct {
 	network Network
 	streams net.Listener
@@ -65,7 +65,7 @@ type carrier struct {
 	exhausted atomic.Pointer[func()] // see OnExhausted
 
 	in, out, bytesIn, bytesOut, refused, failed atomic.Uint64
-	failure                                     atomic.Pointer[error] // of the last of those that failed
+	failure                                     atomic.Pointer[error] // the latest Accept error
 	closed                                      atomic.Bool
 	shutDown                                    atomic.Bool // the UDP socket is closed
 }
@@ -75,7 +75,7 @@ func (c *carrier) LocalAddr() netip.AddrPort { return c.addr }
 func (c *carrier) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	n, from, err := c.packets.ReadFrom(b)
 	for ; err != nil; n, from, err = c.packets.ReadFrom(b) {
-		if err = c.survive(err); err != nil {
+		if err = c.backOff(err); err != nil {
 			c.shutDown.Store(true)
 			return 0, netip.AddrPort{}, err
 		}
@@ -102,24 +102,24 @@ func (c *carrier) Accept() (net.Conn, error) {
 		if err == nil {
 			return conn, nil
 		}
-		if err != net.ErrClosed { // which follows Close
+		if err != net.ErrClosed { // ErrClosed is expected after Close
 			c.failure.Store(&err)
 			c.failed.Add(1)
 		}
 		if f := c.exhausted.Load(); f != nil && transport.IsExhausted(err) {
 			(*f)()
 		}
-		if err := c.survive(err); err != nil {
+		if err := c.backOff(err); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// OnExhausted does what [transport.Socket.OnExhausted] does.
+// OnExhausted sets a function to call when Accept runs out of file descriptors. See [transport.Socket.OnExhausted].
 func (c *carrier) OnExhausted(f func()) { c.exhausted.Store(&f) }
 
-// survive waits out errors such as a lack of file descriptors. It returns [net.ErrClosed] after Close.
-func (c *carrier) survive(err error) error {
+// backOff sleeps briefly after a temporary error, such as running out of file descriptors. It returns [net.ErrClosed] after Close.
+func (c *carrier) backOff(err error) error {
 	if c.closed.Load() || errors.Is(err, net.ErrClosed) {
 		return net.ErrClosed
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A scriptedConn delivers given bytes and then ends.
+// A scriptedConn returns fixed input, followed by EOF.
 type scriptedConn struct {
 	net.Conn
 	in io.Reader
@@ -21,15 +21,15 @@ func (c scriptedConn) Read(b []byte) (int, error)    { return c.in.Read(b) }
 func (scriptedConn) SetReadDeadline(time.Time) error { return nil }
 func (scriptedConn) Close() error                    { return nil }
 
-// A connection for packets yields exactly the complete length-prefixed packets in its bytes, as far as the queue has room.
+// A packet connection delivers exactly the complete length-prefixed packets in its input, until the queue is full.
 func FuzzPacketsOnAConnection(f *testing.F) {
 	f.Add([]byte("\x00\x02hi\x00\x00\x00\x05shor"))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		l := &linked{ctx: context.Background(), packets: make(chan received, queued)}
+		l := &tunnel{ctx: context.Background(), packets: make(chan received, queueSize)}
 		l.carry(scriptedConn{in: bytes.NewReader(input)}, netip.AddrPort{}, nil)
 		l.group.Wait()
 		var framed []byte
-		full := len(l.packets) == queued
+		full := len(l.packets) == queueSize
 		for len(l.packets) > 0 {
 			p := (<-l.packets).packet
 			framed = append(binary.BigEndian.AppendUint16(framed, uint16(len(p))), p...)

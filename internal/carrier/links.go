@@ -17,15 +17,15 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A linked carrier is for a Network without UDP. Packets travel on connections of their own. Each of two nodes opens one to
-// the other, and an answer goes back on that of the question. Such answers carry no news, because they do not go to the
-// address of the member. The first byte of a connection says what it is for:
+// A tunnel is the transport for a Network without UDP. It sends packets over dedicated TCP connections. Each node dials its own connection
+// to a peer, and a response returns on the connection of its request. Such responses carry no piggybacked updates, because they go to an
+// ephemeral port and not to the member's address. The first byte of a connection gives its type:
 //
-//	s │ a stream of the engine
+//	s │ data of an ordinary connection
 //	p │ length 2 │ packet │ length 2 │ packet …
 //
-// Like a datagram, a packet is lost if there is no connection, or if it is slow.
-type linked struct {
+// As with UDP, delivery is best effort: a packet is dropped if the connection fails or its queue is full.
+type tunnel struct {
 	*carrier
 	ctx     context.Context
 	end     context.CancelFunc
@@ -33,15 +33,15 @@ type linked struct {
 	packets chan received
 	streams chan net.Conn
 
-	mu     sync.Mutex               // guards what follows
-	links  map[netip.AddrPort]*link // for packets, by where they go
-	theirs map[*link]net.Conn       // that others have opened
+	mu      sync.Mutex               // guards the fields below
+	links   map[netip.AddrPort]*link // packet connections, by remote address
+	inbound map[*link]net.Conn       // connections that peers have opened
 }
 
-// A link is a connection for packets, or one that has not said yet what it is for.
+// A link is a packet connection, or an inbound connection whose type byte has not arrived yet.
 type link struct {
-	out          chan []byte // packets that wait to be sent
-	opened, sent time.Time   // sent: when a packet was sent last; zero: never
+	out          chan []byte // the send queue
+	opened, sent time.Time   // sent is the time of the last outbound packet, or zero if there was none
 }
 
 type received struct {
@@ -49,32 +49,32 @@ type received struct {
 	from   netip.AddrPort
 }
 
-func newLink() *link { return &link{out: make(chan []byte, queued), opened: time.Now()} }
+func newLink() *link { return &link{out: make(chan []byte, queueSize), opened: time.Now()} }
 
 const (
 	forStream, forPackets = 's', 'p'
 
-	incoming   = 4096            // links that others have opened, at a time
-	queued     = 64              // packets that wait for one connection, or to be read
-	greeting   = time.Second     // how long a connection may take to say what it is for, or to take a packet
-	connecting = 2 * time.Second // how long a connection for packets may take to open: a stranger may have invented the address
-	quiet      = 5 * time.Minute // how long nothing may arrive before a connection is closed
+	maxInbound  = 4096            // concurrent inbound links
+	queueSize   = 64              // packets in each send queue, and in the receive queue
+	ioTimeout   = time.Second     // for reading the type byte, and for writing one packet
+	dialTimeout = 2 * time.Second // for opening a packet connection; short, because the address may be forged
+	idleTimeout = 5 * time.Minute // a connection that receives nothing for this long is closed
 )
 
-func newLinked(c *carrier) *linked {
-	l := &linked{carrier: c, packets: make(chan received, queued), streams: make(chan net.Conn), links: map[netip.AddrPort]*link{},
-		theirs: map[*link]net.Conn{}}
+func newTunnel(c *carrier) *tunnel {
+	l := &tunnel{carrier: c, packets: make(chan received, queueSize), streams: make(chan net.Conn), links: map[netip.AddrPort]*link{},
+		inbound: map[*link]net.Conn{}}
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.spawn(l.accept)
 	return l
 }
 
-func (l *linked) spawn(f func()) {
+func (l *tunnel) spawn(f func()) {
 	l.group.Add(1)
 	go func() { defer l.group.Done(); f() }()
 }
 
-func (l *linked) ReadPacket(b []byte) (int, netip.AddrPort, error) {
+func (l *tunnel) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	select {
 	case p := <-l.packets:
 		l.in.Add(1)
@@ -85,7 +85,7 @@ func (l *linked) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	}
 }
 
-func (l *linked) WritePacket(b []byte, to netip.AddrPort) error {
+func (l *tunnel) WritePacket(b []byte, to netip.AddrPort) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil {
@@ -97,7 +97,7 @@ func (l *linked) WritePacket(b []byte, to netip.AddrPort) error {
 		l.links[to] = link
 		l.spawn(func() {
 			defer l.drop(to, link)
-			ctx, cancel := context.WithTimeout(l.ctx, connecting)
+			ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 			conn, err := l.open(ctx, to, forPackets)
 			cancel()
 			if err == nil {
@@ -115,36 +115,36 @@ func (l *linked) WritePacket(b []byte, to netip.AddrPort) error {
 	return nil
 }
 
-func (l *linked) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+func (l *tunnel) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	return l.open(ctx, to, forStream)
 }
 
-func (l *linked) open(ctx context.Context, to netip.AddrPort, use byte) (net.Conn, error) {
+func (l *tunnel) open(ctx context.Context, to netip.AddrPort, use byte) (net.Conn, error) {
 	conn, err := l.carrier.Dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // with TLS, the first byte may wait for the other side
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // with TLS, the first write can block on the handshake
 	if _, err := conn.Write([]byte{use}); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil
 }
 
-// accept finds out what connections of others are for.
-func (l *linked) accept() {
+// accept accepts inbound connections, and dispatches each by its type byte.
+func (l *tunnel) accept() {
 	for {
 		conn, err := l.carrier.Accept()
 		if err != nil {
 			l.end()
 			return
 		}
-		from, link := transport.AddrOf(conn.RemoteAddr()), l.enter(conn)
+		from, link := transport.AddrOf(conn.RemoteAddr()), l.addInbound(conn)
 		l.spawn(func() {
 			defer l.drop(from, link)
 			defer l.closeAtEnd(conn)()
 			use := make([]byte, 1)
-			_ = conn.SetDeadline(time.Now().Add(greeting))
+			_ = conn.SetDeadline(time.Now().Add(ioTimeout))
 			_, err := io.ReadFull(conn, use)
 			_ = conn.SetDeadline(time.Time{})
 			switch {
@@ -166,27 +166,26 @@ func (l *linked) accept() {
 	}
 }
 
-// enter takes a connection that another node has opened. If there are too many, it closes the one on which
-// nothing was sent for longest. A node answers only what is authentic, so strangers go first, and the oldest
-// of them before others.
-func (l *linked) enter(conn net.Conn) *link {
+// addInbound registers an inbound connection. At the limit, it evicts the connection that was least recently used for sending. A node
+// responds only to authenticated packets, so connections of unauthenticated peers are evicted first, oldest first.
+func (l *tunnel) addInbound(conn net.Conn) *link {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.theirs) == incoming {
-		least := slices.MinFunc(slices.Collect(maps.Keys(l.theirs)), func(a, b *link) int {
+	if len(l.inbound) == maxInbound {
+		least := slices.MinFunc(slices.Collect(maps.Keys(l.inbound)), func(a, b *link) int {
 			return cmp.Or(a.sent.Compare(b.sent), a.opened.Compare(b.opened))
 		})
-		closing := l.theirs[least]
-		l.spawn(func() { _ = closing.Close() }) // with TLS, it may take a while
-		delete(l.theirs, least)
+		closing := l.inbound[least]
+		l.spawn(func() { _ = closing.Close() }) // with TLS, Close can block
+		delete(l.inbound, least)
 		l.refused.Add(1)
 	}
 	link := newLink()
-	l.theirs[link] = conn
+	l.inbound[link] = conn
 	return link
 }
 
-func (l *linked) Accept() (net.Conn, error) {
+func (l *tunnel) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.streams:
 		return conn, nil
@@ -195,8 +194,8 @@ func (l *linked) Accept() (net.Conn, error) {
 	}
 }
 
-// carry carries packets both ways until the connection breaks or falls quiet.
-func (l *linked) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
+// carry sends and receives packets on conn until it fails or idleTimeout expires.
+func (l *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 	defer l.closeAtEnd(conn)()
 	over := make(chan struct{})
 	l.spawn(func() {
@@ -204,7 +203,7 @@ func (l *linked) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 		for {
 			select {
 			case b := <-out:
-				_ = conn.SetWriteDeadline(time.Now().Add(greeting))
+				_ = conn.SetWriteDeadline(time.Now().Add(ioTimeout))
 				if _, err := conn.Write(b); err != nil {
 					return
 				}
@@ -216,37 +215,37 @@ func (l *linked) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 	defer close(over)
 	head := make([]byte, 2)
 	for {
-		_ = conn.SetReadDeadline(time.Now().Add(quiet))
+		_ = conn.SetReadDeadline(time.Now().Add(idleTimeout))
 		if _, err := io.ReadFull(conn, head); err != nil {
 			return
 		}
-		var packet bytes.Buffer // whose memory grows with what arrives, and not with what is announced
+		var packet bytes.Buffer // grows with the bytes received, because the declared length is untrusted
 		if _, err := io.CopyN(&packet, conn, int64(binary.BigEndian.Uint16(head))); err != nil {
 			return
 		}
 		select {
 		case l.packets <- received{packet.Bytes(), peer}:
-		default: // the node is too slow
+		default: // the receive queue is full: drop the packet
 		}
 	}
 }
 
-// closeAtEnd closes a connection when the node ends, unless stop was called.
-func (l *linked) closeAtEnd(conn net.Conn) (stop func() bool) {
+// closeAtEnd arranges for conn to be closed when the transport closes. Calling stop cancels that.
+func (l *tunnel) closeAtEnd(conn net.Conn) (stop func() bool) {
 	return context.AfterFunc(l.ctx, func() { _ = conn.Close() })
 }
 
-// drop forgets a connection.
-func (l *linked) drop(peer netip.AddrPort, link *link) {
+// drop unregisters a link.
+func (l *tunnel) drop(peer netip.AddrPort, link *link) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.theirs, link)
+	delete(l.inbound, link)
 	if l.links[peer] == link {
 		delete(l.links, peer)
 	}
 }
 
-func (l *linked) Close() error {
+func (l *tunnel) Close() error {
 	l.mu.Lock()
 	l.end()
 	l.mu.Unlock()

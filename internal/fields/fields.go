@@ -1,5 +1,5 @@
-// Package fields writes and reads what nekton's own formats are made of: numbers of 1 to 10 bytes (as in
-// package encoding/binary), numbers of a fixed length, and bytes after their length.
+// Package fields encodes and decodes the primitives of nekton's binary formats: varints as in encoding/binary, fixed-size big-endian
+// integers, and length-prefixed byte strings.
 package fields
 
 import (
@@ -8,12 +8,12 @@ import (
 	"net/netip"
 )
 
-// Append appends bytes after their length.
+// Append appends s with a varint length prefix.
 func Append[T ~string | ~[]byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// AppendAddr appends an address after its length. One that is not valid has none.
+// AppendAddr appends a length-prefixed IP address and port. An invalid address is encoded with length zero.
 func AppendAddr(b []byte, addr netip.AddrPort) []byte {
 	if !addr.IsValid() {
 		return append(b, 0)
@@ -28,17 +28,17 @@ func AppendAddr(b []byte, addr netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint16(b, addr.Port())
 }
 
-// Size is how many bytes a number takes.
+// Size returns the length in bytes of x as a varint.
 func Size(x uint64) int { return (bits.Len64(x|1) + 6) / 7 }
 
-// A Reader takes fields off the front of B. After the first that is malformed it is Bad, and yields zero
-// values. What it yields is part of B.
+// A Reader consumes fields from the front of B. Errors are sticky: after a malformed field, Bad is set and all methods return zero values.
+// Returned slices alias B.
 type Reader struct {
 	B   []byte
 	Bad bool
 }
 
-// Take takes n bytes.
+// Take reads n bytes.
 func (r *Reader) Take(n uint64) []byte {
 	if r.Bad || n > uint64(len(r.B)) {
 		r.Bad = true
@@ -49,7 +49,7 @@ func (r *Reader) Take(n uint64) []byte {
 	return taken
 }
 
-// Byte takes one.
+// Byte reads one byte.
 func (r *Reader) Byte() byte {
 	if b := r.Take(1); b != nil {
 		return b[0]
@@ -57,7 +57,7 @@ func (r *Reader) Byte() byte {
 	return 0
 }
 
-// Uint32 takes 4 bytes.
+// Uint32 reads a big-endian 32-bit integer.
 func (r *Reader) Uint32() uint32 {
 	if b := r.Take(4); b != nil {
 		return binary.BigEndian.Uint32(b)
@@ -65,7 +65,7 @@ func (r *Reader) Uint32() uint32 {
 	return 0
 }
 
-// Uint64 takes 8 bytes.
+// Uint64 reads a big-endian 64-bit integer.
 func (r *Reader) Uint64() uint64 {
 	if b := r.Take(8); b != nil {
 		return binary.BigEndian.Uint64(b)
@@ -73,7 +73,7 @@ func (r *Reader) Uint64() uint64 {
 	return 0
 }
 
-// Number takes a number of 1 to 10 bytes.
+// Number reads an unsigned varint.
 func (r *Reader) Number() uint64 {
 	x, n := binary.Uvarint(r.B)
 	if r.Bad || n <= 0 {
@@ -84,7 +84,7 @@ func (r *Reader) Number() uint64 {
 	return x
 }
 
-// Count is how many things follow, each of at least one byte.
+// Count reads an element count. Each element needs at least one byte, so a count above the remaining length is malformed.
 func (r *Reader) Count() int {
 	n := r.Number()
 	if n > uint64(len(r.B)) {
@@ -94,7 +94,7 @@ func (r *Reader) Count() int {
 	return int(n)
 }
 
-// Bytes takes bytes after their length.
+// Bytes reads a length-prefixed byte string.
 func (r *Reader) Bytes() []byte {
 	if n := r.Number(); n > 0 {
 		return r.Take(n)
@@ -102,10 +102,10 @@ func (r *Reader) Bytes() []byte {
 	return nil
 }
 
-// Text is the same as a string.
+// Text is like Bytes, but returns a string.
 func (r *Reader) Text() string { return string(r.Bytes()) }
 
-// Addr takes an address.
+// Addr reads an address written by [AppendAddr].
 func (r *Reader) Addr() netip.AddrPort {
 	b := r.Bytes()
 	if len(b) == 0 {
@@ -119,8 +119,8 @@ func (r *Reader) Addr() netip.AddrPort {
 	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[len(b)-2:]))
 }
 
-// WithZone adds the zone in which we have heard of a link-local address, which means nothing without one. No zone travels,
-// since each host has names of its own for them.
+// WithZone adds an IPv6 zone to a link-local address, which is unusable without one. Zone names are local to a host and are never sent, so
+// the caller passes the zone on which it received the address.
 func WithZone(at netip.AddrPort, zone string) netip.AddrPort {
 	if zone == "" || !at.Addr().Is6() || !at.Addr().IsLinkLocalUnicast() {
 		return at

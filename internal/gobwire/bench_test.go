@@ -19,7 +19,7 @@ func BenchmarkDecodeMeta(b *testing.B) {
 	}
 }
 
-// thousand is a state of a thousand nodes with three values each.
+// thousand returns a push-pull state with 1,000 nodes and three values per node.
 func thousand() types.NodeInfoMap {
 	nodes := types.NodeInfoMap{}
 	for i := range 1000 {

@@ -5,45 +5,41 @@ import (
 	"math"
 )
 
-// Package gob trusts its peer. It makes a map as large as a count says before it reads
-// the first entry, and follows values into each other as deep as they go: a few hundred
-// bytes can take all memory. So a stream is first read here, with the types that it
-// brings along, as gob would read it. Every count has to be matched by bytes, depth is
-// bounded, and the memory that the value needs is added up.
+// encoding/gob is not hardened against untrusted input. It allocates a map of the declared size before reading any entry, and recurses
+// without a depth limit, so a few hundred bytes can exhaust memory. This file therefore validates a stream before gob decodes it, using the
+// stream's own type definitions. It checks each element count against the remaining input, limits the nesting depth, and estimates the
+// memory for the decoded value.
 //
-// A stream that passes is written anew, with all types in front of the value. Gob writes a type
-// where it is first needed, which may be in the middle of an interface. It misreads that
-// if the receiver has no field for the interface, and would then follow bytes that were
-// never checked.
+// A valid stream is then rewritten with all type definitions before the value. Gob's encoder defines a type at its first use, which may be
+// inside an interface value. Its decoder misparses such a definition when it skips an unknown field, and would then interpret the following
+// bytes differently from the validator.
 //
 // Source: documentation of encoding/gob, "Encoding Details", and its decoder.
 
 const (
-	// maxNesting is how deep the parts of a value may be within each other. A state
-	// itself takes three levels.
+	// maxNesting limits the nesting depth of a value. The push-pull state itself uses three levels.
 	maxNesting = 128
-	// maxTypes is how many types a stream may describe.
+	// maxTypes limits the number of type definitions in a stream.
 	maxTypes = 4096
-	// minStruct is the least memory that a struct counts for, since the type of the
-	// receiver may have more fields than were sent. Bytes.
+	// minStruct is the minimum memory estimate for a struct, in bytes. The receiver's type may have more fields than the sender's.
 	minStruct = 128
 )
 
-// The ids of the types that gob knows by itself.
+// The IDs of gob's predefined types.
 const (
 	gobBool, gobInt, gobUint, gobFloat            = 1, 2, 3, 4
 	gobBytes, gobString, gobComplex, gobInterface = 5, 6, 7, 8
 )
 
-// gobKind is what a described type is.
+// gobKind is the kind of a type that a stream defines.
 type gobKind uint8
 
 const (
-	gobArray gobKind = iota + 1 // the order is that of the fields of gob's wireType
+	gobArray gobKind = iota + 1 // in the order of the fields of gob's wireType
 	gobSlice
 	gobStruct
 	gobMap
-	gobEncoder // encodes itself, as bytes
+	gobEncoder // implements gob.GobEncoder; sent as opaque bytes
 	binaryMarshaler
 	textMarshaler
 )
@@ -51,24 +47,24 @@ const (
 type gobType struct {
 	kind      gobKind
 	key, elem int64
-	fields    []int64 // their types
-	length    uint64  // of an array
+	fields    []int64 // type IDs of a struct's fields
+	length    uint64  // number of elements of an array
 }
 
-// A checker reads a gob stream of one value, and writes it.
+// A checker validates a gob stream that holds one value, and builds the rewritten stream.
 type checker struct {
-	b      []byte // what is left of the message
-	rest   []byte // what follows the message
+	b      []byte // unread part of the current message
+	rest   []byte // input after the current message
 	types  map[int64]gobType
-	memory int // that the value may still take
+	memory int // remaining memory budget, in bytes
 	bad    bool
 
-	described []byte // the messages that describe types
-	value     []byte // all else that was read
+	described []byte // output: the type definitions
+	value     []byte // output: the value
 }
 
-// check returns a stream that means the same as b, and that gob can read without harm. It
-// is not ok if b is no stream of one value, or if the value would take more memory.
+// check returns a stream that is equivalent to b and safe for gob to decode. ok is false if b is not exactly one well-formed value, or if
+// the decoded value would need more than memory bytes.
 func check(b []byte, memory int) (safe []byte, ok bool) {
 	c := checker{rest: b, types: map[int64]gobType{}, memory: memory, value: make([]byte, 0, len(b))}
 	c.single(c.typeID(false), 0)
@@ -78,16 +74,16 @@ func check(b []byte, memory int) (safe []byte, ok bool) {
 	return appendMessage(c.described, c.value), true
 }
 
-// appendMessage appends a message after its length.
+// appendMessage appends a length-prefixed message.
 func appendMessage(b, message []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(append(b, longUint), uint32(len(message))), message...)
 }
 
-// longUint is the first byte of a number that takes four more.
+// longUint is gob's prefix for a four-byte unsigned integer.
 const longUint = 0xfc
 
-// take counts memory.
-func (c *checker) take(n, size int) {
+// charge deducts n elements of the given size from the memory budget, and fails the check if the budget is exceeded.
+func (c *checker) charge(n, size int) {
 	if n > 0 && size > c.memory/n {
 		c.bad = true
 		return
@@ -116,7 +112,7 @@ func (c *checker) uint() uint64 {
 	return binary.BigEndian.Uint64(full[:])
 }
 
-// skip reads a number that is not part of what is written.
+// skip reads an unsigned integer without copying it to the output.
 func (c *checker) skip() uint64 {
 	at := len(c.value)
 	u := c.uint()
@@ -132,18 +128,18 @@ func (c *checker) int() int64 {
 	return int64(u >> 1)
 }
 
-// text reads a text, or bytes, and reports whether there are any.
+// text reads a string or byte slice, and reports whether it is nonempty.
 func (c *checker) text() bool {
 	n := c.uint()
 	if n > uint64(len(c.b)) {
 		c.bad, n = true, 0
 	}
-	c.take(int(n), 1)
+	c.charge(int(n), 1)
 	c.value, c.b = append(c.value, c.b[:n]...), c.b[n:]
 	return n > 0
 }
 
-// count reads how many parts follow, each of at least some bytes.
+// count reads an element count, and checks that the remaining input can hold that many elements of the given minimum size.
 func (c *checker) count(bytes uint64) int {
 	n := c.uint()
 	if n > math.MaxInt32 || n*bytes > uint64(len(c.b)+len(c.rest)) {
@@ -153,7 +149,7 @@ func (c *checker) count(bytes uint64) int {
 	return int(n)
 }
 
-// typeID reads the descriptions of types, up to the id of the value that follows.
+// typeID reads any type definitions, and returns the type ID of the value that follows. within is true inside an interface value.
 func (c *checker) typeID(within bool) int64 {
 	for !c.bad {
 		if len(c.b) == 0 {
@@ -176,13 +172,13 @@ func (c *checker) typeID(within bool) int64 {
 			if !within {
 				c.bad = true
 			}
-			c.skip() // the length of what follows the description
+			c.skip() // the length of the data after the definition
 		}
 	}
 	return 0
 }
 
-// eachField calls f with the number of each field of a struct, counted from 1.
+// eachField calls f for each field that is present in a struct. Field numbers start at 1.
 func (c *checker) eachField(fields int, f func(field int)) {
 	for at := uint64(0); !c.bad; {
 		delta := c.uint()
@@ -198,8 +194,7 @@ func (c *checker) eachField(fields int, f func(field int)) {
 	}
 }
 
-// define reads the description of a type: gob's wireType, a struct of which one field
-// is there.
+// define reads a type definition. That is gob's wireType struct, with exactly one field set.
 func (c *checker) define(id int64) {
 	var t gobType
 	if _, twice := c.types[id]; twice || len(c.types) == maxTypes {
@@ -233,7 +228,7 @@ func (c *checker) define(id int64) {
 	c.types[id] = t
 }
 
-// common reads what all descriptions begin with: a name and an id.
+// common reads gob's CommonType, the name and ID that start every type definition.
 func (c *checker) common() {
 	c.eachField(2, func(field int) {
 		if field == 1 {
@@ -244,7 +239,7 @@ func (c *checker) common() {
 	})
 }
 
-// describeFields reads the fields of a struct, each a name and the id of a type.
+// describeFields reads the field list of a struct definition: a name and a type ID for each field.
 func (c *checker) describeFields(t *gobType) {
 	for n := c.count(1); n > 0 && !c.bad; n-- {
 		var id int64
@@ -256,11 +251,11 @@ func (c *checker) describeFields(t *gobType) {
 			}
 		})
 		t.fields = append(t.fields, id)
-		c.take(1, minStruct) // what gob keeps of a field
+		c.charge(1, minStruct) // gob's own bookkeeping for the field
 	}
 }
 
-// size is what a value of a type takes where it stands, without what it points to. Bytes.
+// size estimates the shallow size of a value in bytes, excluding any memory that it points to.
 func (c *checker) size(id int64) int {
 	switch t := c.types[id]; t.kind {
 	case gobStruct:
@@ -268,20 +263,19 @@ func (c *checker) size(id int64) int {
 	case gobArray:
 		return 0 // its elements are counted one by one
 	}
-	return 24 // of a slice, which is the largest of all others
+	return 24 // a slice header, the largest of the remaining kinds
 }
 
-// single reads a value that stands by itself. If it is no struct, there is a zero
-// before it.
+// single reads a top-level value, or the concrete value of an interface. Gob prefixes it with a zero unless it is a struct.
 func (c *checker) single(id int64, depth int) {
 	if c.types[id].kind != gobStruct && c.uint() != 0 {
 		c.bad = true
 	}
-	c.take(1, c.size(id))
+	c.charge(1, c.size(id))
 	c.read(id, depth)
 }
 
-// read reads a value of a type. Each takes at least one byte.
+// read reads a value of the given type. Every value consumes at least one byte of input.
 func (c *checker) read(id int64, depth int) {
 	if depth > maxNesting {
 		c.bad = true
@@ -298,13 +292,13 @@ func (c *checker) read(id int64, depth int) {
 		c.uint()
 		c.uint()
 	case gobInterface:
-		c.dynamic(depth)
+		c.readInterface(depth)
 	default:
 		c.readDescribed(c.types[id], depth+1)
 	}
 }
 
-// readDescribed reads a value of a type that the stream describes.
+// readDescribed reads a value of a type that the stream has defined.
 func (c *checker) readDescribed(t gobType, depth int) {
 	switch t.kind {
 	case gobArray, gobSlice:
@@ -312,13 +306,13 @@ func (c *checker) readDescribed(t gobType, depth int) {
 		if t.kind == gobArray && uint64(n) != t.length {
 			c.bad = true
 		}
-		c.take(n, c.size(t.elem))
+		c.charge(n, c.size(t.elem))
 		for ; n > 0 && !c.bad; n-- {
 			c.read(t.elem, depth)
 		}
 	case gobMap:
 		n := c.count(2)
-		c.take(n, c.size(t.key)+c.size(t.elem))
+		c.charge(n, c.size(t.key)+c.size(t.elem))
 		for ; n > 0 && !c.bad; n-- {
 			c.read(t.key, depth)
 			c.read(t.elem, depth)
@@ -328,18 +322,18 @@ func (c *checker) readDescribed(t gobType, depth int) {
 	case gobEncoder, binaryMarshaler, textMarshaler:
 		c.text()
 	default:
-		c.bad = true // nobody described it
+		c.bad = true // undefined type
 	}
 }
 
-// dynamic reads an interface: the name of its type, which is empty for nil; the descriptions
-// of types that have not come yet; the id of its type; and the value after its length.
-func (c *checker) dynamic(depth int) {
+// readInterface reads an interface value: the name of the concrete type (empty for nil), any new type definitions, the type ID, and the
+// length-prefixed value.
+func (c *checker) readInterface(depth int) {
 	if !c.text() || c.bad {
 		return
 	}
 	id := c.typeID(true)
-	c.skip() // the length, up to the next description
+	c.skip() // this length extends only to the next type definition, so it is recomputed below
 	at := len(c.value)
 	c.value = append(c.value, longUint, 0, 0, 0, 0)
 	c.single(id, depth+1)

@@ -13,7 +13,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// Types that contain others, and themselves, in every way that gob has.
+// These types cover every form of nesting and recursion that gob supports.
 type (
 	checkTree struct {
 		Name  string
@@ -38,7 +38,7 @@ func registerChecked() {
 	gob.Register(time.Time{})
 }
 
-// anyValue is a value of any of the types that are registered.
+// anyValue returns a random value of a registered type.
 func anyValue(r *rand.Rand, depth int) any {
 	n := 12
 	if depth == 0 {
@@ -74,7 +74,7 @@ func anyValue(r *rand.Rand, depth int) any {
 	}
 }
 
-func TestWhateverGobWritesMeansTheSameAfterTheCheck(t *testing.T) {
+func TestTheRewrittenStreamDecodesToTheSameValue(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -110,9 +110,8 @@ func TestWhateverGobWritesMeansTheSameAfterTheCheck(t *testing.T) {
 
 func passes(b []byte) bool { _, ok := check(b, 1<<20); return ok }
 
-// Gob describes a type where it is first needed, and misreads that within an interface for
-// which the receiver has no field.
-func TestAFieldThatIsNotKnownHereHarmsNoOther(t *testing.T) {
+// Gob defines a type at its first use. Without the rewrite, it misparses a definition inside an interface field that the receiver skips.
+func TestAnUnknownInterfaceFieldIsSkipped(t *testing.T) {
 	registerChecked()
 	b, err := EncodeValue(checkTree{Name: "n", Any: checkList{checkList{checkLeaf{1}}}, After: "all"})
 	if err != nil {
@@ -124,8 +123,8 @@ func TestAFieldThatIsNotKnownHereHarmsNoOther(t *testing.T) {
 	}
 }
 
-// Empty texts take a byte each on the wire, and sixteen in memory.
-func TestWhatTakesTooMuchMemoryIsRefused(t *testing.T) {
+// An empty string needs one byte on the wire, but 16 in memory.
+func TestValuesOverTheMemoryLimitAreRejected(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -147,8 +146,8 @@ func TestWhatTakesTooMuchMemoryIsRefused(t *testing.T) {
 	}
 }
 
-// A count of a hundred million entries in 300 bytes takes gob many gigabytes.
-func TestACountThatNothingMatchesIsRefusedBeforeGobSeesIt(t *testing.T) {
+// A 300-byte input that declares 100 million map entries would make gob allocate gigabytes.
+func TestAnOversizedCountIsRejectedBeforeDecoding(t *testing.T) {
 	b, _ := load(t, "state-one-string")
 	at := bytes.Index(b, []byte("\x00\x01\x06node-7"))
 	if at < 0 {
@@ -164,7 +163,7 @@ func TestACountThatNothingMatchesIsRefusedBeforeGobSeesIt(t *testing.T) {
 	}
 }
 
-func TestWhatIsNestedTooDeepIsRefused(t *testing.T) {
+func TestDeepNestingIsRejected(t *testing.T) {
 	register()
 	nested := func(depth int) []byte {
 		var v any = 1
@@ -185,7 +184,7 @@ func TestWhatIsNestedTooDeepIsRefused(t *testing.T) {
 	}
 }
 
-func TestDamagedStatesTakeNoTime(t *testing.T) {
+func TestCorruptStatesDoNotHangTheDecoder(t *testing.T) {
 	registerChecked()
 	r := rand.New(rand.NewPCG(3, 4))
 	for _, name := range []string{"state-all-basic-kinds", "state-one-string"} {
@@ -195,7 +194,7 @@ func TestDamagedStatesTakeNoTime(t *testing.T) {
 			for range 1 + r.IntN(4) {
 				c[r.IntN(len(c))] = byte(r.IntN(256))
 			}
-			_, _ = DecodeState(c, 1<<16) // ends, and soon, or the test does not
+			_, _ = DecodeState(c, 1<<16) // if this hangs, the test times out
 		}
 	}
 }

@@ -1,11 +1,10 @@
-// Package gobwire holds the payloads that libopenstorage/gossip puts into
-// memberlist's messages, so that a node can live among nodes of that program. They
-// are gob, of three Go types that both sides have:
+// Package gobwire encodes and decodes the payloads that libopenstorage/gossip puts into memberlist's messages, so that nodes of both
+// libraries can form one cluster. There are three payloads, all encoded with gob:
 //
-//	payload                    travels as                      Go type
+//	payload                    sent as                         Go type
 //	────────────────────────   ─────────────────────────────   ─────────────────────
-//	who a member is            meta of its alive claim         [types.NodeMetaInfo]
-//	what everybody publishes   user state of a push-pull       [types.NodeInfoMap]
+//	a member's identity        Meta of an alive message        [types.NodeMetaInfo]
+//	metadata of all members    user state of a push-pull       [types.NodeInfoMap]
 //	one value                  in the state, as an interface   any; see below
 //
 // Gob matches structs by the names of their fields, so it does not matter that the
@@ -13,17 +12,14 @@
 //
 // # Values
 //
-// A value travels as an interface: in the state of a push-pull, or by itself on nekton's
-// wire ([EncodeValue]). Gob sends Go's basic types, and slices of them, by their names;
-// every other type has to be registered with gob.Register in both programs, under the
-// same name. A node that does not know the type of a value cannot read a state that holds it:
-// all of that exchange is lost, and nothing else.
+// A metadata value is encoded as an interface: inside the push-pull state, or by itself on nekton's wire protocol ([EncodeValue]). Go's
+// basic types and slices of them need no registration. Both programs must register any other type with gob.Register, under the same name. A
+// node cannot decode a state that contains an unregistered type, and discards that whole state.
 //
-// Between two exchanges a node keeps each value as EncodeValue makes it, on both wires. So
-// a value that gob does not take is noticed when it is set and does not silence the
-// others, and every reader gets a copy.
+// On both wire protocols, a node stores each value in the encoding of EncodeValue. A value that gob cannot encode is therefore rejected
+// when it is set and cannot block the replication of other values, and every reader gets its own copy.
 //
-// # Whom to trust
+// # Untrusted input
 //
 // Everything that is decoded comes from the network. It is checked before gob sees it, and the memory
 // that it needs is bounded (see check.go). Decoding also runs the code of the program's registered
@@ -31,5 +27,5 @@
 //
 // # Concurrency
 //
-// Functions may be called from any number of goroutines. There is no I/O and no clock in here.
+// All functions are safe for concurrent use. The package does no I/O and reads no clock.
 package gobwire

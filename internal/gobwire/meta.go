@@ -9,19 +9,17 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// MaxMeta is the longest meta that a member can have. Bytes. Source: memberlist.
+// MaxMeta is memberlist's size limit for node metadata, in bytes.
 const MaxMeta = 512
 
-// A Meta is what a member says of itself: what the original says, and Bridge, which the
-// original ignores. Bridge is the gossip version that a bridged member speaks on nekton's
-// wire, and empty for others.
+// A Meta is a member's identity, sent as memberlist node metadata. It has the fields of libopenstorage/gossip, and Bridge, which that
+// library ignores. For a member that runs both wire protocols, Bridge is its gossip version on nekton's protocol. Otherwise it is empty.
 type Meta struct {
 	types.NodeMetaInfo
 	Bridge string
 }
 
-// bridgedMeta is the gob of a Meta that has a bridge: gob does not look into embedded
-// structs.
+// bridgedMeta is the wire form of a Meta with Bridge set. It repeats the fields, because gob does not flatten embedded structs.
 type bridgedMeta struct {
 	ClusterId     string
 	GossipVersion string
@@ -31,9 +29,9 @@ type bridgedMeta struct {
 	Bridge        string
 }
 
-// EncodeMeta is the meta of a member. One that does not fit into [MaxMeta] is an error.
+// EncodeMeta encodes m. It returns an error if the result exceeds [MaxMeta].
 func EncodeMeta(m Meta) ([]byte, error) {
-	m.LastUpdateTs = m.LastUpdateTs.UTC() // a fixed number of bytes
+	m.LastUpdateTs = m.LastUpdateTs.UTC() // UTC times encode to a fixed size
 	var v any = m.NodeMetaInfo
 	if m.Bridge != "" {
 		v = bridgedMeta{m.ClusterId, m.GossipVersion, m.Id, m.GenNumber, m.LastUpdateTs, m.Bridge}
@@ -43,15 +41,15 @@ func EncodeMeta(m Meta) ([]byte, error) {
 		return nil, fmt.Errorf("gobwire: meta: %w", err)
 	}
 	if b.Len() > MaxMeta {
-		return nil, fmt.Errorf("gobwire: a meta of %d bytes, limit %d", b.Len(), MaxMeta)
+		return nil, fmt.Errorf("gobwire: node metadata is %d bytes, limit %d", b.Len(), MaxMeta)
 	}
 	return b.Bytes(), nil
 }
 
-// DecodeMeta reads a meta, and keeps nothing of b.
+// DecodeMeta decodes node metadata. The result does not alias b.
 func DecodeMeta(b []byte) (Meta, error) {
 	if len(b) > MaxMeta {
-		return Meta{}, fmt.Errorf("gobwire: a meta of %d bytes, limit %d", len(b), MaxMeta)
+		return Meta{}, fmt.Errorf("gobwire: node metadata is %d bytes, limit %d", len(b), MaxMeta)
 	}
 	var m bridgedMeta
 	if err := decode("meta", b, MaxValueMemory, &m); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// These types have the shape of the original's, as another program has them.
+// These types mirror those of libopenstorage/gossip, as a separate program would declare them.
 type (
 	otherID   string
 	otherKey  string
@@ -68,7 +68,7 @@ func TestAnotherProgramReadsOurMeta(t *testing.T) {
 	}
 }
 
-func TestAMetaThatDoesNotFitIsRefused(t *testing.T) {
+func TestOversizedMetaIsRejected(t *testing.T) {
 	long := types.NodeMetaInfo{ClusterId: strings.Repeat("c", 255), Id: types.NodeId(strings.Repeat("n", 253))}
 	if _, err := EncodeMeta(Meta{NodeMetaInfo: long}); err == nil || !strings.Contains(err.Error(), "limit 512") {
 		t.Errorf("the error is %v", err)
@@ -78,7 +78,7 @@ func TestAMetaThatDoesNotFitIsRefused(t *testing.T) {
 	}
 }
 
-func TestMetasOfOtherProgramsAreReadOrMalformed(t *testing.T) {
+func TestDecodeMetaSkipsUnknownFieldsAndRejectsMalformedInput(t *testing.T) {
 	type shuffled struct { // the same fields in another order, and one that we do not have
 		LastUpdateTs  time.Time
 		Extra         []string
@@ -123,7 +123,7 @@ func TestAnotherProgramReadsOurState(t *testing.T) {
 	}
 }
 
-// explosive panics in its own code.
+// explosive panics in GobEncode or GobDecode.
 type explosive struct{ OnDecode bool }
 
 func (e explosive) GobEncode() ([]byte, error) {
@@ -141,7 +141,7 @@ type registered struct {
 
 func register() { gob.Register(registered{}); gob.Register(explosive{}); gob.Register([]any{}) }
 
-func TestAStateThatCannotBeReadIsAnErrorAndNothingElse(t *testing.T) {
+func TestAMalformedStateGivesNoPartialResult(t *testing.T) {
 	register()
 	type stranger struct{ A int }
 	state := func(v any) []byte {
@@ -154,23 +154,23 @@ func TestAStateThatCannotBeReadIsAnErrorAndNothingElse(t *testing.T) {
 		state  []byte
 		memory int
 	}{
-		"too large":             {good, 100},
-		"truncated":             {good[:len(good)-1], 1 << 20},
-		"empty":                 {nil, 1 << 20},
-		"another type":          {encodeGob(t, "text"), 1 << 20},
-		"a type that is no one": {unknown, 1 << 20},
-		"a value that explodes": {state(explosive{true}), 1 << 20},
+		"too large":            {good, 100},
+		"truncated":            {good[:len(good)-1], 1 << 20},
+		"empty":                {nil, 1 << 20},
+		"another type":         {encodeGob(t, "text"), 1 << 20},
+		"an unregistered type": {unknown, 1 << 20},
+		"a value that panics":  {state(explosive{true}), 1 << 20},
 	} {
 		if nodes, err := DecodeState(c.state, c.memory); err == nil || nodes != nil {
 			t.Errorf("%s: %v, %v", name, nodes, err)
 		}
 	}
 	if _, err := EncodeState(types.NodeInfoMap{"7": {Value: types.StoreMap{"k": explosive{}}}}); err == nil {
-		t.Error("a value that explodes is encoded")
+		t.Error("a value that panics is encoded")
 	}
 }
 
-func TestValuesComeOutAsGobGivesThem(t *testing.T) {
+func TestValuesRoundTrip(t *testing.T) {
 	register()
 	for _, v := range []any{
 		nil, true, "x", 1, int8(-1), int16(2), int32(3), int64(-4), uint(5), uint8(6), uint16(7), uint32(8), uint64(1 << 63),
@@ -194,7 +194,7 @@ func TestValuesComeOutAsGobGivesThem(t *testing.T) {
 	}
 }
 
-func TestWhatGobDoesNotTakeIsRefusedWithItsType(t *testing.T) {
+func TestTheErrorNamesAnUnsupportedType(t *testing.T) {
 	register()
 	type unregistered struct{ A int }
 	cycle := []any{nil}
@@ -225,7 +225,7 @@ func TestABrokenValueIsAnError(t *testing.T) {
 	}
 }
 
-// DecodeMeta reads the same as gob.
+// For any input that DecodeMeta accepts, its result equals that of encoding/gob.
 func FuzzMeta(f *testing.F) {
 	for _, name := range []string{"meta-v1", "meta-v2"} {
 		b, _ := load(f, name)
@@ -265,7 +265,7 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-// No bytes make gob panic.
+// No input makes gob panic.
 func FuzzValue(f *testing.F) {
 	registerChecked()
 	for _, v := range []any{nil, "x", []string{"a"}, registered{1, []string{"b"}}, checkTree{Any: checkList{checkLeaf{1}}}} {

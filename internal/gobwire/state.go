@@ -6,7 +6,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// EncodeState is the user state of a push-pull.
+// EncodeState encodes the metadata of all nodes as the user state of a push-pull.
 func EncodeState(nodes types.NodeInfoMap) ([]byte, error) {
 	b, err := encode(&nodes)
 	if err != nil {
@@ -15,8 +15,8 @@ func EncodeState(nodes types.NodeInfoMap) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeState reads the user state of a push-pull, and keeps nothing of b. memory is how many
-// bytes the decoded state may take. After an error nothing of the state can be used.
+// DecodeState decodes the user state of a push-pull. memory limits the decoded size in bytes. The result does not alias b, and is nil after
+// an error.
 func DecodeState(b []byte, memory int) (types.NodeInfoMap, error) {
 	var nodes types.NodeInfoMap
 	if err := decode("state", b, memory, &nodes); err != nil {

@@ -9,17 +9,15 @@ import (
 	"reflect"
 )
 
-// maxDepth is how deep a value may be nested: slices, maps, structs, pointers and
-// interfaces within each other.
+// maxDepth limits the nesting depth of slices, maps, structs, pointers and interfaces in a value.
 const maxDepth = 64
 
-// MaxValueMemory is how much memory a decoded value may take, by the types that it is sent
-// with. It is enough for a MiB of anything but tiny structs. Bytes.
+// MaxValueMemory limits the estimated memory of a decoded value, in bytes. It is enough for 1 MiB of encoded data, unless that consists of
+// very small structs.
 const MaxValueMemory = 32 << 20
 
-// EncodeValue turns a value into bytes that [DecodeValue] understands in every program that
-// knows its type. Those are Go's basic types and slices of them, and what gob.Register has
-// been told of. The value must not be changed meanwhile.
+// EncodeValue encodes a value for [DecodeValue]. Its type must be a basic type, a slice of a basic type, or registered with gob.Register.
+// The value must not be modified during the call.
 func EncodeValue(v any) ([]byte, error) {
 	no := func(reason string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot encode %T for other nodes: %s", v, reason)
@@ -32,35 +30,33 @@ func EncodeValue(v any) ([]byte, error) {
 		return no(err.Error())
 	}
 	if _, ok := check(b, MaxValueMemory); !ok {
-		return no("it has too many parts")
+		return no("decoding it would exceed the memory limit")
 	}
 	return b, nil
 }
 
-// encode is the gob of what v points to. It runs the code of types that encode
-// themselves; a panic in it becomes an error.
+// encode returns the gob encoding of the value that v points to. A panic in a custom encoder becomes an error.
 func encode(v any) (_ []byte, err error) {
-	defer contain(&err)
+	defer recoverAsError(&err)
 	var b bytes.Buffer
 	err = gob.NewEncoder(&b).Encode(v)
 	return b.Bytes(), err
 }
 
-// DecodeValue turns the bytes of a value, which may come from anybody, into a value that
-// shares nothing with them. It is an error if the type is not registered here.
+// DecodeValue decodes a value from untrusted input. The result does not alias b. An unregistered type is an error.
 func DecodeValue(b []byte) (v any, err error) {
 	err = decode("value", b, MaxValueMemory, &v)
 	return v, err
 }
 
-// decode reads the one value of a gob stream into what out points to.
+// decode validates a gob stream, and decodes its single value into out. what names the payload in errors.
 func decode(what string, b []byte, memory int, out any) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("gobwire: malformed %s: %w", what, err)
 		}
 	}()
-	defer contain(&err)
+	defer recoverAsError(&err)
 	safe, ok := check(b, memory)
 	if !ok {
 		return errors.New("not one complete value, or nested too deep, or too large when decoded")
@@ -68,15 +64,14 @@ func decode(what string, b []byte, memory int, out any) (err error) {
 	return gob.NewDecoder(bytes.NewReader(safe)).Decode(out)
 }
 
-// contain turns a panic in the code of a user's type into an error. It is deferred.
-func contain(err *error) {
+// recoverAsError converts a panic in a custom encoder or decoder into an error. It must be called with defer.
+func recoverAsError(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("panic: %v", p)
 	}
 }
 
-// tooDeep reports whether a value is nested deeper than room. Gob encodes by
-// recursion, and would not survive a cycle.
+// tooDeep reports whether v is nested more than room levels deep. This also detects cycles, on which gob would overflow the stack.
 func tooDeep(v reflect.Value, room int) bool {
 	if room < 0 {
 		return true
@@ -112,11 +107,11 @@ func tooDeep(v reflect.Value, room int) bool {
 	return false
 }
 
-// encodesItself reports whether gob calls a method of a type, and does not look into its values.
+// encodesItself reports whether a type has a custom encoder, in which case gob does not traverse its values.
 func encodesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[gob.GobEncoder]()) || p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
 }
 
-// flat reports whether values of a kind hold no others.
+// flat reports whether a kind is a scalar, whose values cannot contain other values.
 func flat(k reflect.Kind) bool { return k <= reflect.Complex128 || k == reflect.String }

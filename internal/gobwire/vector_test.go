@@ -12,7 +12,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A vector is what a running libopenstorage/gossip put on the wire.
+// A vector is a payload captured from a running libopenstorage/gossip node.
 type vector struct {
 	Hex     string
 	Decoded map[string]json.RawMessage
@@ -33,10 +33,10 @@ func load(t testing.TB, name string) (b []byte, v vector) {
 	return b, v
 }
 
-// captured is the time that all vectors hold.
+// captured returns the timestamp that all test vectors contain.
 func captured() time.Time { return time.Date(2024, 5, 6, 7, 8, 9, 123456789, time.UTC) }
 
-func TestMetasOfTheOriginalDecode(t *testing.T) {
+func TestCapturedMetasDecode(t *testing.T) {
 	for name, version := range map[string]string{"meta-v1": "v1", "meta-v2": "v2"} {
 		b, _ := load(t, name)
 		info, err := DecodeMeta(b)
@@ -47,7 +47,7 @@ func TestMetasOfTheOriginalDecode(t *testing.T) {
 	}
 }
 
-func TestAStateOfTheOriginalDecodesWithEveryGoType(t *testing.T) {
+func TestACapturedStateWithEveryBasicTypeDecodes(t *testing.T) {
 	b, v := load(t, "state-all-basic-kinds")
 	nodes, err := DecodeState(b, 1<<20)
 	if err != nil {
@@ -74,7 +74,7 @@ func TestAStateOfTheOriginalDecodesWithEveryGoType(t *testing.T) {
 	}
 }
 
-func TestStatesOfTheOriginalWithoutAndWithOneValueDecode(t *testing.T) {
+func TestCapturedStatesWithZeroOrOneValueDecode(t *testing.T) {
 	for name, values := range map[string]int{"state-empty-values": 0, "state-one-string": 1} {
 		b, _ := load(t, name)
 		nodes, err := DecodeState(b, 1<<20)

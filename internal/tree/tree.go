@@ -1,8 +1,9 @@
-// Package tree has sorted maps that never change. A change makes another map, which shares nearly all of its memory with the one
-// before. So a reader can keep a map without a lock, a change costs the work of one key, and so does finding what has changed.
+// Package tree provides persistent (immutable) sorted maps. An update returns a new map that shares most of its memory with the old one.
+// Readers can therefore keep a snapshot without locking. An update copies only the path to one key, and comparing two versions visits only
+// the paths that differ.
 //
-// The tree is a crit-bit tree: a branch names the first bit in which the keys below it differ. Its shape depends only on the keys,
-// and it is never deeper than a key has bits, whatever keys somebody invents.
+// The implementation is a crit-bit tree: each inner node stores the first bit in which the keys below it differ. The shape depends only on
+// the set of keys, and the depth is bounded by the key length in bits, even for adversarial keys.
 package tree
 
 import (
@@ -11,21 +12,21 @@ import (
 	"math/bits"
 )
 
-// A Map has a value for each of its keys. The zero Map is empty.
+// A Map is an immutable map from strings to values. The zero Map is empty.
 type Map[V comparable] struct{ root *branch[V] }
 
-// A branch has two others below it, or is a leaf, with a value. It is never written to again.
+// A branch is an immutable tree node: an inner node with two children, or a leaf with a value.
 type branch[V comparable] struct {
-	at    int    // the first bit in which the keys below differ; end: this is a leaf
-	key   string // of the leaf, or one that has the same bits before at as all keys below
+	at    int    // index of the first bit in which the keys below differ; end for a leaf
+	key   string // a leaf's key; for an inner node, any key with the subtree's common prefix
 	below [2]*branch[V]
 	value V
 }
 
-// end is after the last bit of every key.
+// end is a bit index beyond the end of every key.
 const end = math.MaxInt
 
-// bitsPerByte is one more than 8: the first bit says that there is such a byte. So "a" differs from "a\x00".
+// bitsPerByte includes a presence bit before the 8 data bits of each byte, so that "a" differs from "a\x00".
 const bitsPerByte = 9
 
 func bit(key string, at int) int {
@@ -57,7 +58,7 @@ func firstDifference(a, b string) int {
 // Empty reports whether a map has no keys.
 func (m Map[V]) Empty() bool { return m.root == nil }
 
-// find returns the only leaf that can have a key.
+// find returns the only leaf that could hold key, or nil if the map is empty. The caller must compare the keys.
 func (m Map[V]) find(key string) *branch[V] {
 	b := m.root
 	for b != nil && b.at != end {
@@ -66,7 +67,7 @@ func (m Map[V]) find(key string) *branch[V] {
 	return b
 }
 
-// Get returns the value of a key; the zero value if there is none.
+// Get returns the value for key, or the zero value if there is none.
 func (m Map[V]) Get(key string) (value V) {
 	if leaf := m.find(key); leaf != nil && leaf.key == key {
 		value = leaf.value
@@ -74,7 +75,7 @@ func (m Map[V]) Get(key string) (value V) {
 	return value
 }
 
-// With returns a map in which a key has that value.
+// With returns a copy of the map with key set to value.
 func (m Map[V]) With(key string, value V) Map[V] {
 	leaf := &branch[V]{at: end, key: key, value: value}
 	near := m.find(key)
@@ -84,7 +85,7 @@ func (m Map[V]) With(key string, value V) Map[V] {
 	return Map[V]{m.root.with(leaf, firstDifference(key, near.key))}
 }
 
-// with adds a leaf whose key first differs from the nearest one at a bit.
+// with returns a copy of the subtree with leaf inserted. at is the first bit in which its key differs from the closest existing key.
 func (b *branch[V]) with(leaf *branch[V], at int) *branch[V] {
 	if at == end && b.at == end {
 		return leaf
@@ -100,7 +101,7 @@ func (b *branch[V]) with(leaf *branch[V], at int) *branch[V] {
 	return &changed
 }
 
-// Without returns a map that lacks a key.
+// Without returns a copy of the map with key removed.
 func (m Map[V]) Without(key string) Map[V] {
 	if leaf := m.find(key); leaf == nil || leaf.key != key {
 		return m
@@ -125,10 +126,10 @@ func (b *branch[V]) without(key string) *branch[V] {
 // All yields the values in the order of their keys.
 func (m Map[V]) All() iter.Seq[V] { return func(yield func(V) bool) { m.root.walk(0, yield) } }
 
-// Backward yields the values in the opposite order.
+// Backward yields the values in descending order of their keys.
 func (m Map[V]) Backward() iter.Seq[V] { return func(yield func(V) bool) { m.root.walk(1, yield) } }
 
-// walk yields the values below a branch, beginning on one side, until yield returns false.
+// walk yields the values of a subtree until yield returns false: in ascending key order if side is 0, and descending if it is 1.
 func (b *branch[V]) walk(side int, yield func(V) bool) bool {
 	switch {
 	case b == nil:
@@ -139,8 +140,8 @@ func (b *branch[V]) walk(side int, yield func(V) bool) bool {
 	return b.below[side].walk(side, yield) && b.below[1-side].walk(side, yield)
 }
 
-// Changes yields both values of each key that differs between two maps, in no order. The zero value stands for none. What
-// both maps share is not looked at.
+// Changes yields the old and new value of each key that differs between two maps, in unspecified order. A missing key yields the zero
+// value. Shared subtrees are skipped.
 func Changes[V comparable](was, is Map[V]) iter.Seq2[V, V] {
 	return func(yield func(V, V) bool) { changes(was.root, is.root, yield) }
 }
@@ -154,7 +155,7 @@ func changes[V comparable](a, b *branch[V], yield func(V, V) bool) bool {
 		return b.walk(0, func(v V) bool { return yield(none, v) })
 	case b == nil:
 		return a.walk(0, func(v V) bool { return yield(v, none) })
-	case a.at < b.at: // a key of both can only be on the side of b
+	case a.at < b.at: // only one child of a can have keys in common with b
 		side := bit(b.key, a.at)
 		return changes(a.below[side], b, yield) && changes(a.below[1-side], nil, yield)
 	case a.at > b.at:

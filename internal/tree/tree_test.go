@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A Map does what a map of Go does, its versions do not change, and Changes finds what differs.
-func TestAMapIsLikeThatOfGo(t *testing.T) {
+// A Map behaves like a built-in map, earlier versions stay unchanged, and Changes reports exactly the differences.
+func TestMapMatchesABuiltinMap(t *testing.T) {
 	type version struct {
 		tree Map[int]
 		want map[string]int
@@ -19,7 +19,7 @@ func TestAMapIsLikeThatOfGo(t *testing.T) {
 	for i := 1; i < 2000; i++ {
 		last := versions[len(versions)-1]
 		next := version{last.tree, maps.Clone(last.want)}
-		key := make([]byte, rng.IntN(4)) // keys that begin others, and those with zeros, are the hard ones
+		key := make([]byte, rng.IntN(4)) // the hard cases are keys that are prefixes of others, and keys with zero bytes
 		for j := range key {
 			key[j] = []byte{0, 1, 'a', 255}[rng.IntN(4)]
 		}
@@ -68,8 +68,8 @@ func TestAMapIsLikeThatOfGo(t *testing.T) {
 	}
 }
 
-// One changed key of 10,000 makes a few new branches, and reading makes none.
-func TestAChangeCostsOneKey(t *testing.T) {
+// Updating one of 10,000 keys allocates only a few nodes, and reading allocates nothing.
+func TestAnUpdateCopiesOnlyOnePath(t *testing.T) {
 	var m Map[int]
 	for i := range 10_000 {
 		m = m.With(fmt.Sprint("key-", i), i+1)

@@ -7,33 +7,32 @@ import (
 	"slices"
 )
 
-// A Packer compresses and expands messages, in memory that it uses again: some 100 kB. The zero value
-// is ready for use, by one goroutine at a time.
+// A Packer compresses and decompresses messages, and reuses about 100 kB of buffers. The zero value is ready for use. It is not safe for
+// concurrent use.
 type Packer struct {
 	in   *lzw.Writer
 	out  *lzw.Reader
 	text output
 }
 
-// An output is a buffer that package lzw does not wrap in another one.
+// An output is a buffer with a Flush method, which keeps package lzw from wrapping it in a bufio.Writer.
 type output struct{ bytes.Buffer }
 
 func (*output) Flush() error { return nil }
 
-// Snappy is another compression, which members of Grafana's memberlist may use. A program that needs it
-// provides the library.
+// Snappy is the alternative compression of Grafana's memberlist fork. The application supplies the implementation.
 type Snappy interface {
 	Compress(text []byte) []byte
-	// Len returns how many bytes the text has, as packed announces it.
+	// Len returns the decompressed length that the header of packed declares.
 	Len(packed []byte) (int, error)
-	// Expand returns the text, in the memory of into, which has room for it.
+	// Expand decompresses packed. It writes the result to into, which is large enough, and returns it.
 	Expand(into, packed []byte) ([]byte, error)
 }
 
-// maxSnappy is how many times longer than its input a text of snappy can be: three bytes stand for 64 at most.
+// maxSnappy bounds Snappy's compression ratio: three bytes of input expand to at most 64.
 const maxSnappy = 22
 
-// Trim lets go of the last message, and of memory that is larger than most.
+// Trim releases the reference to the last message, and frees the buffer if its capacity exceeds most bytes.
 func (p *Packer) Trim(most int) {
 	if p.out != nil {
 		p.out.Reset(bytes.NewReader(nil), lzw.LSB, 8)
@@ -43,7 +42,7 @@ func (p *Packer) Trim(most int) {
 	}
 }
 
-// Compress appends a message that holds another one:
+// Compress appends the compressed form of a message to b. It uses LZW if snappy is nil.
 //
 //	09 │ Algo, 0: LZW, 1: snappy │ Buf
 func (p *Packer) Compress(b, message []byte, snappy Snappy) []byte {
@@ -57,14 +56,14 @@ func (p *Packer) Compress(b, message []byte, snappy Snappy) []byte {
 	} else {
 		p.in.Reset(&p.text, lzw.LSB, 8)
 	}
-	p.in.Write(message) // to memory, so there are no errors
+	p.in.Write(message) // writing to a bytes.Buffer cannot fail
 	p.in.Close()
 	b = appendInt(append(b, typeCompressed, 0x82), "Algo", 0)
 	return appendBytes(b, "Buf", p.text.Bytes())
 }
 
-// Decompress appends the message that a compressed one holds. It has limit bytes at most. Before it takes memory, it
-// asks room, unless that is nil, and returns its error.
+// Decompress appends the decompressed message to b, or returns [ErrTooLong] if it exceeds limit bytes. If room is not nil, Decompress calls
+// it with the size before allocating, and returns its error.
 func (p *Packer) Decompress(b, compressed []byte, limit int, snappy Snappy, room func(bytes int) error) ([]byte, error) {
 	if len(compressed) == 0 || compressed[0] != typeCompressed {
 		return b, ErrMalformed
@@ -78,7 +77,7 @@ func (p *Packer) Decompress(b, compressed []byte, limit int, snappy Snappy, room
 		return expandSnappy(b, f.text, limit, snappy, room)
 	}
 	into := bytes.NewBuffer(b)
-	if room != nil { // then it is worth reading twice, to take the memory once
+	if room != nil { // a first pass finds the size, so that memory is reserved and allocated only once
 		n, err := p.expand(io.Discard, f.text, limit)
 		if err == nil {
 			err = room(n)
@@ -94,7 +93,7 @@ func (p *Packer) Decompress(b, compressed []byte, limit int, snappy Snappy, room
 	return into.Bytes(), nil
 }
 
-// expand writes a text of LZW, and returns its length.
+// expand decompresses LZW data to a writer, and returns the decompressed length.
 func (p *Packer) expand(to io.Writer, packed []byte, limit int) (int, error) {
 	if p.out == nil {
 		p.out = lzw.NewReader(bytes.NewReader(packed), lzw.LSB, 8).(*lzw.Reader)
@@ -111,7 +110,7 @@ func (p *Packer) expand(to io.Writer, packed []byte, limit int) (int, error) {
 	return int(n), nil
 }
 
-// expandSnappy appends a text. Snappy announces its length, which may be a lie.
+// expandSnappy appends decompressed Snappy data to b. The declared length is untrusted, and is checked before allocating.
 func expandSnappy(b, packed []byte, limit int, snappy Snappy, room func(bytes int) error) ([]byte, error) {
 	size, err := snappy.Len(packed)
 	switch {
@@ -130,5 +129,5 @@ func expandSnappy(b, packed []byte, limit int, snappy Snappy, room func(bytes in
 	if err != nil {
 		return b, ErrMalformed
 	}
-	return append(b, text...), nil // which moves nothing
+	return append(b, text...), nil // text is already in place, so this only extends b
 }

@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// A liar announces some length, and has the text "text".
+// A liar is a fake Snappy that declares an arbitrary length, but always decompresses to "text".
 type liar int
 
 func (l liar) Compress([]byte) []byte                { return []byte("text") }
 func (l liar) Len([]byte) (int, error)               { return int(l), nil }
 func (l liar) Expand(into, _ []byte) ([]byte, error) { return into[:copy(into, "text")], nil }
 
-func TestSnappyCannotAnnounceMoreThanItHolds(t *testing.T) {
+func TestSnappysDeclaredLengthIsValidated(t *testing.T) {
 	packed := new(Packer).Compress(nil, nil, liar(0))
 	for _, c := range []struct {
 		size, limit int
@@ -33,8 +33,8 @@ func TestSnappyCannotAnnounceMoreThanItHolds(t *testing.T) {
 	}
 }
 
-// What expands to more than there is room for takes no memory.
-func TestTheRoomIsAskedBeforeATextExpands(t *testing.T) {
+// If the memory reservation fails, Decompress allocates no output buffer.
+func TestMemoryIsReservedBeforeDecompression(t *testing.T) {
 	full := errors.New("full")
 	packed := new(Packer).Compress(nil, make([]byte, 1<<20), nil)
 	b, err := new(Packer).Decompress(nil, packed, 2<<20, nil, func(n int) error {

@@ -7,7 +7,7 @@ import (
 	"testing/iotest"
 )
 
-func TestMemoryGrowsWithWhatArrives(t *testing.T) {
+func TestFillAllocatesOnlyAsDataArrives(t *testing.T) {
 	for _, c := range []struct{ announced, come, most int }{
 		{1 << 20, 1 << 20, 1<<20 + 16<<10}, {40 << 20, 0, 32 << 10}, {40 << 20, 1 << 20, 5 << 20}, {0, 10, 0}, {7, 7, 1 << 10},
 	} {

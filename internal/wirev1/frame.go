@@ -13,21 +13,21 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// AppendFrame writes one message of a stream:
+// AppendFrame appends the encoding of one TCP message:
 //
 //	00 ping       as in a packet, with the State as its extension
-//	02 ack        the same
-//	06 push-pull  Bare, Join, Nodes, UserStateLen │ a map for each row │ state of the application
+//	02 ack        as in a packet, with the State as its extension
+//	06 push-pull  Bare, Join, Nodes, UserStateLen │ a map for each member │ state of the application
 //	08 user       UserMsgLen │ message of the application
 //	0d error      Error
 //
-// Our own row is the first of a table. Frames of other kinds do not exist here, and write nothing.
+// A push-pull lists the sender first. Other kinds of frames do not exist in this protocol, and append nothing.
 func (w Wire) AppendFrame(b []byte, f *swim.Frame) []byte {
 	b, state := w.appendHead(b, f)
 	return append(b, state...)
 }
 
-// SplitFrame returns the same in two parts. The State of a push-pull or a user message is the second one, and is not copied.
+// SplitFrame is like AppendFrame, but returns the State of a push-pull or user message separately, to avoid copying it.
 func (w Wire) SplitFrame(f *swim.Frame) (head, state []byte) { return w.appendHead(nil, f) }
 
 func (w Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
@@ -48,12 +48,12 @@ func (w Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
 	return b, nil
 }
 
-// AppendError writes why a message on a stream is not read.
+// AppendError appends an error response, which tells the peer why its TCP message was rejected.
 func AppendError(b []byte, why string) []byte {
 	return appendBytes(append(b, typeError, 0x81), "Error", why)
 }
 
-// appendTable writes a push-pull without the state.
+// appendTable appends the header and member list of a push-pull, without the application's state.
 func appendTable(b []byte, f *swim.Frame) []byte {
 	rows := slices.DeleteFunc(slices.Clone(f.Rows), func(r repair.Row) bool { return r.Name == f.From.Name })
 	if f.From.Name != "" {
@@ -61,7 +61,7 @@ func appendTable(b []byte, f *swim.Frame) []byte {
 	}
 	if b = append(b, typePushPull, 0x83); f.Bare {
 		b[len(b)-1]++
-		b = appendBool(b, "Bare", true) // which memberlist's members skip
+		b = appendBool(b, "Bare", true) // a nekton extension, which memberlist ignores
 	}
 	b = appendBool(b, "Join", f.Join)
 	b = appendInt(b, "Nodes", len(rows))
@@ -72,7 +72,7 @@ func appendTable(b []byte, f *swim.Frame) []byte {
 	return b
 }
 
-// appendRow writes what we know about a member:
+// appendRow appends one entry of the member list:
 //
 //	Addr, Incarnation, Meta, Name, Port, State, Vsn        State: 0 alive, 1 suspect, 2 dead, 3 left
 func appendRow(b []byte, c *member.Claim) []byte {
@@ -85,9 +85,8 @@ func appendRow(b []byte, c *member.Claim) []byte {
 	return appendBytes(b, "Vsn", c.Versions[:])
 }
 
-// ParseFrame reads one message of a stream. A push-pull is a FrameOpen, also if it is the answer
-// to ours, and it does not name its sender. Its state is part of b. If there is an error and f has a
-// kind, f lacks only the rows that no member can have.
+// ParseFrame decodes one TCP message into f. Push-pull requests and responses both decode as FrameOpen, and neither identifies its sender.
+// f.State aliases b. If f.Kind is set despite an error, invalid member entries were skipped and the rest of f is usable.
 func (Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	*f = swim.Frame{Rows: f.Rows[:0]}
 	if len(b) == 0 {
@@ -103,7 +102,7 @@ func (Wire) ParseFrame(b []byte, f *swim.Frame) error {
 		f.Kind, f.Seq, f.Name, f.State = swim.FramePing, head.seq, string(head.name), head.extension
 		return nil
 	case typeAck:
-		f.Kind, f.Seq, f.Print, f.State = swim.FrameAck, head.seq, head.print(), head.extension
+		f.Kind, f.Seq, f.Print, f.State = swim.FrameAck, head.seq, head.fingerprint(), head.extension
 		return nil
 	case typeError:
 		f.Kind, f.Refusal = swim.FrameRefusal, string(head.text[:min(len(head.text), 1024)])
@@ -118,7 +117,7 @@ func (Wire) ParseFrame(b []byte, f *swim.Frame) error {
 		if r.bad {
 			return ErrMalformed
 		}
-		if c, ok := row.claim(member.Alive + member.State(min(row.state, 4))); ok && row.describe(&c) {
+		if c, ok := row.claim(member.Alive + member.State(min(row.state, 4))); ok && row.addDetails(&c) {
 			f.Rows = append(f.Rows, repair.Row{Claim: c})
 		} else {
 			odd++
@@ -140,7 +139,7 @@ func (Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	return nil
 }
 
-// head takes the first map of a message. Only that of a push-pull says that somebody joins, and that a table follows.
+// head decodes the header of a TCP message. The join flag and the member count are ignored except in a push-pull.
 func (r *reader) head(code byte) record {
 	head := r.record()
 	if code != typePushPull {
@@ -149,16 +148,15 @@ func (r *reader) head(code byte) record {
 	return head
 }
 
-// MaxMessage is the longest message that memberlist takes on a stream, in bytes.
+// MaxMessage is the size in bytes of the largest TCP message that memberlist accepts.
 const MaxMessage = 40 << 20
 
-// ErrTooLong means that a message is longer than it may be.
+// ErrTooLong means that a message exceeds the size limit.
 var ErrTooLong = errors.New("message is too long")
 
-// ReadMessage reads one message of a stream, which may be compressed. Streams of memberlist have
-// neither lengths nor an end, so this reads value by value, and waits for no byte beyond the
-// message. The message is written to into, and valid until that changes. Memory grows with the
-// bytes that arrive, whatever they announce.
+// ReadMessage reads one TCP message, which may be compressed. memberlist uses no length prefix or delimiter, so ReadMessage follows the
+// msgpack structure to find the end, and never waits for bytes beyond it. The result aliases into. The buffer grows with the bytes
+// received, not with declared lengths.
 func ReadMessage(into *bytes.Buffer, from *bufio.Reader, limit int) ([]byte, error) {
 	into.Reset()
 	m := incoming{into, from, limit}
@@ -191,24 +189,24 @@ func ReadMessage(into *bytes.Buffer, from *bufio.Reader, limit int) ([]byte, err
 	return into.Bytes(), nil
 }
 
-// An incoming message has arrived in part.
+// An incoming is a partially received message.
 type incoming struct {
 	into  *bytes.Buffer
 	from  *bufio.Reader
 	limit int
 }
 
-// values takes n values of msgpack, with all that is in them.
+// values copies n msgpack values, including their nested values, to the buffer.
 func (m *incoming) values(n uint64) error {
 	for ; n > 0; n-- {
 		b, err := m.from.Peek(1)
 		if err != nil {
-			return cut(err)
+			return unexpectedEOF(err)
 		}
 		head, body, inner, ok := measure(b)
 		if !ok {
 			if b, err = m.from.Peek(head); err != nil {
-				return cut(err)
+				return unexpectedEOF(err)
 			}
 			head, body, inner, _ = measure(b)
 		}
@@ -226,11 +224,11 @@ func (m *incoming) copy(n uint64) error {
 	if n > uint64(m.limit-m.into.Len()) {
 		return ErrTooLong
 	}
-	return cut(Fill(m.into, m.from, int64(n)))
+	return unexpectedEOF(Fill(m.into, m.from, int64(n)))
 }
 
-// cut says that a message ended too early.
-func cut(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for reads in the middle of a message.
+func unexpectedEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}

@@ -20,8 +20,8 @@ func seeds(f *testing.F, packets bool) {
 	})
 }
 
-// text is how long the parts of some claims are together.
-func text(claims []member.Claim) (n int) {
+// variableSize returns the total length of the variable-length fields of the updates.
+func variableSize(claims []member.Claim) (n int) {
 	for _, c := range claims {
 		n += len(c.Name) + len(c.From) + len(c.Meta)
 	}
@@ -35,7 +35,7 @@ func FuzzPacket(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var p, again swim.Packet
 		err := w.ParsePacket(b, &p)
-		if len(p.Claims)+len(p.Pieces) > maxMessages || text(p.Claims) > len(b) {
+		if len(p.Claims)+len(p.Pieces) > maxMessages || variableSize(p.Claims) > len(b) {
 			t.Fatalf("%d bytes became %d claims and %d pieces", len(b), len(p.Claims), len(p.Pieces))
 		}
 		if err != nil {
@@ -43,7 +43,7 @@ func FuzzPacket(f *testing.F) {
 		}
 		for i := range p.Claims {
 			if c := &p.Claims[i]; c.State == member.Suspect && c.From == "" {
-				c.From = p.From // the member that passes it on is the accuser
+				c.From = p.From // the encoder substitutes the sender for a missing accuser
 			}
 		}
 		if err := w.ParsePacket(w.AppendPacket(nil, &p), &again); err != nil || !reflect.DeepEqual(p, again) {
@@ -58,18 +58,18 @@ func FuzzFrame(f *testing.F) {
 	row := repair.Row{Claim: member.Claim{Name: "a", Addr: netip.MustParseAddrPort("10.0.0.1:7946"), State: member.Alive,
 		Versions: [6]byte{1, 5, 2}}}
 	table := Wire{}.AppendFrame(nil, &swim.Frame{Kind: swim.FrameOpen, Join: true, Rows: []repair.Row{row}})
-	f.Add(append([]byte{typeUser}, table[1:]...)) // a message of a program has no table, whatever it announces
+	f.Add(append([]byte{typeUser}, table[1:]...)) // a user message has no member list, even if its header declares one
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var frame, again swim.Frame
 		err := Wire{}.ParseFrame(b, &frame)
 		claims := 0
 		for _, row := range frame.Rows {
-			claims += text([]member.Claim{row.Claim})
+			claims += variableSize([]member.Claim{row.Claim})
 		}
 		if claims+len(frame.State) > len(b) {
 			t.Fatalf("%d bytes became %+v", len(b), frame)
 		}
-		// ReadMessage finds the same end.
+		// ReadMessage must accept every message that ParseFrame accepts.
 		var into bytes.Buffer
 		message, readErr := ReadMessage(&into, bufio.NewReader(bytes.NewReader(b)), MaxMessage)
 		if err == nil && (readErr != nil || !bytes.HasPrefix(b, message)) {

@@ -14,8 +14,7 @@ import (
 	"github.com/nekton-go/nekton/swim"
 )
 
-// A vector is what a member of memberlist v0.7.0 has sent. Layers around the message have been
-// recorded, too.
+// A vector is a message captured from memberlist v0.7.0, with its enclosing layers: label, encryption, checksum and compression.
 type vector struct {
 	Name, Direction, Hex string
 	Decoded              layer
@@ -34,7 +33,7 @@ func unhex(tb testing.TB, s string) []byte {
 	return b
 }
 
-// vectors calls each with every vector, and the message inside all its layers.
+// vectors calls each for every test vector, with the message unwrapped from its layers.
 func vectors(tb testing.TB, each func(v vector, message []byte)) {
 	paths, _ := filepath.Glob("testdata/*.json")
 	if len(paths) != 80 {
@@ -66,7 +65,7 @@ func vectors(tb testing.TB, each func(v vector, message []byte)) {
 	}
 }
 
-func TestWhatMemberlistSendsIsReadAndWrittenAlike(t *testing.T) {
+func TestCapturedMessagesRoundTrip(t *testing.T) {
 	vectors(t, func(v vector, message []byte) {
 		var got []byte
 		if v.Direction == "packet" {
@@ -80,7 +79,7 @@ func TestWhatMemberlistSendsIsReadAndWrittenAlike(t *testing.T) {
 			if err := (Wire{}).ParseFrame(message, &f); err != nil {
 				t.Error(v.Name, err)
 			}
-			if f.Kind == swim.FramePing { // ParseFrame does not read who asks
+			if f.Kind == swim.FramePing { // ParseFrame does not decode the sender
 				var p swim.Packet
 				Wire{}.ParsePacket(message, &p)
 				f.From.Name, f.From.Addr = p.From, p.ReplyTo
@@ -93,7 +92,7 @@ func TestWhatMemberlistSendsIsReadAndWrittenAlike(t *testing.T) {
 	})
 }
 
-func TestWhatMemberlistCompressesIsReadAndWrittenAlike(t *testing.T) {
+func TestCompressionMatchesMemberlist(t *testing.T) {
 	vectors(t, func(v vector, _ []byte) {
 		outside := v.Hex
 		for l := &v.Decoded; l != nil; l = l.Inner {
@@ -116,7 +115,7 @@ func TestWhatMemberlistCompressesIsReadAndWrittenAlike(t *testing.T) {
 	})
 }
 
-func TestAMessageOfAStreamEndsWhereItEnds(t *testing.T) {
+func TestReadMessageStopsAtTheMessageBoundary(t *testing.T) {
 	vectors(t, func(v vector, message []byte) {
 		if v.Direction == "packet" {
 			return

@@ -2,15 +2,15 @@ package wirev1
 
 import "math"
 
-// The codes of msgpack that are used by name here. Its other codes are in measure.
+// The msgpack format codes that have names here. See measure for the others.
 const (
 	codeNil   = 0xc0
 	codeFalse = 0xc2
 	codeTrue  = 0xc3
 )
 
-// measure says what the value at the beginning of b consists of: a head, a body of bytes, and
-// a number of further values. If the head is cut off, ok is false, and head is how long it is.
+// measure returns the layout of the first msgpack value in b: the sizes of its header and body, and the number of nested values that
+// follow. If the header is truncated, ok is false and head is the size that it needs.
 func measure(b []byte) (head int, body, inner uint64, ok bool) {
 	if len(b) == 0 {
 		return 1, 0, 0, false
@@ -32,9 +32,9 @@ func measure(b []byte) (head int, body, inner uint64, ok bool) {
 	case code >= 0xd4 && code <= 0xd8: // extensions of 1 to 16 bytes
 		return 1, 1 + 1<<(code-0xd4), 0, true
 	}
-	width, more := 2<<(code&1), uint64(0) // of the length that follows
+	width, more := 2<<(code&1), uint64(0) // width is the size of the length field
 	switch {
-	case code <= 0xc9: // bytes, and extensions, which have a byte of type
+	case code <= 0xc9: // binary data, and extensions, which have an extra type byte
 		width, more = 1<<((code-0xc4)%3), uint64(code-0xc4)/3
 	case code <= 0xdb: // string
 		width = 1 << (code - 0xd9)
@@ -53,7 +53,7 @@ func measure(b []byte) (head int, body, inner uint64, ok bool) {
 	return head, 0, 2 * n, true // map
 }
 
-// number is an unsigned integer with the highest byte first.
+// number decodes a big-endian unsigned integer.
 func number(b []byte) (n uint64) {
 	for _, digit := range b {
 		n = n<<8 | uint64(digit)
@@ -61,8 +61,8 @@ func number(b []byte) (n uint64) {
 	return n
 }
 
-// A reader takes msgpack values from bytes, in all forms that memberlist's decoder takes for a
-// field. After the first that is malformed it is bad, and yields zero values.
+// A reader decodes msgpack values, in every encoding that memberlist's decoder accepts. Errors are sticky: after a malformed value, bad is
+// set and all methods return zero values.
 type reader struct {
 	b   []byte
 	bad bool
@@ -70,7 +70,7 @@ type reader struct {
 
 func (r *reader) fail() { r.b, r.bad = nil, true }
 
-// next takes one value without those in it: its code, its body, and how many values are in it.
+// next consumes one value, but not its nested values. It returns the format code, the body and the number of nested values.
 func (r *reader) next() (code byte, body []byte, inner uint64) {
 	head, size, inner, ok := measure(r.b)
 	if !ok || max(size, inner) > uint64(len(r.b)-head) {
@@ -82,7 +82,7 @@ func (r *reader) next() (code byte, body []byte, inner uint64) {
 	return code, body, inner
 }
 
-// fields begins a map, and returns how many fields it has.
+// fields decodes a map header, and returns the number of entries.
 func (r *reader) fields() uint64 {
 	code, _, inner := r.next()
 	if code&0xf0 != 0x80 && code != 0xde && code != 0xdf && code != codeNil {
@@ -91,7 +91,7 @@ func (r *reader) fields() uint64 {
 	return inner / 2
 }
 
-// bytes takes a string or bytes, which memberlist does not tell apart. Nil is nil.
+// bytes decodes a string or binary value, which memberlist treats alike. It returns nil for a msgpack nil.
 func (r *reader) bytes() []byte {
 	code, body, _ := r.next()
 	if code == codeNil {
@@ -104,7 +104,7 @@ func (r *reader) bytes() []byte {
 	return body
 }
 
-// uint takes an integer that is neither negative nor greater than most.
+// uint decodes an integer in the range from 0 to most.
 func (r *reader) uint(most uint64) uint64 {
 	code, body, _ := r.next()
 	n := number(body)
@@ -124,7 +124,7 @@ func (r *reader) uint(most uint64) uint64 {
 	return n
 }
 
-// bool takes a boolean, or 0 or 1.
+// bool decodes a boolean. It also accepts the integers 0 and 1.
 func (r *reader) bool() bool {
 	code, _, _ := r.next()
 	if code > 1 && code != codeNil && code != codeFalse && code != codeTrue {
@@ -133,7 +133,7 @@ func (r *reader) bool() bool {
 	return code == 1 || code == codeTrue
 }
 
-// skip takes the value of an unknown field. Memberlist allows as many levels.
+// skip discards the value of an unknown field. Like memberlist, it limits the nesting depth to 1024.
 func (r *reader) skip(level int) {
 	_, _, inner := r.next()
 	if inner > 0 && level == 1024 {
@@ -144,7 +144,7 @@ func (r *reader) skip(level int) {
 	}
 }
 
-// The functions below write a field of a map, its name and its value, as memberlist does.
+// The functions below append one map entry, a key and its value, in the same encoding as memberlist.
 
 func appendKey(b []byte, key string) []byte { return append(append(b, 0xa0|byte(len(key))), key...) }
 
@@ -161,7 +161,7 @@ func appendBytes[T string | []byte](b []byte, key string, v T) []byte {
 	return append(b, v...)
 }
 
-// appendOptional is appendBytes for a value that may be nil. Memberlist tells nil from empty.
+// appendOptional is appendBytes for a value that may be nil. memberlist distinguishes nil from empty.
 func appendOptional(b []byte, key string, v []byte) []byte {
 	if v == nil {
 		return append(appendKey(b, key), codeNil)

@@ -1,13 +1,12 @@
-// Package wirev1 is memberlist's wire: what the core says, as hashicorp/memberlist and
-// libopenstorage/gossip say it. docs/wire-v1.md draws the bytes.
+// Package wirev1 encodes and decodes the messages of package swim in the wire protocol of hashicorp/memberlist, which libopenstorage/gossip
+// also uses. docs/wire-v1.md specifies the format.
 //
-// A message is one byte of type, and mostly a map of msgpack. A packet is one message, or a
-// compound of several; a stream has one message in each direction. What is around them (labels,
-// encryption, checksums, compression) belongs to package seal, for which Compress, Decompress
-// and ReadMessage are here.
+// A message is a type byte, usually followed by a msgpack map. A UDP packet holds one message or a compound of several. A TCP connection
+// carries one message in each direction. Package seal handles the enclosing layers (labels, encryption, checksums and compression), using
+// [Packer] and [ReadMessage].
 //
-// This package writes the same bytes as memberlist, apart from the fields in extension.go. It reads
-// all that memberlist's members write, also with fields of later versions.
+// The encoder produces the same bytes as memberlist, apart from the fields in extension.go. The decoder accepts everything that memberlist
+// sends, and skips unknown fields.
 package wirev1
 
 import (
@@ -19,37 +18,36 @@ import (
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// ErrMalformed means that a message is not of this wire, or has fields that no member can
-// have. The messages that came with it can still be used.
+// ErrMalformed means that a message cannot be decoded or has invalid fields. Other messages in the same packet remain usable.
 var ErrMalformed = errors.New("malformed")
 
-// Wire is memberlist's wire. It has no state, and may be used concurrently.
+// Wire is the codec for memberlist's wire protocol. It is stateless and safe for concurrent use.
 type Wire struct {
 	// Refusals enables the field Refused, which fast crash detection needs. Otherwise it is neither written nor read.
 	Refusals bool
 }
 
-// Memberlist is part of swim.Wire.
+// Memberlist implements [swim.Wire].
 func (Wire) Memberlist() bool { return true }
 
-// partOverhead is what a compound adds to each message: its length. Bytes.
+// partOverhead is the size in bytes of the length field that each message in a compound needs.
 const partOverhead = 2
 
-// PacketSize is part of swim.Wire.
+// PacketSize implements [swim.Wire].
 func (w Wire) PacketSize(p *swim.Packet) int {
-	size := 2 // of a compound
+	size := 2 // the compound header
 	if p.Probe.Kind != 0 {
 		size += partOverhead + len(w.appendProbeWithExtensions(make([]byte, 0, 256), p))
 	}
 	return size
 }
 
-// ClaimSize is part of swim.Wire.
+// ClaimSize implements [swim.Wire].
 func (w Wire) ClaimSize(c *member.Claim) int {
-	return partOverhead + len(w.appendClaimWithExtensions(make([]byte, 0, 768), c, "")) + len(c.Name) // of the accuser, if none is named
+	return partOverhead + len(w.appendClaimWithExtensions(make([]byte, 0, 768), c, "")) + len(c.Name) // estimates a missing accuser
 }
 
-// AppendPacket writes a packet. It writes nothing if the packet is empty.
+// AppendPacket appends the encoding of p to b. It appends nothing if p has no messages.
 func (w Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	n := len(p.Claims) + len(p.Pieces)
 	if p.Probe.Kind != 0 {
@@ -61,8 +59,8 @@ func (w Wire) AppendPacket(b []byte, p *swim.Packet) []byte {
 	return w.appendMessages(b, p, 0, n)
 }
 
-// appendMessages writes the messages of a packet from i to j. One is written as it is, and more as
-// a compound. A compound has at most 255 parts. If there are more messages, its parts are compounds.
+// appendMessages appends messages i to j-1 of a packet: a single message directly, and several as a compound. A compound has at most 255
+// parts, so more messages are split into nested compounds.
 //
 //	07 │ n │ n × length, 2 bytes │ n × message
 func (w Wire) appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
@@ -86,7 +84,7 @@ func (w Wire) appendMessages(b []byte, p *swim.Packet, i, j int) []byte {
 	return b
 }
 
-// appendMessage writes one: the probe comes first, then the claims, then what the application says.
+// appendMessage appends message i of a packet. The order is: probe message, membership updates, user messages.
 func (w Wire) appendMessage(b []byte, p *swim.Packet, i int) []byte {
 	if p.Probe.Kind != 0 {
 		if i == 0 {
@@ -100,8 +98,8 @@ func (w Wire) appendMessage(b []byte, p *swim.Packet, i int) []byte {
 	return append(append(b, typeUser), p.Pieces[i-len(p.Claims)]...)
 }
 
-// ParsePacket reads a packet into p, whose memory is used again. Payload, Extension and pieces are parts of b.
-// If there is an error, all other messages of the packet are in p.
+// ParsePacket decodes a packet into p, reusing its slices. Payload, Extension and Pieces alias b. After an error, p still holds the
+// packet's valid messages.
 func (w Wire) ParsePacket(b []byte, p *swim.Packet) error {
 	*p = swim.Packet{Claims: p.Claims[:0], Pieces: p.Pieces[:0]}
 	if !w.parseMessages(b, p, 0) {
@@ -111,8 +109,8 @@ func (w Wire) ParsePacket(b []byte, p *swim.Packet) error {
 }
 
 const (
-	maxLevels   = 4       // of compounds in compounds; memberlist's members write one
-	maxMessages = 1 << 13 // of a packet: as many as fit one that is not compressed
+	maxLevels   = 4       // nesting depth of compounds; memberlist sends only one level
+	maxMessages = 1 << 13 // messages per packet: as many as fit without compression
 )
 
 func (w Wire) parseMessages(b []byte, p *swim.Packet, level int) (ok bool) {
@@ -163,10 +161,10 @@ func (w Wire) parseMessage(b []byte, p *swim.Packet) (ok bool) {
 		c, ok = f.claim(member.Suspect)
 	case typeAlive:
 		c, ok = f.claim(member.Alive)
-		ok = ok && f.describe(&c)
+		ok = ok && f.addDetails(&c)
 	case typeDead:
 		c, ok = f.claim(member.Dead)
-		if c.From == "" || c.From == c.Name { // members of 2016 leave it out
+		if c.From == "" || c.From == c.Name { // memberlist versions from 2016 omit From in a leave
 			c.State, c.From = member.Left, ""
 		}
 	}

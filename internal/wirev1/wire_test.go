@@ -26,7 +26,7 @@ func parse(t *testing.T, b string) (swim.Packet, error) {
 	return p, err
 }
 
-func TestDeparturesOfMembersOf2016(t *testing.T) {
+func TestADeadMessageWithoutAnotherAccuserIsALeave(t *testing.T) {
 	for _, from := range []string{"\xa0", "\xc0", "\xa4crab"} {
 		p, err := parse(t, "\x05\x83\xa4From"+from+"\xabIncarnation\x07\xa4Node\xa4crab")
 		want := []member.Claim{{Name: "crab", State: member.Left, Stamp: member.Stamp{Incarnation: 7}}}
@@ -36,7 +36,7 @@ func TestDeparturesOfMembersOf2016(t *testing.T) {
 	}
 }
 
-func TestAllFormsOfAFieldAreRead(t *testing.T) {
+func TestEveryMsgpackEncodingOfAFieldIsAccepted(t *testing.T) {
 	for _, fields := range []string{
 		"\x82\xa4Node\xa4crab\xa5SeqNo\x07",
 		"\x82\xa5SeqNo\xcc\x07\xa4Node\xd9\x04crab",
@@ -56,7 +56,7 @@ func TestAllFormsOfAFieldAreRead(t *testing.T) {
 		"\x81\xa5SeqNo\xca1234",                             // a float
 		"\x81\xa5SeqNo\xa17",                                // a string
 		"\x81\xa4Node\x07",                                  // a number
-		"\x82\xa5SeqNo\x07",                                 // cut
+		"\x82\xa5SeqNo\x07",                                 // truncated
 		"\x81\xa5Later" + strings.Repeat("\x91", 2000) + "\x00",
 		"\xdf\xff\xff\xff\xff",
 	} {
@@ -66,7 +66,7 @@ func TestAllFormsOfAFieldAreRead(t *testing.T) {
 	}
 }
 
-func TestAnOddMessageSpoilsNoOther(t *testing.T) {
+func TestValidMessagesSurviveAMalformedOne(t *testing.T) {
 	odd, deaf, reef := crab, crab, crab
 	odd.Versions = [6]byte{}
 	deaf.Versions = [6]byte{1, 5, 9}
@@ -84,7 +84,7 @@ func TestAnOddMessageSpoilsNoOther(t *testing.T) {
 	}
 }
 
-func TestAPacketOfAnyNumberOfMessages(t *testing.T) {
+func TestNestedCompoundsRoundTrip(t *testing.T) {
 	for _, n := range []int{1, 2, 255, 256, 1000, 5000} {
 		var sent, got swim.Packet
 		for i := range n {
@@ -112,7 +112,7 @@ func TestSizesAreNeverTooSmall(t *testing.T) {
 	}
 }
 
-func TestFingerprintsRideOnAcksWithoutPayload(t *testing.T) {
+func TestAcksWithoutPayloadCarryTheFingerprint(t *testing.T) {
 	ack := probe.Message{Kind: probe.Ack, Seq: 7}
 	carrying := ack
 	carrying.Payload = []byte("tide")
@@ -143,7 +143,7 @@ func BenchmarkPacketOf13Claims(b *testing.B) {
 	}
 }
 
-func TestFingerprintsRideOnTheAcksOfStreams(t *testing.T) {
+func TestTCPAcksCarryTheFingerprint(t *testing.T) {
 	for _, print := range []uint64{0, 42} {
 		var got swim.Frame
 		if err := (Wire{}).ParseFrame(Wire{}.AppendFrame(nil, &swim.Frame{Kind: swim.FrameAck, Seq: 7, Print: print}),

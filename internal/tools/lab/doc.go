@@ -1,17 +1,17 @@
-// Package lab is the simulator with a page: the nodes of a cluster, what they send, and who believes what of whom.
+// Package lab is a web interface to the simulator. It shows the nodes of a cluster, their messages, and each node's view of the others.
 //
-// Everything on the page is a story, in the lines of package sim. A button adds a line to it, a lesson or a riddle is one
-// that somebody else has written, and a link carries one. Going back in time is playing the lines before that again, for the
-// same lines always give the same run. So there is one question to the simulator, and it has no state that anybody must know:
+// The page always shows a scenario, written in the commands of package sim. A button appends a command, lessons and exercises are
+// predefined scenarios, and a shared link encodes one. The simulator is deterministic, so any earlier state can be restored by replaying
+// the commands. The page therefore needs only one stateless request:
 //
-//	Request: these lines, until this moment    ──▶    Answer: what has happened
+//	Request: commands and an end time    ──▶    Answer: the events up to that time
 //
-// A [Simulator] answers it. The command nekton lab gives it the questions of a browser by HTTP, and folder wasm has the
-// same as WebAssembly, for web servers that have files only.
+// A [Simulator] handles these requests. The command nekton lab serves it over HTTP, and the directory wasm builds it as WebAssembly for
+// static hosting. In identifiers, a story is a scenario, a line is a command, a moment is a recorded event, and a riddle is an exercise.
 //
-//	player.go     plays lines, bit by bit
-//	moment.go     what is told of a run
-//	simulator.go  the question, and its answer
-//	source.go     which lines of the code do what the page shows
-//	page/         the page; its drawing of a cluster is in internal/drawing
+//	player.go     runs a scenario incrementally
+//	moment.go     records the events of a run
+//	simulator.go  requests and responses
+//	source.go     links from protocol steps to the source code
+//	page/         the web page; the cluster visualization is in internal/drawing
 package lab

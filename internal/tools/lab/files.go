@@ -12,12 +12,12 @@ import (
 //go:embed page
 var page embed.FS
 
-// Files has the page, with the drawing of a cluster in the folder drawing.
+// Files returns the page's static files, with those of package drawing under drawing/.
 func Files() fs.FS { return files{} }
 
 type files struct{}
 
-// Open is part of [fs.FS].
+// Open implements [fs.FS].
 func (files) Open(name string) (fs.File, error) {
 	if inner, ok := strings.CutPrefix(name, "drawing/"); ok {
 		return drawing.Files.Open(inner)

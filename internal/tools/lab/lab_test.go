@@ -21,8 +21,9 @@ import (
 var crash = []string{"start a,b,c,d", "expect agreed within 1s", "wait 10s", "kill d", "expect a,b,c hold d dead within 10s",
 	"publish a colour"}
 
-// happens plays lines in pieces, and returns what has happened. Only the page notices when it looked at a node.
-func happens(t *testing.T, s *Simulator, lines []string, until, piece time.Duration) (all []string) {
+// runInChunks runs a scenario in requests of the given length, and returns its events. It omits events of kind node, whose timestamps
+// depend on when the player polls.
+func runInChunks(t *testing.T, s *Simulator, lines []string, until, piece time.Duration) (all []string) {
 	t.Helper()
 	for from := time.Duration(0); from < until; {
 		answer, err := s.Answer(t.Context(), Request{lines, from, min(until, from+piece)})
@@ -39,28 +40,28 @@ func happens(t *testing.T, s *Simulator, lines []string, until, piece time.Durat
 	return all
 }
 
-func TestPiecesAreTheWhole(t *testing.T) {
+func TestChunkedRequestsGiveTheSameEvents(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	whole := happens(t, new(Simulator), crash, 15*time.Second, time.Hour)
+	whole := runInChunks(t, new(Simulator), crash, 15*time.Second, time.Hour)
 	for _, piece := range []time.Duration{time.Millisecond / 3, 17 * time.Millisecond, time.Second} {
-		if got := happens(t, new(Simulator), crash, 15*time.Second, piece); !slices.Equal(got, whole) {
+		if got := runInChunks(t, new(Simulator), crash, 15*time.Second, piece); !slices.Equal(got, whole) {
 			t.Errorf("in pieces of %v, other things happen: %d instead of %d", piece, len(got), len(whole))
 		}
 	}
 }
 
-// A line may have tabs, too. The page shows the moment that it has asked for.
-func TestNoLineRunsAhead(t *testing.T) {
+// A wait command stops at the requested time, even if it is written with a tab.
+func TestAWaitStopsAtTheRequestedTime(t *testing.T) {
 	answer, err := new(Simulator).Answer(t.Context(), Request{Lines: []string{"start a,b", "wait\t4s"}, Until: time.Second})
 	if err != nil || answer.Now != time.Second {
 		t.Errorf("it is at %v: %v", answer.Now, err)
 	}
 }
 
-// The command nekton sim shows the same run.
-func TestAStoryIsThatOfTheSimulator(t *testing.T) {
+// The lab and nekton sim produce the same events for a scenario.
+func TestEventsMatchTheSimulatorsTrace(t *testing.T) {
 	var trace strings.Builder
 	c := sim.New(sim.LAN())
 	c.Trace(&trace)
@@ -82,19 +83,19 @@ func TestAStoryIsThatOfTheSimulator(t *testing.T) {
 	}
 }
 
-// Who breaks something while time goes on does not wait for all that was before.
-func TestALineIsAddedToARun(t *testing.T) {
+// Adding a command continues the cached run. The scenario is replayed only if the edit changes its past.
+func TestAddingACommandContinuesTheCachedRun(t *testing.T) {
 	var s Simulator
 	lines := slices.Clone(crash)
-	lines[3] = "poweroff d" // which is noticed after some seconds
-	first := happens(t, &s, lines, 17*time.Second, time.Second)
+	lines[3] = "poweroff d" // takes several seconds to detect
+	first := runInChunks(t, &s, lines, 17*time.Second, time.Second)
 	changed := append(slices.Clone(lines[:4]), "wait 1999ms", "kill c")
 	answer, err := s.Answer(t.Context(), Request{changed, 17 * time.Second, 20 * time.Second})
 	if err != nil || !answer.Again {
 		t.Errorf("something else would have happened by then, and it was not played again: %v", err)
 	}
 	changed[4] = "wait 2s"
-	happens(t, &s, lines, 11*time.Second, time.Second)
+	runInChunks(t, &s, lines, 11*time.Second, time.Second)
 	if answer, err = s.Answer(t.Context(), Request{changed, 11 * time.Second, 20 * time.Second}); err != nil || answer.Again {
 		t.Errorf("played again: %v, %v", answer.Again, err)
 	}
@@ -103,8 +104,8 @@ func TestALineIsAddedToARun(t *testing.T) {
 	}
 }
 
-// Those who were there read a value when it is published, and others when they come.
-func TestThePageIsToldWhoHasAValue(t *testing.T) {
+// Existing members receive a metadata value when it is published, and new members when they join.
+func TestMetadataVersionsAreRecordedPerNode(t *testing.T) {
 	lines := []string{"start a,b", "wait 1s", "publish a colour", "wait 1s", "publish a colour", "wait 1s", "start c"}
 	answer, err := new(Simulator).Answer(t.Context(), Request{Lines: lines, Until: 5 * time.Second})
 	reads := map[string]int{}
@@ -118,7 +119,7 @@ func TestThePageIsToldWhoHasAValue(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithALine(t *testing.T) {
+func TestCommandErrorsAreReported(t *testing.T) {
 	for line, want := range map[string]string{
 		"kil a":                       `unknown command "kil"`,
 		"kill x":                      "x was never started",
@@ -176,8 +177,8 @@ func TestThePapersStepsLinkToThePapersFiles(t *testing.T) {
 	}
 }
 
-// The page names sections, places in the code and stories. All of them have to be there.
-func TestThePageNamesWhatThereIs(t *testing.T) {
+// Every documentation section, source location and scenario that the page refers to must exist.
+func TestThePagesReferencesExist(t *testing.T) {
 	read := func(name string) string {
 		b, err := fs.ReadFile(Files(), name)
 		if err != nil {
@@ -216,7 +217,7 @@ func TestThePageNamesWhatThereIs(t *testing.T) {
 	}
 }
 
-func TestStoriesFitThePage(t *testing.T) {
+func TestOversizedScenariosAreOmitted(t *testing.T) {
 	texts, err := new(Simulator).Texts()
 	has := func(name string) bool {
 		return slices.ContainsFunc(texts.Stories, func(s Story) bool { return s.Name == name })
@@ -234,14 +235,14 @@ func TestAPageShows200Nodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := newPlayer().small(a); (err == nil) != fits {
+		if err := newPlayer().checkSize(a); (err == nil) != fits {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
 }
 
-// Each riddle shows what its question says, and has one right answer.
-func TestRiddlesAreAsTheySay(t *testing.T) {
+// Each exercise meets its own expectations, and has exactly one correct answer.
+func TestExercisesRunAndHaveOneCorrectAnswer(t *testing.T) {
 	texts, err := new(Simulator).Texts()
 	if err != nil || len(texts.Riddles) < 4 {
 		t.Fatal(texts.Riddles, err)

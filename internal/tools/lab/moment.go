@@ -8,41 +8,46 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
-// A Moment is something that has happened. Fields that do not concern its kind are left out.
+// A Moment is one recorded event of a run. Its Kind determines which other fields are set:
+//
+//	packet, stream  From sends a UDP packet or a TCP frame to To
+//	belief          By now sees member Of in State; From is the accuser, if any
+//	value           By has version Count of the metadata Key of member Of
+//	event           any other event at By
+//	node            the state of process By has changed
+//	line            the command with index Count starts; an index past the last command ends the scenario
+//	wrong           the command with index Count has failed with the error What
+//	more            Count messages were omitted
 type Moment struct {
-	At   time.Duration `json:"at"` // in nanoseconds, as all times
+	At   time.Duration `json:"at"` // virtual time, in nanoseconds
 	Kind string        `json:"kind"`
 
-	// packet, stream: From sends something to To. belief: By holds Of in State, and From has accused it.
-	// event: something else has happened at By. value: By reads number Count of Key of Of.
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`
 	By    string `json:"by,omitempty"`
 	Of    string `json:"of,omitempty"`
 	State string `json:"state,omitempty"`
 	Key   string `json:"key,omitempty"`
-	What  string `json:"what,omitempty"` // in the words of a trace
+	What  string `json:"what,omitempty"` // a description, as in a simulator trace
 
 	Took time.Duration `json:"took,omitempty"`
-	Fate string        `json:"fate,omitempty"` // lost or refused; empty: it arrives
+	Fate string        `json:"fate,omitempty"` // lost, refused, or empty if the message is delivered
 
-	// node: what has become of By. New says that it is another process than before, which knows nobody.
-	New    bool   `json:"new,omitempty"`
+	New    bool   `json:"new,omitempty"` // the process has just started, so its member list is empty
 	Runs   bool   `json:"runs,omitempty"`
 	Quorum string `json:"quorum,omitempty"`
 
-	// line: line Count begins, or if there is none, the story is over. wrong: what is wrong with it. more: so many packets are not told.
 	Count int `json:"count,omitempty"`
 }
 
-// The network carries thousands of packets within some milliseconds when a large cluster starts. Nobody can follow these, so that
-// only the first of each slice of time are told.
+// A large cluster sends thousands of packets within milliseconds of starting, which is too many to display. Only the first perSlice
+// messages of each time slice are recorded.
 const (
-	slice    = 10 * time.Millisecond // also how often a line with expect looks
+	slice    = 10 * time.Millisecond // also the polling interval of expect commands
 	perSlice = 300
 )
 
-// watch notes everything that happens in a cluster.
+// watch registers the observers that record the cluster's messages and events.
 func (p *Player) watch() {
 	p.cluster.Passages(func(s sim.Passage) {
 		if p.sent++; p.sent > perSlice {
@@ -58,40 +63,40 @@ func (p *Player) watch() {
 		case s.Lost:
 			m.Fate = "lost"
 		}
-		p.note(m)
+		p.record(m)
 	})
 	p.cluster.Watch(func(by string, e sim.Event) {
-		p.look(by)
+		p.recordCondition(by)
 		m := Moment{Kind: "event", By: by, Of: e.Name, What: e.String()}
 		switch e.Kind {
 		case sim.Published:
-			p.read(by, e.Name)
+			p.recordValues(by, e.Name)
 		case sim.Joined, sim.Suspected, sim.Refuted, sim.Failed, sim.Departure, sim.Explained:
 			held, _ := p.cluster.Node(by).Member(e.Name)
 			m.Kind, m.State, m.From = "belief", held.State.String(), e.By
-			if e.Kind == sim.Joined { // with its values
-				p.read(by, e.Name)
+			if e.Kind == sim.Joined { // a join includes the member's metadata
+				p.recordValues(by, e.Name)
 			}
 		case sim.NewStatus:
 			m.Of = ""
 		}
-		p.note(m)
+		p.record(m)
 	})
 }
 
-// read notes what a node has read of a member.
-func (p *Player) read(by, of string) {
+// recordValues records which versions of a member's metadata a node has.
+func (p *Player) recordValues(by, of string) {
 	for _, key := range p.keys {
 		value, ok := p.cluster.Node(by).Value(of, key)
 		text, _, _ := strings.Cut(string(value), " ")
 		if number, err := strconv.Atoi(text); ok && err == nil {
-			p.note(Moment{Kind: "value", By: by, Of: of, Key: key, Count: number})
+			p.record(Moment{Kind: "value", By: by, Of: of, Key: key, Count: number})
 		}
 	}
 }
 
-// look notes what has become of a node, if that has changed.
-func (p *Player) look(name string) {
+// recordCondition records the state of a node's process if it has changed.
+func (p *Player) recordCondition(name string) {
 	now, ok := p.cluster.Condition(name)
 	was, known := p.conditions[name]
 	if !ok || known && was == now {
@@ -110,10 +115,10 @@ func (p *Player) look(name string) {
 	if p.voters {
 		m.Quorum = now.Status.String()
 	}
-	p.note(m)
+	p.record(m)
 }
 
-func (p *Player) note(m Moment) {
+func (p *Player) record(m Moment) {
 	m.At = p.cluster.Now()
 	p.moments = append(p.moments, m)
 }

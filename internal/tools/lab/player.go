@@ -11,30 +11,30 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
-// A Player plays the lines of a story bit by bit, so that a page can show them while they happen.
+// A Player runs a scenario incrementally, so that the page can display it while it runs.
 type Player struct {
 	cluster    *sim.Cluster
-	done       []string      // the lines that are over
-	current    string        // the line that lasts; empty: none
-	began      time.Duration // when the last line was over
-	moments    []Moment      // since the last answer
+	done       []string      // the completed commands
+	current    string        // the command in progress, if any
+	began      time.Duration // when the previous command completed
+	moments    []Moment      // events recorded since the last response
 	conditions map[string]sim.Condition
-	keys       []string // that lines publish
-	voters     bool     // a line says who counts for quorum
-	broken     bool     // a law does not hold, and the page knows it
-	sent       int      // packets in this slice of time
+	keys       []string // metadata keys published so far
+	voters     bool     // the scenario has configured voters
+	broken     bool     // an invariant violation has already been reported
+	sent       int      // messages in the current time slice
 }
 
 func newPlayer() *Player {
 	p := &Player{cluster: sim.New(sim.LAN()), conditions: map[string]sim.Condition{}, moments: []Moment{}}
 	p.watch()
-	p.note(Moment{Kind: "line"})
+	p.record(Moment{Kind: "line"})
 	return p
 }
 
-// follows reports whether some lines say what has happened until now, so that the player can go on with them. The line that lasts
-// may be cut short: then they have a wait in its place.
-func (p *Player) follows(lines []string) bool {
+// canContinue reports whether a scenario matches the run so far, so that it needs no replay. The scenario may replace the command in
+// progress with a wait that is at least as long as the elapsed time.
+func (p *Player) canContinue(lines []string) bool {
 	over := len(p.done)
 	if len(lines) < over || !slices.Equal(lines[:over], p.done) {
 		return false
@@ -43,20 +43,20 @@ func (p *Player) follows(lines []string) bool {
 	if len(lines) == over {
 		return p.current == "" || elapsed == 0
 	}
-	wait, ok := waits(lines[over])
+	wait, ok := parseWait(lines[over])
 	return elapsed == 0 || lines[over] == p.current || ok && wait >= elapsed
 }
 
-// waits returns how long a line lets time pass, if it does nothing else.
-func waits(line string) (time.Duration, bool) {
+// parseWait returns the duration of a wait command, or false for any other line.
+func parseWait(line string) (time.Duration, bool) {
 	a, err := sim.Parse(line)
 	return a.For, err == nil && verb(line) == "wait"
 }
 
-// verb returns the first word of a line that makes sense.
+// verb returns the first word of a command, which must not be blank.
 func verb(line string) string { return strings.Fields(line)[0] }
 
-// playAtMost is play, but stops after the virtual second in which it has recorded limit moments.
+// playAtMost is like play, but stops at the end of the virtual second in which the number of recorded events reaches limit.
 func (p *Player) playAtMost(ctx context.Context, lines []string, until time.Duration, limit int) error {
 	for {
 		next := min(until, p.cluster.Now().Truncate(time.Second)+time.Second)
@@ -66,28 +66,28 @@ func (p *Player) playAtMost(ctx context.Context, lines []string, until time.Dura
 	}
 }
 
-// play lets lines happen until a moment. After the last line, time goes on. The error is that of ctx.
+// play runs the scenario up to the given virtual time, which may be after its last command. It returns an error only if ctx is done.
 func (p *Player) play(ctx context.Context, lines []string, until time.Duration) error {
 	for i := len(p.done); i < len(lines); i++ {
 		p.current = lines[i]
-		over, err := p.line(ctx, lines[i], until)
+		over, err := p.runCommand(ctx, lines[i], until)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
-			p.note(Moment{Kind: "wrong", Count: i, What: strings.TrimPrefix(err.Error(), "sim: ")})
+			p.record(Moment{Kind: "wrong", Count: i, What: strings.TrimPrefix(err.Error(), "sim: ")})
 		}
 		if !over {
 			return nil
 		}
 		p.done, p.current, p.began = append(p.done, lines[i]), "", p.cluster.Now()
-		p.note(Moment{Kind: "line", Count: i + 1})
+		p.record(Moment{Kind: "line", Count: i + 1})
 	}
-	return p.pass(ctx, until)
+	return p.advance(ctx, until)
 }
 
-// line plays a line until it is over, or until a moment. Lines that take no time are over at once.
-func (p *Player) line(ctx context.Context, line string, until time.Duration) (over bool, err error) {
+// runCommand runs one command, but not beyond the given virtual time. over reports whether the command has completed.
+func (p *Player) runCommand(ctx context.Context, line string, until time.Duration) (over bool, err error) {
 	a, err := sim.Parse(line)
 	if err != nil {
 		return true, err
@@ -98,7 +98,7 @@ func (p *Player) line(ctx context.Context, line string, until time.Duration) (ov
 	}
 	switch verb(line) {
 	case "wait":
-		err = p.pass(ctx, min(end, until))
+		err = p.advance(ctx, min(end, until))
 		return p.cluster.Now() >= end, err
 	case "expect":
 		return p.expect(ctx, a, end, until)
@@ -109,15 +109,16 @@ func (p *Player) line(ctx context.Context, line string, until time.Duration) (ov
 	case "voters":
 		p.voters = true
 	}
-	if err := p.small(a); err != nil {
+	if err := p.checkSize(a); err != nil {
 		return true, err
 	}
 	err = p.cluster.Do("%s", line)
-	p.lookAround()
+	p.recordConditions()
 	return true, err
 }
 
-// expect waits until a line is true. It looks as often as package sim does, so that the run stays the same however it is divided.
+// expect advances time until an expectation is met. It polls at the same times as package sim, so that the run does not depend on how it is
+// split into requests.
 func (p *Player) expect(ctx context.Context, a sim.Action, end, until time.Duration) (over bool, err error) {
 	a.For = 0
 	for {
@@ -131,18 +132,18 @@ func (p *Player) expect(ctx context.Context, a sim.Action, end, until time.Durat
 		if now >= until {
 			return false, nil
 		}
-		if err := p.pass(ctx, min(end, until, now-since+slice)); err != nil {
+		if err := p.advance(ctx, min(end, until, now-since+slice)); err != nil {
 			return false, err
 		}
 	}
 }
 
-// MostNodes is how many nodes a page can show.
+// MostNodes is the maximum number of nodes that the page can show.
 const MostNodes = 200
 
-// small refuses a line that brings more nodes than a page can show.
-func (p *Player) small(a sim.Action) error {
-	names := map[string]bool{"all": true, "others": true} // which are words, and no names
+// checkSize rejects a command that would grow the cluster beyond MostNodes.
+func (p *Player) checkSize(a sim.Action) error {
+	names := map[string]bool{"all": true, "others": true} // wildcards, which do not count as nodes
 	words := len(names)
 	for _, name := range slices.Concat(p.cluster.Names(), a.Who, a.Whom) {
 		names[name] = true
@@ -153,30 +154,30 @@ func (p *Player) small(a sim.Action) error {
 	return nil
 }
 
-// pass lets time pass until a moment.
-func (p *Player) pass(ctx context.Context, until time.Duration) error {
+// advance runs the cluster up to the given virtual time, and records process states and invariant violations.
+func (p *Player) advance(ctx context.Context, until time.Duration) error {
 	for now := p.cluster.Now(); now < until; now = p.cluster.Now() {
 		if err := p.cluster.RunContext(ctx, min(until-now, slice-now%slice)); err != nil {
 			return err
 		}
 		if p.cluster.Now()%slice == 0 {
 			if p.sent > perSlice {
-				p.note(Moment{Kind: "more", Count: p.sent - perSlice})
+				p.record(Moment{Kind: "more", Count: p.sent - perSlice})
 			}
 			p.sent = 0
 		}
-		p.lookAround()
+		p.recordConditions()
 		var law *sim.Violation
 		if errors.As(p.cluster.Err(), &law) && !p.broken {
 			p.broken = true
-			p.note(Moment{Kind: "wrong", Count: len(p.done), What: law.Error()})
+			p.record(Moment{Kind: "wrong", Count: len(p.done), What: law.Error()})
 		}
 	}
 	return nil
 }
 
-func (p *Player) lookAround() {
+func (p *Player) recordConditions() {
 	for _, name := range p.cluster.Names() {
-		p.look(name)
+		p.recordCondition(name)
 	}
 }

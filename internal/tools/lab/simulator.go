@@ -14,48 +14,48 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
-// A Request asks what happens in a story.
+// A Request asks for the events of a scenario in a range of virtual time.
 type Request struct {
 	Lines []string      `json:"lines"`
-	From  time.Duration `json:"from"`  // the page knows what has happened until then
-	Until time.Duration `json:"until"` // in nanoseconds from the start of the story
+	From  time.Duration `json:"from"`  // the page already has the events up to this time
+	Until time.Duration `json:"until"` // in nanoseconds from the start of the scenario
 }
 
-// An Answer has what has happened.
+// An Answer is the response to a [Request].
 type Answer struct {
-	// Again says that Moments begin at the start of the story, since the simulator had to play it again.
+	// Again is true if the scenario was run from its start. Moments then holds all events, and not only those after Request.From.
 	Again   bool          `json:"again"`
 	Now     time.Duration `json:"now"`
 	Moments []Moment      `json:"moments"`
 }
 
-// A Simulator answers requests. It keeps the latest runs, and goes on with the one that fits. It can be used concurrently.
-// The zero value is ready for use.
+// A Simulator handles requests. It caches recent runs, and continues one if it matches the request. It is safe for concurrent use, and the
+// zero value is ready for use.
 type Simulator struct {
 	mu      sync.Mutex // guards players
-	players []*Player  // the latest first
+	players []*Player  // most recently used first
 }
 
-// runs is how many runs are kept: as many pages can play at a time without beginning anew.
-const runs = 4
+// cachedRuns is the size of the cache: this many browser tabs can play at once without causing replays.
+const cachedRuns = 4
 
 const (
 	// MaxUntil is the latest virtual time that a request may ask for.
 	MaxUntil = 24 * time.Hour
-	// maxMoments is the number of moments after which an answer ends early. The page stops at the same number.
+	// maxMoments is the number of events after which a response is truncated. The page has the same limit.
 	maxMoments = 1e6
 )
 
 // ErrTooLong means that a request asks for a time after [MaxUntil].
 var ErrTooLong = fmt.Errorf("the lab simulates at most %v; use nekton sim for longer scenarios", MaxUntil)
 
-// Answer simulates a scenario until r.Until, or until the answer has about a million moments; Answer.Now says how far it got. The error
-// is [ErrTooLong], that of ctx, or a panic of the simulation.
+// Answer simulates a scenario until r.Until, or until it has recorded about a million events; Answer.Now is the time reached. The error is
+// [ErrTooLong], ctx.Err(), or a recovered panic of the simulation.
 func (s *Simulator) Answer(ctx context.Context, r Request) (answer Answer, err error) {
 	if r.Until > MaxUntil {
 		return Answer{}, ErrTooLong
 	}
-	p := s.take(r)
+	p := s.takeCached(r)
 	if p == nil {
 		p, answer.Again = newPlayer(), true
 	}
@@ -68,19 +68,19 @@ func (s *Simulator) Answer(ctx context.Context, r Request) (answer Answer, err e
 		return Answer{}, err
 	}
 	answer.Now, answer.Moments = p.cluster.Now(), p.moments
-	p.moments = []Moment{} // a page wants a list, even if it is empty
+	p.moments = []Moment{} // not nil, which JSON would encode as null
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.players = append([]*Player{p}, s.players[:min(len(s.players), runs-1)]...)
+	s.players = append([]*Player{p}, s.players[:min(len(s.players), cachedRuns-1)]...)
 	return answer, nil
 }
 
-// take takes the player out that can go on; nil if there is none.
-func (s *Simulator) take(r Request) *Player {
+// takeCached removes and returns a cached player that can continue with the request, or returns nil if there is none.
+func (s *Simulator) takeCached(r Request) *Player {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, p := range s.players {
-		if p.cluster.Now() == r.From && r.Until >= r.From && r.From > 0 && p.follows(r.Lines) {
+		if p.cluster.Now() == r.From && r.Until >= r.From && r.From > 0 && p.canContinue(r.Lines) {
 			s.players = append(s.players[:i:i], s.players[i+1:]...)
 			return p
 		}
@@ -88,18 +88,18 @@ func (s *Simulator) take(r Request) *Player {
 	return nil
 }
 
-// A Story is a text in the lines of package sim, with remarks.
+// A Story is the name and text of a scenario file.
 type Story struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
 }
 
-// tooLarge reports whether a story has more nodes than a page can show.
+// tooLarge reports whether the scenario has more nodes than the page can show.
 func (s Story) tooLarge() bool {
 	names := map[string]bool{}
 	for _, line := range strings.Split(s.Text, "\n") {
 		text, _, _ := strings.Cut(line, "#")
-		a, _ := sim.Parse(text) // lines of a trace are none
+		a, _ := sim.Parse(text) // trace lines do not parse, and add no names
 		for _, name := range a.Who {
 			names[name] = true
 		}
@@ -107,19 +107,19 @@ func (s Story) tooLarge() bool {
 	return len(names) > MostNodes
 }
 
-// Texts are what a page needs beside the runs.
+// Texts is the static content that the page loads at startup.
 type Texts struct {
 	Stories  []Story           `json:"stories"`
-	Riddles  []Story           `json:"riddles"`  // page/riddles.js says what they are
-	Language string            `json:"language"` // all kinds of lines
-	Source   map[string]string `json:"source"`   // where the code is: see sources
-	Release  string            `json:"release"`  // the tag or branch that has it
+	Riddles  []Story           `json:"riddles"`  // exercises, in the format described in page/riddles.js
+	Language string            `json:"language"` // the command reference
+	Source   map[string]string `json:"source"`   // the source location of each protocol step
+	Release  string            `json:"release"`  // the Git tag or branch that those locations refer to
 }
 
 //go:embed riddles/*.txt
 var riddles embed.FS
 
-// Texts returns the stories of package sim, its language, the riddles, and places in the code.
+// Texts returns the built-in scenarios, the command reference, the exercises and the source locations.
 func (*Simulator) Texts() (t Texts, err error) {
 	t.Language, t.Source, t.Release = sim.Language(), sources(), release()
 	if t.Stories, err = read(sim.Stories, "stories"); err != nil {
@@ -130,7 +130,7 @@ func (*Simulator) Texts() (t Texts, err error) {
 	return t, err
 }
 
-// read returns the texts of a folder, by the names of their files.
+// read loads the scenario files in a directory, sorted by name.
 func read(files fs.FS, folder string) (all []Story, err error) {
 	names, err := fs.Glob(files, folder+"/*.txt")
 	for _, name := range names {

@@ -15,8 +15,8 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// sources says where the code is that does what the page shows, as file and line: swim/probe/probe.go#L108. The program
-// asks the compiler's tables, so that no line gets old.
+// sources maps each protocol step to the function that implements it, in the form swim/probe/probe.go#L108. The locations come from the
+// binary's symbol table, so they cannot become stale.
 func sources() map[string]string {
 	all := map[string]string{}
 	for name, function := range map[string]any{
@@ -45,14 +45,14 @@ func sources() map[string]string {
 	return all
 }
 
-// release is the tag or branch of the repository that has the code of this program: lines move from release to release.
+// release returns the Git tag of this build, or "main" if it has none. Source links need it, because line numbers differ between releases.
 func release() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "main"
 	}
 	for _, m := range append(info.Deps, &info.Main) {
-		if m.Path == module && strings.HasPrefix(m.Version, "v") && !strings.ContainsAny(m.Version, "-+") { // those are commits
+		if m.Path == module && strings.HasPrefix(m.Version, "v") && !strings.ContainsAny(m.Version, "-+") { // excludes pseudo-versions
 			return m.Version
 		}
 	}

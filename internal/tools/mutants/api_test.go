@@ -2,7 +2,7 @@ package mutants
 
 // Bugs in the public API, the transport, the wire formats and encryption.
 var apiMutants = []mutant{
-	{"a table may have any number of rows", "sim.TestALargeFrameLocksNobodyOut", "internal/wirev2/wire.go",
+	{"a table may have any number of rows", "sim.TestTheWorkPerFrameIsBounded", "internal/wirev2/wire.go",
 		"r.Bad || rows > swim.MaxRowsRead", "r.Bad"},
 	{"a node is ready before its first Check", "apitest.TestANodeIsNotReadyBeforeItsFirstCheckHasPassed", "check.go",
 		"if c.Check != nil {", "if false {"},
@@ -14,6 +14,6 @@ var apiMutants = []mutant{
 		"	s.exempt.Store(true)\n", ""},
 	{"a question in clear gets its answer in clear", "apitest.TestClearQuestionsGetEncryptedAnswers", "internal/seal/v2_stream.go",
 		" = true, sealed || s.ring.encrypts()", " = true, sealed"},
-	{"snappy may announce any length", "internal/wirev1.TestSnappyCannotAnnounceMoreThanItHolds", "internal/wirev1/compress.go",
+	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",
 		" || size > maxSnappy*len(packed)", ""},
 }

@@ -1,5 +1,5 @@
-// Command browser takes a picture of the lab or of another page, as headless Chromium shows it. Its tests use the lab, and the page of
-// a running cluster, as somebody in front of it does.
+// Command browser takes a screenshot of the lab or another page with headless Chromium. Its tests drive the lab and the dashboard as a user
+// would.
 //
 //	go run . -out ../../../../docs/lab.png
 //	go run . -out ../../../../docs/status.png -url http://127.0.0.1:7900/
@@ -20,14 +20,14 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// root is the folder of the main module.
+// root is the directory of the main module.
 const root = "../../../.."
 
-// serve builds and runs nekton lab. It returns the address of the page, and a function that ends the lab.
+// serve builds and starts nekton lab. It returns the page's URL and a function that stops the server.
 func serve(ctx context.Context, binary string) (url string, stop func(), err error) {
 	build := exec.CommandContext(ctx, "go", "build", "-o", binary, "./cmd/nekton")
 	build.Dir = root
-	build.Env = append(build.Environ(), "GOWORK=") // that of the folder
+	build.Env = append(build.Environ(), "GOWORK=") // use the go.work of the root directory
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("%w\n%s", err, out)
 	}
@@ -43,7 +43,7 @@ func serve(ctx context.Context, binary string) (url string, stop func(), err err
 		_ = lab.Process.Signal(syscall.SIGTERM)
 		_ = lab.Wait()
 	}
-	line, err := bufio.NewReader(out).ReadString('\n') // it says nothing more
+	line, err := bufio.NewReader(out).ReadString('\n') // the server prints only this line
 	if url = regexp.MustCompile(`http://\S+`).FindString(line); url == "" {
 		stop()
 		return "", nil, errors.Join(fmt.Errorf("nekton lab says %q", line), err)
@@ -51,17 +51,17 @@ func serve(ctx context.Context, binary string) (url string, stop func(), err err
 	return url, stop, nil
 }
 
-// open starts Chromium, which reaches this machine alone.
+// open starts Chromium, with name resolution restricted to the loopback address.
 func open(ctx context.Context) (page context.Context, end func()) {
 	return chromedp.NewContext(ctx, chromedp.WithAllocatorOptions(append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.NoSandbox, // of which a container often has none
+		chromedp.NoSandbox, // the sandbox is often unavailable in containers
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-domain-reliability", true),
 	)...))
 }
 
-// show opens the page with a story, and waits until it stands at its moment.
+// show opens a scenario, and waits until playback has reached its starting time.
 func show(url, story string) chromedp.Action[chromedp.Void] {
 	return chromedp.Steps(
 		chromedp.Navigate(url+"#"+story),
@@ -69,7 +69,7 @@ func show(url, story string) chromedp.Action[chromedp.Void] {
 	)
 }
 
-// A screen is what somebody looks at the page with.
+// A screen is the emulated device and color scheme.
 type screen struct{ dark, phone bool }
 
 func (s screen) use() chromedp.Action[chromedp.Void] {

@@ -74,7 +74,7 @@ const noGreen = `!document.title.includes('✓') && [
 	...[...document.querySelectorAll('#members .state')].map(e => getComputedStyle(e, '::before').color),
 ].every(color => { const [r, g, b] = color.match(/\d+/g).map(Number); return g < Math.max(r, b) + 10 })`
 
-func TestTheDashboardOpensOnWhatAnOperatorWants(t *testing.T) {
+func TestTheDashboardShowsHealthQuorumAndMembersFirst(t *testing.T) {
 	for _, size := range []int{5, 200} {
 		for _, s := range []screen{{}, {phone: true, dark: true}} {
 			t.Run(fmt.Sprintf("%d members, %+v", size, s), func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestTheDashboardOpensOnWhatAnOperatorWants(t *testing.T) {
 	}
 }
 
-func TestTheDashboardIsGreenOnlyWhileItKnows(t *testing.T) {
+func TestTheDashboardIsGreenOnlyWithFreshData(t *testing.T) {
 	cluster := newShop(5)
 	handler, permits := status.Handler(cluster), make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -16,14 +16,14 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// A reader is somebody in front of the page.
+// A reader is a simulated user of the page.
 type reader struct {
 	*testing.T
 	page context.Context
 	url  string
 }
 
-// The page is served by nekton lab, and from a folder of files by any web server.
+// The lab works both when nekton lab serves it and as a static site.
 func TestLab(t *testing.T) {
 	folder := t.TempDir()
 	build := exec.Command("make", "-C", root, "lab", "LAB="+folder)
@@ -42,18 +42,18 @@ func TestLab(t *testing.T) {
 		name, url string
 		do        func(r *reader)
 	}{
-		{"who breaks a cluster, from the server", url, breaksACluster},
-		{"who breaks a cluster, from files", files.URL + "/", breaksACluster},
+		{"fault injection, from the server", url, breaksACluster},
+		{"fault injection, from files", files.URL + "/", breaksACluster},
 		{"a lesson", url, learnsHowASuspectClearsItself},
 		{"one fault under three rule sets", url, comparesRules},
-		{"a riddle", url, solvesARiddle},
+		{"an exercise", url, solvesARiddle},
 		{"another page", url, drawsAnyCluster},
 	} {
 		t.Run(test.name, func(t *testing.T) { read(t, test.url, test.do) })
 	}
 }
 
-// read lets somebody read a page, which must not fail.
+// read runs do in a new browser. An uncaught JavaScript exception fails the test.
 func read(t *testing.T, url string, do func(r *reader)) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -77,7 +77,7 @@ func (r *reader) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// sees waits until a part of the page says something.
+// sees waits until an element that matches the CSS selector part contains text.
 func (r *reader) sees(part, text string) {
 	r.Helper()
 	script := fmt.Sprintf("[...document.querySelectorAll(%q)].some(e => (e.getAttribute('aria-label') || e.textContent).includes(%q))",
@@ -98,7 +98,7 @@ func (r *reader) step() {
 
 func click(part string) chromedp.Action[chromedp.Void] { return chromedp.Click(chromedp.CSS(part)) }
 
-// Somebody kills a node, sees the suspicion spread, goes back to before that, and sends a link.
+// The user kills a node, watches the suspicion spread, rewinds, and opens a link to the run.
 func breaksACluster(r *reader) {
 	r.do(screen{}.use(), show(r.url, "start+n0..n7;wait+3s@3"))
 	r.sees("[data-name=n3]", "alive according to all peers")
@@ -123,7 +123,7 @@ func breaksACluster(r *reader) {
 	r.sees("[data-name=n3]", "killed")
 	r.sees("#lines", "kill n3")
 
-	// Any line can be typed. One that makes no sense changes nothing.
+	// The user can type any command. An invalid one leaves the scenario unchanged.
 	r.do(chromedp.SendKeys(chromedp.CSS("#line input"), "kil n5\r"))
 	r.sees("#problem", `unknown command "kil"`)
 	r.do(chromedp.SetValue(chromedp.CSS("#line input"), ""), chromedp.SendKeys(chromedp.CSS("#line input"), "partition n5 from others\r"))
@@ -131,7 +131,7 @@ func breaksACluster(r *reader) {
 	r.sees("#lines", "kill n3")
 }
 
-// Somebody finds out what is wrong, and is told why.
+// The user picks the correct answer to an exercise, and sees the explanation.
 func solvesARiddle(r *reader) {
 	r.do(screen{}.use(), show(r.url, "4-the-stranger"))
 	r.sees("[data-name=n5]", "unknown to all peers")
@@ -140,7 +140,7 @@ func solvesARiddle(r *reader) {
 	r.sees("#lines", "set Cluster other")
 }
 
-// A lesson goes by the keyboard alone, explains each step, and leads to the next one.
+// A lesson can be completed with the keyboard alone. It explains each step, and leads to the next lesson.
 func learnsHowASuspectClearsItself(r *reader) {
 	r.do(screen{phone: true, dark: true}.use(), show(r.url, "refutation"))
 	for _, title := range []string{
@@ -199,7 +199,7 @@ func comparesRules(r *reader) {
 	r.sees("#rules option:checked", "Lifeguard")
 }
 
-// The drawing needs nothing but the value that package drawing documents, so other pages can have it.
+// The visualization depends only on the data structure that package drawing documents, so other pages can reuse it.
 func drawsAnyCluster(r *reader) {
 	r.do(screen{}.use(), show(r.url, "probe"), chromedp.Evaluate[chromedp.Void](`(async () => {
 		const {Ring} = await import('/drawing/ring.js'), {Beliefs} = await import('/drawing/beliefs.js')
@@ -214,7 +214,7 @@ func drawsAnyCluster(r *reader) {
 	r.sees("#other [data-name=y]", "y, slow: suspect according to 1 of 1")
 	r.sees("#other [data-name=x]", "alive according to all peers")
 
-	// The names of pods are long, and end on the page.
+	// Long pod names must not be clipped.
 	r.do(chromedp.Evaluate[chromedp.Void](`(async () => {
 		const {Ring} = await import('/drawing/ring.js'), element = document.querySelector('#other'), box = e => e.getBoundingClientRect()
 		const nodes = ['a', 'WWW-MWMWMWMW-WWMWM', 'b', 'web-frontend-7d9f8b6c5-x2k4j'].map(name => ({name, runs: true, note: '', holds: {}}))

@@ -31,7 +31,7 @@ func main() {
 	}
 }
 
-// takeLab takes a picture of a story.
+// takeLab takes a screenshot of a scenario in the lab.
 func takeLab(out, story string, steps int, s screen) error {
 	folder, err := os.MkdirTemp("", "lab")
 	if err != nil {
@@ -47,10 +47,10 @@ func takeLab(out, story string, steps int, s screen) error {
 	for range steps {
 		actions = append(actions, chromedp.Click(chromedp.CSS("#next")), chromedp.Sleep(500*time.Millisecond))
 	}
-	return take(out, append(actions, chromedp.Sleep(time.Second))...) // until nothing moves any more
+	return take(out, append(actions, chromedp.Sleep(time.Second))...) // lets animations finish
 }
 
-// take takes a picture of what is there after some actions.
+// take runs the browser actions, and writes a screenshot to the file out.
 func take(out string, actions ...chromedp.Action[chromedp.Void]) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()

@@ -16,10 +16,10 @@ import (
 	"github.com/nekton-go/nekton/status"
 )
 
-// evil is what an attacker publishes. If the page takes it for more than text, it says so in its title.
+// evil is an XSS payload. If the page renders it as HTML, the page title changes.
 const evil = `<img src=x onerror="document.title='hacked'">`
 
-// A process dies at night. Somebody opens the page of the cluster, sees who it was, and asks why.
+// After a process crashes, the dashboard shows which member failed and why.
 func TestThePageTellsWhyAMemberIsGone(t *testing.T) {
 	var nodes []*nekton.Node
 	for _, name := range []string{"store-a", "store-b", "store-c", evil} {
@@ -60,7 +60,7 @@ func TestThePageTellsWhyAMemberIsGone(t *testing.T) {
 	})
 }
 
-// A crowd is a cluster of 200 that is made up. One member has ended, and some do not hear another one.
+// A crowd is a fake cluster of 200 members. One has exited, and a third of the members suspect another one.
 type crowd []report.Member
 
 func (c crowd) Inspect(_ context.Context, _ string, q report.Question) (report.Answer, error) {

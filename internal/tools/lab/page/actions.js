@@ -1,4 +1,4 @@
-// What the buttons do. Each is a line of the simulator's language.
+// The fault injection controls. Each one produces a simulator command.
 
 export const actions = [
   {word: 'Kill', line: who => `kill ${who}`},

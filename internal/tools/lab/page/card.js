@@ -5,9 +5,9 @@ import {rulesOf} from './story.js'
 
 const repository = 'https://github.com/nekton-go/nekton/blob'
 
-// The Card says in sentences what is going on.
+// Card is the panel that explains the current step in prose.
 export class Card {
-  // onNext(name) is told which story is wanted next, onSolved() that a riddle is solved.
+  // onNext(name) is called when the user opens another scenario, and onSolved() when the user solves an exercise.
   constructor(element, {source, release, language}, playback, {onNext, onSolved}) {
     Object.assign(this, {source, release, playback, onNext, onSolved})
     this.heading = element.querySelector('h2')
@@ -38,7 +38,7 @@ export class Card {
     button.onclick = () => this.onNext(story)
   }
 
-  // story introduces a story.
+  // story shows the introduction of a scenario.
   story(story) {
     if (story.answers) return this.write({title: story.title, text: story.about}, buttons(story.answers, () => this.solved()))
     this.write({title: story.title, text: story.about})
@@ -52,19 +52,19 @@ export class Card {
     this.end(story)
   }
 
-  // end is shown when a story is over.
+  // end shows the conclusion of a scenario.
   end({name, title, about, answer, next}) {
     this.write({title: answer ? `${title}: the answer` : 'End of the scenario', text: answer || about})
     if (next) this.button(`Next: ${next[1]}`, next[0], 'next')
     this.button('Replay', name)
   }
 
-  // rest is shown when there is no next step.
+  // rest tells the user that there are no further steps.
   rest() {
     this.write({title: 'No more events', text: 'The cluster is stable. Inject a fault, or step through packets to see the probes.'})
   }
 
-  // show explains a step: one thing, or several that belong together.
+  // show explains a step, which is one event or a group of related events.
   show(step) {
     const [m] = step, line = this.playback.story.lines[m.count || 0]
     if (m.kind !== 'line') this.write(this.explain(...step), ...this.reasons(m))
@@ -76,14 +76,14 @@ export class Card {
     return explain(step, context(this.playback.record, step[0]), rulesOf(this.playback.story))
   }
 
-  // why says why a node holds another one in a state.
+  // why explains how the node `by` arrived at its current view of the member `of`.
   why(by, of) {
     const m = this.playback.record.latest(m => m.kind === 'belief' && m.by === by && m.of === of)
     if (m) this.write(this.explain(m), ...this.reasons(m))
     else this.write({title: by === of ? `${by} sees itself as alive` : `${by} does not know ${of}`, text: ''})
   }
 
-  // reasons are a list of what has led to a suspicion.
+  // reasons renders the list of messages that led to a suspicion or refutation.
   reasons(m) {
     const list = document.createElement('ul')
     for (const {p, what, times} of evidence(this.playback.record, m)) {

@@ -1,9 +1,9 @@
 import {sends} from './record.js'
 
-// What has led to what is not told by the simulator. It follows from the record: a packet has caused what happened at the very moment of
-// its arrival.
+// The simulator does not report causality, so this file infers it: a packet is taken to be the cause of the events that occur at its
+// receiver at the exact time of its arrival.
 
-// cause is the packet that has brought a piece of news.
+// cause returns the message whose arrival triggered event m, if there is one.
 export function cause({moments, longest}, m) {
   for (let i = m.index - 1; i >= 0 && moments[i].at >= m.at - longest; i--) {
     const p = moments[i]
@@ -11,18 +11,18 @@ export function cause({moments, longest}, m) {
   }
 }
 
-// attempts are the questions of a node to another one that were not answered before a moment.
+// attempts returns the unanswered pings and connection attempts from `by` to `of` in the two seconds before an event.
 export function attempts({moments}, {index, at, by, of}) {
   const sent = []
   for (let i = index - 1; i >= 0 && moments[i].at > at - 2e9; i--) {
     const p = moments[i]
-    if (p.kind === 'packet' && p.from === of && p.to === by) break // the last that was heard of it
+    if (p.kind === 'packet' && p.from === of && p.to === by) break // the target's most recent packet
     if (sends(p) && p.from === by && p.to === of && /^(ping|connect)/.test(p.what)) sent.unshift(p)
   }
   return sent
 }
 
-// motion is what the drawing lets move for a step: a packet itself, and for an event what has led to it, or follows from it.
+// motion returns the messages to animate for m: m itself if it is a message, otherwise the messages that caused it or result from it.
 export function motion(record, m) {
   if (sends(m)) return [m]
   if (m.kind !== 'belief' && m.kind !== 'event') return []
@@ -32,7 +32,7 @@ export function motion(record, m) {
   return packet ? [packet] : []
 }
 
-// cuts are the ways that a line of a story closes, from its words and the names of all nodes. They are drawn like packets that are lost.
+// cuts returns the links that a partition command blocks, in the form of lost packets so that they can be drawn.
 export function cuts(m, text, names) {
   const [, verb, some, rest] = /^(cut|split|partition) (\S+) (?:to|from) (\S+)/.exec(text) || []
   if (!verb) return []
@@ -42,8 +42,8 @@ export function cuts(m, text, names) {
   return all.length > 60 ? [] : all // more would hide the nodes
 }
 
-// context is what explains a packet: the one that has led to it, and the pings to the same node that nobody has answered. For a suspicion,
-// it is whether the machine of the suspect has refused a connection.
+// context returns the facts needed to explain m. For a packet, these are the packet that triggered it and the number of unanswered pings to
+// the same node. For a suspicion, it is whether the suspect's host refused a connection.
 export function context(record, m) {
   if (!sends(m)) return {refused: m.kind === 'belief' && attempts(record, m).some(p => p.fate === 'refused')}
   const near = record.moments.slice(Math.max(0, m.index - 8), m.index + 8).filter(p => p.at === m.at && p.from === m.from && p.to === m.to)
@@ -54,8 +54,8 @@ export function context(record, m) {
   }
 }
 
-// evidence is what has led to a suspicion, back to the node that had no answer: {p, what, times}, where times counts questions. For a node
-// that refutes, it is what has told it of the suspicion.
+// evidence traces a suspicion back to the failed probe, and returns the messages as {p, what, times}, where times counts unanswered
+// attempts. For a refutation, it returns the message that informed the suspect.
 export function evidence(record, m) {
   const accuses = part => part.includes(' suspect'), news = []
   const tell = p => news.unshift({p, what: p.what.split(', ').find(accuses) || p.what})

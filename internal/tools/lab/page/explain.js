@@ -1,8 +1,8 @@
 import {sends} from './record.js'
 import {answer, beliefs, events, lines, messages, sections} from './sentences.js'
 
-// explain returns {title, text, section: [words, anchor], code} for something that has happened, or for several things that are one step.
-// context is what was before: see causes.js. rules is the protocol of the run.
+// explain returns {title, text, section: [words, anchor], code} for the events of one step. context describes the preceding events (see
+// causes.js), and rules is the protocol variant of the run.
 export function explain(steps, context = {}, rules = 'nekton') {
   const several = key => list(steps.map(m => m[key]).filter((name, i, all) => name && all.indexOf(name) === i))
   const [first] = steps, m = {...first, rules, to: several('to'), by: several('by'), of: several('of')}
@@ -10,13 +10,13 @@ export function explain(steps, context = {}, rules = 'nekton') {
   return {...e, section: sections[e.section]}
 }
 
-// list is "a, b and c", or "a, b and 9 others".
+// list formats names as "a, b and c" or "a, b and 9 others".
 function list(names) {
   const more = names.length > 5, shown = names.slice(0, more ? 2 : -1), last = more ? `${names.length - 2} others` : names.at(-1)
   return shown.length ? `${shown.join(', ')} and ${last}` : last
 }
 
-// message explains the first thing that a packet says, and names the rest.
+// message explains the main message in a packet, and lists the others.
 function message(m, context) {
   const parts = (m.what || '').split(', ')
   let e = answer(m, context), rest = parts.slice(1)
@@ -44,7 +44,7 @@ function event(m) {
   return found ? found[1](m) : {title: m.what, text: ''}
 }
 
-// explainLine says what a line of a story does. meanings are those of the language, by the first words of its lines.
+// explainLine describes a scenario command. meanings maps command names to the simulator's help texts, which are the fallback.
 export function explainLine(text, meanings) {
   const [verb, ...rest] = text.replace(/\bothers\b/g, 'the_other_nodes').split(' ').map(word => word.replaceAll('_', ' '))
   return lines[verb]?.(...rest) || `This line ${meanings.get(verb)}.`

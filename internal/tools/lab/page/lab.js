@@ -9,7 +9,7 @@ import {actions, troubles} from './actions.js'
 import {teach, groups, free, yours} from './lessons.js'
 import {riddle} from './riddles.js'
 
-// This file puts the page together, and says what its buttons do.
+// The entry point: this file creates the page's components and attaches the event handlers.
 
 const $ = selector => document.querySelector(selector)
 const known = await texts()
@@ -36,9 +36,9 @@ function frame(t) {
   if (playback.problem) $('#problem').textContent = playback.problem
 }
 
-let opened // the latest story stands at its beginning
+let opened // a promise that resolves when the current scenario has loaded
 
-// open begins a story, or goes to a moment of it.
+// open loads a scenario, and seeks to the time `now` if it is given.
 async function open({story, now}) {
   document.body.dataset.ready = ''
   playback.load(story)
@@ -53,25 +53,25 @@ async function open({story, now}) {
   card.story(story)
   if (now || story.moment) await playback.goTo(now || story.moment)
   else await playback.skip()
-  if (story !== playback.story) return // somebody has gone on meanwhile
+  if (story !== playback.story) return // the user has opened another scenario in the meantime
   document.body.dataset.ready = 'yes'
   if (!story.name && !now) walk.toggle()
 }
 
-// goOn opens a story, or a cluster that is the reader's own.
+// goOn opens the named scenario, or the sandbox if the name is empty.
 function goOn(name) {
   const hash = name ? `#${name}` : '#start+n0..n7'
   if (location.hash === hash) follow()
   else location.hash = hash
 }
 
-// follow opens what the address says.
+// follow opens the scenario in the URL fragment.
 function follow() {
   const link = fromLink(location.hash, stories, yours)
   opened = open(link.story ? link : {story: all.find(story => story.first)})
 }
 
-// change lets a line happen.
+// change runs a command at the current playback time.
 async function change(line) {
   const [, rules] = /^set Rules (swim|lifeguard|nekton)$/.exec(line) || []
   if (rules) return replayUnder(rules)
@@ -85,7 +85,7 @@ async function change(line) {
   else if (!walk.playing) walk.toggle()
 }
 
-// replayUnder runs the same faults under other rules. A lesson starts again, and any other run stays at its time.
+// replayUnder reruns the scenario with another protocol variant. A lesson restarts, and any other run keeps its playback time.
 function replayUnder(rules) {
   const story = withRules(playback.story, rules), original = stories.get(story.name)
   const texts = ({lines}) => lines.map(l => l.text).join()
@@ -151,7 +151,7 @@ $('#new form').onsubmit = async e => {
 }
 $('#share').onclick = async e => {
   history.replaceState(null, '', toLink(playback.story, playback.now))
-  await navigator.clipboard?.writeText(location.href).catch(() => {}) // it is in the address bar, too
+  await navigator.clipboard?.writeText(location.href).catch(() => {}) // if this fails, the link is still in the address bar
   e.target.textContent = 'Link is in the address bar'
   setTimeout(() => { e.target.textContent = 'Copy link' }, 2000)
 }

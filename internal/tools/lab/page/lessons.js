@@ -1,8 +1,8 @@
 import {prose} from './sentences.js'
 import {read} from './story.js'
 
-// The lessons, in the order in which somebody who has never heard of SWIM should see them. Each is a story of the simulator. Here it
-// gets a title, a question, the answer, and what a step is, if the story tells more than a beginner can take in.
+// The lessons, ordered for a reader who is new to SWIM. Each key is the name of a built-in scenario. Each value has a title, a question,
+// the answer, and optionally a detail level that overrides the scenario's own.
 const lessons = {
   'probe': ['Probes', `
     Three processes on three hosts form a cluster. Each needs to know which of the others are alive, and there is no central server. With
@@ -47,7 +47,7 @@ const lessons = {
     It sends a leave message and waits for three acks. The members that received the message gossip it to the rest.`],
 }
 
-// teach makes a lesson of a story, if it is one.
+// teach adds the lesson's texts to a scenario. It returns a scenario without a lesson unchanged.
 export function teach(story) {
   if (!lessons[story.name]) return story
   const [title, question, answer, told] = lessons[story.name]
@@ -58,7 +58,7 @@ export function teach(story) {
   }
 }
 
-// groups are the stories in the order in which the page lists them.
+// groups returns the scenarios, grouped and ordered for the menu.
 export function groups(stories) {
   const isLesson = story => lessons[story.name], isRiddle = story => story.answers
   return [
@@ -68,13 +68,13 @@ export function groups(stories) {
   ]
 }
 
-// yours introduces a cluster without a story.
+// yours is the title and introduction of the sandbox.
 export const yours = {
   title: 'Sandbox',
   about: 'Select a node and inject a fault. Each action adds a command to the scenario. You can go back to any time and try something else.',
 }
 
-// free is such a cluster. settings are such as "ProbeInterval 2s, SuspicionMult 6".
+// free returns a sandbox scenario with the given number of nodes. settings is a list such as "ProbeInterval 2s, SuspicionMult 6".
 export function free(nodes, settings) {
   const lines = settings.split(',').map(s => s.trim()).filter(Boolean).map(s => `set ${s}`)
   return {...read('', [...lines, `start n0..n${nodes - 1}`].join('\n')), ...yours}

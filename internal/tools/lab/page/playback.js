@@ -3,48 +3,48 @@ import {expand, until} from './story.js'
 
 const second = 1e9
 
-// So many moments take some 200 MB.
+// The maximum number of recorded events, which need about 200 MB.
 const most = 1e6
 
-// What may be a step: each level has those before it.
+// The detail levels, which select the events that count as steps. Each level includes the previous ones.
 const levels = ['nothing', 'events', 'packets', 'streams']
 
-// A Playback moves through a story: forward at some speed or from step to step, and back. It asks the simulator for what it does not
-// know yet. A step is something that the story tells: a line, a packet, or an event.
+// A Playback moves through a scenario, continuously or step by step in either direction. It fetches events from the simulator on demand. A
+// step is a command, message or event that is visible at the current detail level.
 export class Playback {
   constructor(play) {
     this.play = play
     this.record = new Record()
-    this.focus = [] // the step that is shown
-    this.problem = '' // with the simulator
-    this.waiting = Promise.resolve() // until the simulator has answered
-    this.asked = 0 // requests that were not answered
-    this.target = 0 // the moment that the page wants to show, while the simulator has not come there
-    this.took = 0 // the last answer, in nanoseconds
-    this.many = false // it was a long one
+    this.focus = [] // the events of the current step
+    this.problem = '' // the latest simulator error
+    this.waiting = Promise.resolve() // resolves when all pending requests have completed
+    this.asked = 0 // number of pending requests
+    this.target = 0 // the target time of a seek that is waiting for the simulator
+    this.took = 0 // latency of the last request, in nanoseconds
+    this.many = false // the last response had very many events
     this.load({lines: [], known: true})
   }
 
-  // load begins a story.
+  // load resets playback to the start of a scenario.
   load(story) {
     this.begin(story, 0)
-    this.live = false // what the page shows is as good as the end of what is known
+    this.live = false // true if playback is close to the end of the simulated time
     this.told = story.told || (story.lines.some(l => /^tell (packets|events)/.test(l.text)) ? 'story' : 'events')
   }
 
   get now() { return this.record.now }
 
-  // over: the step that is shown is the end of the story.
+  // over reports whether the current step is the end of the scenario.
   get over() { return this.focus[0]?.kind === 'line' && !this.story.lines[this.focus[0].count || 0] }
 
-  // simulate lets the story go on until a moment.
+  // simulate requests the events up to the virtual time `end`.
   simulate(end) {
     const {story} = this
     if (this.record.moments.length > most) {
       this.problem = 'This run is too long for the browser. Use nekton sim to run it to the end.'
       return this.waiting
     }
-    end = end > 1e6 ? Math.ceil(end / 1e6) * 1e6 : end // whole milliseconds look better in a story
+    end = end > 1e6 ? Math.ceil(end / 1e6) * 1e6 : end // whole milliseconds keep the generated wait commands readable
     this.asked++
     this.waiting = this.waiting.then(async () => {
       if (story !== this.story || end <= this.record.end && !this.fresh) return
@@ -60,10 +60,10 @@ export class Playback {
     return this.waiting
   }
 
-  // longer is how much to ask for next, if the page looks for something that comes later.
+  // longer returns the time span of the next request during a seek. The span grows until responses become large.
   longer(chunk) { return this.many ? chunk : 3 * chunk }
 
-  // run moves on as a frame of the page has taken some time, at a pace. The simulator is a little ahead, so that nobody waits for it.
+  // run advances playback by one animation frame at the given speed. It prefetches events so that the animation does not stall.
   run(frame, pace) {
     const to = Math.round(this.now + frame * pace), ahead = (5e7 + 1.5 * this.took) * pace
     if (this.record.end < to + ahead && !this.asked) this.simulate(to + 2 * ahead)
@@ -72,14 +72,14 @@ export class Playback {
     this.live = this.record.end - this.now <= 3 * ahead
   }
 
-  // catchUp goes to the end of what is known, if that is as good as now. What happens there needs no other run.
+  // catchUp jumps to the end of the simulated time if playback is close to it. A command that is added there needs no replay.
   async catchUp() {
     if (!this.live || this.focus.length) return
     await this.waiting
     this.record.moveTo(this.record.end)
   }
 
-  // goTo moves to a moment, as soon as that is known.
+  // goTo seeks to a virtual time, and simulates up to it first if necessary.
   async goTo(now) {
     const {story} = this
     now = this.target = Math.round(now)
@@ -92,7 +92,7 @@ export class Playback {
     this.record.moveTo(now)
   }
 
-  // skip passes over what the story does not tell, which is how it comes to its beginning.
+  // skip seeks past the scenario's setup, to the command that turns tracing on.
   async skip() {
     const {story} = this, first = story.lines.findIndex(line => /^tell (packets|events)/.test(line.text))
     const begins = () => this.record.lines.find(m => (m.count || 0) === first)
@@ -102,8 +102,8 @@ export class Playback {
     await this.goTo((begins()?.at || 2) - 1)
   }
 
-  // change lets a line happen now. What was to come after this moment is forgotten. A setting begins the story anew. If there is
-  // something wrong with the line, change returns what, and all is as before.
+  // change inserts a command at the current time, and discards the rest of the scenario. A set or seed command restarts the scenario
+  // instead. If the command fails, change restores the previous scenario and returns the error message.
   async change(line) {
     await this.catchUp()
     const {now, story} = this, added = expand(line, story.lines).map(text => ({text, remark: ''}))
@@ -118,17 +118,17 @@ export class Playback {
     return wrong.what
   }
 
-  // begin goes on with another story, which is the same as the present one until now.
+  // begin switches to a scenario that is identical to the current one up to the time `now`.
   begin(story, now) {
     this.story = story
-    this.fresh = true // the simulator does not know its last lines
+    this.fresh = true // the simulator has not received the new commands yet
     this.focus = []
     this.problem = ''
     if (now) this.record.cut(now)
     else this.record.clear()
   }
 
-  // isStep reports whether the page stops at something that has happened.
+  // isStep reports whether stepping stops at event m.
   isStep(m) {
     const {lines, known} = this.story, line = lines[m.count || 0]
     if (m.kind === 'line') return line?.hidden ? false : line ? !/^(tell|wait|expect|set|seed) /.test(line.text) : known
@@ -137,7 +137,7 @@ export class Playback {
     return told >= ({packet: 2, more: 2, stream: 3}[m.kind] || (m.kind === 'belief' || m.kind === 'event' ? 1 : 4))
   }
 
-  // tells is what the latest line with tell says.
+  // tells returns the detail level set by the last tell command before event m.
   tells(m) {
     const line = this.record.line(m.index, l => /^tell /.test(this.story.lines[l.count || 0]?.text))
     return line ? this.story.lines[line.count || 0].text.slice(5) : 'events'
@@ -166,7 +166,7 @@ export class Playback {
     return i >= 0
   }
 
-  // stepBefore is where the last step before a moment begins; -1 if there is none.
+  // stepBefore returns the index at which the last step before index i starts, or -1 if there is none.
   stepBefore(i) {
     const {moments} = this.record
     i = this.before(i)
@@ -174,27 +174,27 @@ export class Playback {
     return i
   }
 
-  // before is the last thing before a moment that is a step, or part of one; -1 if there is none.
+  // before returns the index of the last event before index i that belongs to a step, or -1 if there is none.
   before(i) {
     while (--i >= 0 && !this.isStep(this.record.moments[i]));
     return i
   }
 
-  // showLine puts the latest line with these words into focus. It reports whether there is one.
+  // showLine makes the latest command with this text the current step. It reports whether there is one.
   showLine(text) {
     const m = this.record.lines.findLast(m => this.story.lines[m.count || 0]?.text === text)
     if (m) this.show(m.index)
     return !!m
   }
 
-  // show puts a step into focus.
+  // show makes the step that starts at index i the current step.
   show(i) {
     this.focus = this.step(i)
     this.live = false
     this.record.moveTo(this.focus.at(-1).at)
   }
 
-  // step is something that has happened, with what belongs to it.
+  // step returns the event at index i and the following events that belong to the same step.
   step(i) {
     const {moments} = this.record, step = [moments[i]]
     while (++i < moments.length && moments[i].at - step[0].at < together.within) {
@@ -206,7 +206,8 @@ export class Playback {
   }
 }
 
-// together reports whether two steps are one: a node tells several others the same, or several nodes come to believe the same.
+// together reports whether two events belong to one step: a node sends the same message to several peers, or the same state change occurs
+// at several nodes or for several members.
 function together(a, b) {
   if (sends(a)) return a.at === b.at && a.from === b.from && a.what === b.what && a.kind === b.kind && a.fate === b.fate
   return a.kind === 'belief' && b.kind === 'belief' && a.of !== a.by && b.of !== b.by && a.state === b.state && a.was === b.was &&

@@ -1,20 +1,19 @@
-// A Record has everything that has happened in a story, and the cluster as it is at one moment. To go back, it undoes what has
-// happened since.
+// A Record holds the event log of a run, and the cluster's state at the playback time. It rewinds by undoing events.
 export class Record {
   constructor() { this.clear() }
 
   clear() {
     this.moments = []
-    this.end = 0 // until when the story was played
+    this.end = 0 // the virtual time up to which the scenario has been simulated
     this.now = 0
-    this.next = 0 // the first moment that has not happened yet
-    this.longest = 1e6 // that something was on its way
-    this.lines = [] // the moments at which a line of the story begins
+    this.next = 0 // index of the first event that has not been applied
+    this.longest = 1e6 // the longest transit time of any message, in nanoseconds
+    this.lines = [] // the events that mark the start of a command
     this.cluster = {nodes: [], version: (this.cluster?.version || 0) + 1}
     this.byName = new Map()
   }
 
-  // add takes in an answer of the simulator.
+  // add appends the events of a simulator response. If the scenario was replayed, they replace the log.
   add(answer) {
     if (answer.again) {
       const now = this.now
@@ -31,7 +30,7 @@ export class Record {
     this.moveTo(Math.min(this.now, this.end))
   }
 
-  // cut forgets what comes after a moment.
+  // cut discards the events after the time `now`.
   cut(now) {
     this.moveTo(now)
     this.moments.length = this.next
@@ -93,7 +92,7 @@ export class Record {
     this.cluster.version++
   }
 
-  // moving are the packets that are on their way, each shown for some time at least.
+  // moving returns the messages in transit, with their progress from 0 to 1. Each stays visible for at least `least` nanoseconds.
   moving(least) {
     const all = [], longest = Math.max(least, this.longest)
     for (let i = this.next - 1; i >= 0 && this.moments[i].at > this.now - longest && all.length < 400; i--) {
@@ -105,16 +104,16 @@ export class Record {
     return all
   }
 
-  // line is the latest one that has begun before something has happened.
+  // line returns the last command that started before the event index `before` and satisfies test.
   line(before = this.next, test = () => true) { return this.lines.findLast(m => m.index < before && test(m)) }
 
-  // latest is the last moment until now for which a test holds.
+  // latest returns the last event before the index `before` that satisfies test.
   latest(test, before = this.next) {
     for (let i = before - 1; i >= 0; i--) if (test(this.moments[i])) return this.moments[i]
   }
 }
 
-// sends: something goes from one node to another.
+// sends reports whether an event is a UDP or TCP message.
 export const sends = m => m.kind === 'packet' || m.kind === 'stream'
 
 const notes = {kill: 'killed', poweroff: 'powered off', leave: 'left'}

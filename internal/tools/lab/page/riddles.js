@@ -1,12 +1,12 @@
 import {read} from './story.js'
 
-// A riddle is a story whose lines are hidden until somebody has found out what is wrong. Its text has, beside the lines:
+// riddle parses an exercise: a scenario whose commands are hidden until the user has identified the fault. Its file has these annotations:
 //
 //   # a title, and below it the question
-//   #@ the moment at which it begins
+//   #@ the time at which playback starts
 //   #+ the right answer
 //   #- wrong answers
-//   #! why it is so
+//   #! the explanation
 export function riddle({name, text}, i, riddles) {
   const all = kind => text.split('\n').filter(line => line.startsWith(`#${kind} `)).map(line => line.slice(kind.length + 2))
   const [title, question] = all(''), story = read(name, text.replace(/^#.*\n/gm, '')), next = riddles[i + 1]
@@ -21,7 +21,7 @@ export function riddle({name, text}, i, riddles) {
   }
 }
 
-// buttons are the possible answers. onSolved is told that somebody has found the right one.
+// buttons renders the possible answers. onSolved is called when the user picks the correct one.
 export function buttons(answers, onSolved) {
   const list = document.createElement('p')
   list.className = 'answers'

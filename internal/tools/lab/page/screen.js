@@ -7,10 +7,10 @@ import {View} from './view.js'
 
 const $ = selector => document.querySelector(selector)
 
-// The Screen shows the present moment of a playback, in all parts of the page but the card.
+// Screen renders the current playback state in every panel except the explanation card.
 export class Screen {
-  // onPick(name) is told that somebody has chosen a node, onAsk(m) something that has happened, onWhy(by, of) what a node believes, and
-  // onLine(at) the moment of a line.
+  // The callbacks handle clicks: onPick(name) on a node, onAsk(m) on an event, onWhy(by, of) on one node's view of another, and onLine(at)
+  // on a command.
   constructor(playback, {onPick, onAsk, onWhy, onLine}) {
     this.playback = playback
     this.onLine = onLine
@@ -20,7 +20,7 @@ export class Screen {
     this.view = new View($('#view'), {onWhy})
     this.dark = matchMedia('(prefers-color-scheme: dark)')
     this.selected = ''
-    this.drawn = 0 // when the slow parts were drawn last
+    this.drawn = 0 // when the side panels, which are expensive to render, were last drawn
   }
 
   select(name) {
@@ -28,7 +28,7 @@ export class Screen {
     $('#node').value = name
   }
 
-  // changed says that the slow parts have to be drawn again.
+  // changed forces a redraw of the side panels.
   changed() { this.key = '' }
 
   draw(t, {playing, pace, shown}) {
@@ -49,7 +49,7 @@ export class Screen {
     $('#play').textContent = playing ? 'Pause' : 'Play'
   }
 
-  // moving is what is on its way: for a step, what has to do with it.
+  // moving returns the messages to animate: those related to the current step, or all in transit during continuous playback.
   moving(t, pace, shown) {
     const {record, focus, story} = this.playback, share = Math.min(1, (t - shown) / 700)
     const causes = m => m.kind === 'line'
@@ -59,7 +59,7 @@ export class Screen {
     return all.map(({m, share}) => ({from: m.from, to: m.to, share, shape: shape(m), words: m.what, fails: !!m.fate, m}))
   }
 
-  // visible is the cluster. In a riddle, nobody is told what has become of a process.
+  // visible returns the cluster state to display. An unsolved exercise hides process states, which would reveal the answer.
   visible() {
     const {record: {cluster}, story} = this.playback
     if (!story.lines.some(line => line.hidden)) return cluster
@@ -89,7 +89,7 @@ export class Screen {
     const {record, story} = this.playback, now = record.line()?.count || 0
     $('#lines').replaceChildren(...story.lines.map((line, i) => {
       const item = document.createElement('li'), button = item.appendChild(document.createElement('button'))
-      const begins = record.lines.find(m => (m.count || 0) === i) // undefined: the simulator has not come there
+      const begins = record.lines.find(m => (m.count || 0) === i) // undefined if the simulation has not reached this command
       button.textContent = line.hidden ? '?' : line.text
       button.title = 'Go to the start of this command'
       button.disabled = !begins

@@ -1,5 +1,5 @@
-// The sentences of the page: what it says about each kind of thing that happens, with a section of docs/protocol.md and a place in the
-// code (source.go). They use the words of that page.
+// The explanations for each kind of event. Each links to a section of docs/protocol.md, whose terms it uses, and to a source location from
+// source.go.
 
 export const sections = {
   member: ['Membership (SWIM §4.2)', 'membership-swim-42'],
@@ -18,10 +18,10 @@ export const prose = text => text.split(/\n\s*\n/).map(paragraph => paragraph.re
 
 const say = (section, code, title, text = '') => ({section, code, title, text: prose(text)})
 
-// under picks the sentences that are true for the rules of a run. Lifeguard has those of SWIM, unless it has its own.
+// under selects the text for a protocol variant, and falls back to the text for SWIM.
 const under = (rules, texts) => texts[rules] ?? texts.swim
 
-// messages explain what a packet or a stream says. The pattern is for one part of it, as a trace has it.
+// messages holds the explanations of UDP and TCP messages. Each pattern matches one comma-separated part of a trace description.
 export const messages = [
   [/^(\S+) left \((\d+)\)/, ({from, to}, other) => say('leaving', 'leave',
     other === from ? `${from} tells ${to} that it is leaving` : `${from} tells ${to} that ${other} has left`, `
@@ -81,7 +81,7 @@ export const messages = [
     It carries a fingerprint of the sender's member list, which shows whether the two lists agree.`)],
 ]
 
-// answer explains pings and acks that make sense only together with what was before: see context in causes.js.
+// answer explains pings and acks whose purpose depends on earlier messages. See context in causes.js.
 export function answer({from, to, what, rules}, {because, unanswered, asked}) {
   const reason = because?.what || '', other = because?.from
   if (what === 'ack' && reason.startsWith('ack') && other !== to) {
@@ -104,7 +104,8 @@ export function answer({from, to, what, rules}, {because, unanswered, asked}) {
   }
 }
 
-// beliefs explain why a node holds another one in a state. Both may be several nodes: then s is empty, or is says "are".
+// beliefs holds the explanations of member state changes. `by` and `of` can list several nodes, so the caller passes the matching verb
+// forms: `s` is "s" or "", and `is` is "is" or "are".
 export const beliefs = {
   alive({by, of, was}, s) {
     if (by === of) {
@@ -145,7 +146,7 @@ export const beliefs = {
   unknown: ({by, of}) => say('member', 'apply', `${by} does not know ${of}`),
 }
 
-// events explain what else happens at a node.
+// events holds the explanations of all other node events.
 export const events = [
   [/^isolated/, ({by}) => say('cutOff', 'distrust', `${by} is isolated`, `
     No member responds to ${by}, so its own network is the likely cause. It does not gossip its suspicions, because they would only harm
@@ -175,7 +176,7 @@ export const events = [
 const scope = words => words.map(word => ` ${word}`).join('')
 const lasts = time => time ? `For ${time}` : 'From now on'
 
-// lines say what the common lines of a story do. The others are explained by the language of the simulator.
+// lines holds the explanations of common scenario commands. The others use the simulator's help text.
 export const lines = {
   start: who => /,|\.\./.test(who)
     ? `${who} start. They know only the address of a seed node.`

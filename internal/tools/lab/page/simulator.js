@@ -1,4 +1,4 @@
-// How the page reaches the simulator. This file asks the server nekton lab; wasm/simulator.js takes its place in a folder of files.
+// The HTTP client for the simulator that nekton lab serves. The static build replaces this file with wasm/simulator.js.
 
 async function ask(question, body) {
   const post = body && {method: 'POST', headers: {'Content-Type': 'application/json'}, body: JSON.stringify(body)}
@@ -7,8 +7,8 @@ async function ask(question, body) {
   return response.json()
 }
 
-// texts are the stories, the language, and places in the code.
+// texts fetches the scenarios, the command reference and the source locations.
 export const texts = () => ask('texts')
 
-// play asks what happens: {lines, from, until} gives {again, now, moments}, all times in nanoseconds.
+// play runs a scenario. The request is {lines, from, until}, and the response is {again, now, moments}. Times are in nanoseconds.
 export const play = request => ask('play', request)

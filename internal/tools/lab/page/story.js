@@ -1,8 +1,8 @@
-// A story is a list of lines in the language of the simulator, and remarks above them:
+// A story is a parsed scenario: a list of simulator commands, each with the comment above it.
 //
-//   {name: 'crash', title: 'A process ends without a word', about: 'the remark at its head', lines: [{text, remark}]}
+//   {name: 'crash', title: 'Process crash', about: 'the rest of the header comment', lines: [{text, remark}]}
 
-// read turns the text of a story into one. It leaves traces out: the simulator makes them anew.
+// read parses a scenario file. It skips the traces, because the simulator regenerates the events.
 export function read(name, text) {
   const lines = []
   let remark = [], about, trace = false
@@ -24,30 +24,30 @@ export function read(name, text) {
   return {name, ...introduce(about || ''), lines}
 }
 
-// introduce divides a remark into its first sentence, which is the title, and the rest. Lines of a paragraph become one; a drawing keeps
-// its lines.
+// introduce splits a header comment into the title, which is its first sentence, and the rest. It joins the lines of each paragraph, but
+// keeps the line breaks of indented diagrams.
 function introduce(remark) {
   const text = remark.replace(/([^\n])\n(?=[^\s])/g, '$1 '), [title] = text.split(/\. |\.?\n|\.$/)
   return {title, about: text.slice(title.length).replace(/^\.?\s*/, '')}
 }
 
-// expand writes a line that does several things as several lines, so that a run can be cut between them.
+// expand replaces the compound command calm with its parts, so that the user can interrupt the run between them.
 export function expand(line, before) {
   if (line !== 'calm') return [line]
   const first = before.map(l => /^start ([^ ,.]+)/.exec(l.text)).find(Boolean)
   return ['heal', ...first ? [`start ${first[1]}`] : [], 'expect agreed within 40m']
 }
 
-// rulesOf returns the protocol that a story runs: swim, lifeguard or nekton.
+// rulesOf returns the protocol that a scenario runs: swim, lifeguard or nekton.
 export const rulesOf = ({lines}) => lines.map(l => /^set Rules (\S+)$/.exec(l.text)?.[1]).findLast(Boolean) || 'nekton'
 
-// withRules returns the same story under another protocol.
+// withRules returns a copy of the scenario that runs another protocol variant.
 export function withRules(story, rules) {
   const rest = story.lines.filter(l => !l.text.startsWith('set Rules '))
   return {...story, known: false, lines: rules === 'nekton' ? rest : [{text: `set Rules ${rules}`, remark: ''}, ...rest]}
 }
 
-// until returns the lines that have happened by a moment. The line that lasts then is cut short.
+// until returns the commands that have completed by the time `now`. A command in progress is replaced by a wait for its elapsed time.
 export function until(lines, record, now) {
   const latest = record.lines.findLast(m => m.at <= now)
   if (!latest) return []
@@ -56,18 +56,17 @@ export function until(lines, record, now) {
   return done
 }
 
-// span writes nanoseconds as the simulator reads them.
+// span formats nanoseconds as a duration for a simulator command.
 export const span = ns => `${(ns / 1e9).toFixed(9).replace(/\.?0+$/, '')}s`
 
-// The part of an address after # is a story and a moment, so that a link shows to others what somebody did. The story is a name, or
-// its lines.
+// toLink returns a URL fragment that reproduces a run. It contains the scenario's name or its commands, and the playback time.
 export function toLink({known, name, lines}, now) {
   const readable = {'%20': '+', '%2C': ',', '%3B': ';'}
   const text = known ? name : encodeURIComponent(lines.map(l => l.text).join(';')).replace(/%(20|2C|3B)/g, code => readable[code])
   return `#${text}${now ? `@${(now / 1e9).toFixed(3)}` : ''}`
 }
 
-// fromLink returns the story and the moment of a link. yours introduces lines that come without a moment.
+// fromLink parses a URL fragment into a scenario and a playback time. `yours` is the introduction for a custom scenario without a time.
 export function fromLink(hash, stories, yours) {
   const [, text, moment] = /^#?(.*?)(?:@([\d.]+))?$/.exec(decode(hash.replace(/\+/g, ' ')))
   const sent = {
@@ -82,6 +81,6 @@ function decode(text) {
   try {
     return decodeURIComponent(text)
   } catch {
-    return '' // somebody has cut the link
+    return '' // the link is truncated or malformed
   }
 }

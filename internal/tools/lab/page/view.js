@@ -1,6 +1,6 @@
 import {states} from './drawing/states.js'
 
-// The View says in words what the others believe of the chosen node. Each of them can be asked why.
+// View is the panel that lists how each peer sees the selected node. Clicking a peer shows the reason.
 export class View {
   constructor(element, {onWhy}) {
     this.element = element

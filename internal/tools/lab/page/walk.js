@@ -1,18 +1,18 @@
 import {sends} from './record.js'
 
-// A Walk is how somebody goes through a story: time passes at a pace, or the page goes from step to step. The card says what is shown.
+// A Walk drives playback, continuously or step by step, and keeps the explanation card up to date.
 export class Walk {
-  // onStep(step) is told of each step, onNext(name) that the next story is wanted.
+  // onStep(step) is called for each step, and onNext(name) when the user steps past the end into the next scenario.
   constructor(playback, card, {onStep, onNext}) {
     Object.assign(this, {playback, card, onStep, onNext})
     this.playing = false
-    this.pace = 0 // virtual time per time; 0: from step to step
-    this.shown = -Infinity // when the card was written, by the clock of the browser
-    this.busy = false // a step is being looked for
+    this.pace = 0 // virtual seconds per real second; 0 means step by step
+    this.shown = -Infinity // when the card was last updated, on the browser's clock
+    this.busy = false // a search for the next step is in progress
     this.last = 0
   }
 
-  // frame is called for each picture.
+  // frame is called for each animation frame.
   frame(t) {
     const took = Math.min(100, t - this.last), {focus} = this.playback
     this.last = t
@@ -24,7 +24,7 @@ export class Walk {
     } else if (t - this.shown > (focus.some(sends) ? 1100 : 2600)) this.step(1)
   }
 
-  // comment explains the latest event while time goes on.
+  // comment explains the latest event during continuous playback.
   comment(t) {
     const {playback} = this
     let i = playback.record.next
@@ -52,7 +52,7 @@ export class Walk {
     if (!found || playback.over) this.playing = false
   }
 
-  // line shows the line that somebody has just added.
+  // line explains the command that the user has just added.
   line(text) {
     const {playback, card} = this
     if (!playback.showLine(text)) return

@@ -1,8 +1,8 @@
 import {explain} from './explain.js'
 
-// Short words for things that have happened, as the drawing and the list show them.
+// Shapes and short labels for events, used by the visualization and the event list.
 
-// shape is how the drawing shows what is on its way.
+// shape returns the name of the symbol for a message in transit.
 export function shape(m) {
   if (m.kind === 'stream') return 'stream'
   if (/^ping-req/.test(m.what)) return 'help'
@@ -17,7 +17,7 @@ const statuses = {
   NODE_STATUS_DOWN: 'down',
 }
 
-// short is a thing in the words of a trace, for the list. lines are those of the story.
+// short returns a one-line label for the event list. lines are the scenario's commands.
 export function short(m, lines) {
   switch (m.kind) {
     case 'line': return `▸ ${lines[m.count || 0]?.text || 'end of the scenario'}`

@@ -1,7 +1,7 @@
 //go:build js
 
-// Command wasm is the simulator for a page that has no server: see package lab. The page runs it in a worker, which gets
-// the function ask(question, json) from it.
+// Command wasm is the WebAssembly build of the lab's simulator, for static hosting. It runs in a web worker, and exports the JavaScript
+// function ask(question, json).
 package main
 
 import (
@@ -22,7 +22,7 @@ func main() {
 		return string(answer)
 	}))
 	js.Global().Call("ready")
-	select {} // the functions are called as long as the program runs
+	select {} // keeps the program alive so that JavaScript can call ask
 }
 
 func ask(simulator *lab.Simulator, question, body string) ([]byte, error) {

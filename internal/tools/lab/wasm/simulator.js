@@ -1,4 +1,4 @@
-// How the page reaches the simulator where there is no server for it: it runs in a worker, so that the page stays fluent.
+// The simulator client of the static build. The simulator runs in a web worker, so that the page stays responsive.
 
 const worker = new Worker('worker.js'), open = new Map()
 let count = 0

@@ -1,4 +1,4 @@
-// The worker in which the simulator runs. lab.wasm calls ready when it has set ask.
+// The web worker that runs the simulator. lab.wasm calls ready() after it has defined ask().
 importScripts('wasm_exec.js')
 
 const started = new Promise(resolve => { self.ready = resolve })
@@ -10,7 +10,7 @@ fetch('lab.wasm')
   })
   .then(bytes => WebAssembly.instantiate(bytes, go.importObject))
   .then(program => go.run(program.instance))
-  .catch(problem => setTimeout(() => { throw problem })) // so that the page hears of it
+  .catch(problem => setTimeout(() => { throw problem })) // throws outside the promise, to trigger the page's onerror
 
 onmessage = async ({data: {id, question, body}}) => {
   await started
