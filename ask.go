@@ -1,13 +1,11 @@
 package nekton
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
-	"net"
 	"os"
 	"sync"
 	"time"
@@ -23,11 +21,14 @@ import (
 //
 //   - an [*AnswerError] if the handler returned an error, or there is none;
 //   - [ErrNoMember] if no live member has that name. The request was not handled;
-//   - [ErrBusy] if the member is overloaded: its queue is full, or ctx ended while earlier requests were still outstanding. The request
-//     was not handled;
+//   - [ErrBusy] if the member is closing or overloaded: its queue is full, or ctx ended while earlier requests were still outstanding.
+//     The request was not handled;
 //   - any other error if the request could not be sent, or the response is missing.
 //
 // Whenever the handler may have been called, the error matches [ErrMaybeHandled]. Otherwise it is safe to retry.
+//
+// The member learns when ctx ends, and then does not start the request; see [Message.Context]. Under overload, a request that is
+// unlikely to meet its deadline lets later ones pass.
 //
 // A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
 //
@@ -72,7 +73,7 @@ func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, erro
 		return reply{}, context.Cause(ctx)
 	}
 	if to.Member == n.name {
-		r, err := n.wait(ctx, n.name, pack(to.Topic, body))
+		r, err := n.serveSelf(ctx, to.Topic, body)
 		return r, maybeHandled(err)
 	}
 	if _, live := n.Member(to.Member); !live && !n.cluster.failedLately(to.Member) {
@@ -84,7 +85,7 @@ func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, erro
 	if !limiter.Acquire(ctx, to) {
 		return reply{}, whyUnsent(ctx, ErrBusy)
 	}
-	defer limiter.Release(to)
+	defer limiter.Release(to, time.Now())
 	return n.send(ctx, to.Member, pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 
@@ -114,6 +115,9 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error
 			if !transport.IsRefused(err) && !transport.IsHangUp(err) && !transport.IsExhausted(err) {
 				return reply{}, withDeadline(err)
 			}
+		case errors.As(err, &refused) && refused.Reason == tooLate:
+			<-ctx.Done() // the member's timer for the same deadline has fired first
+			return reply{}, maybeHandled(context.Cause(ctx))
 		case errors.As(err, &refused):
 			return reply{err: errors.New(refused.Reason)}, nil
 		default:
@@ -220,40 +224,6 @@ func (e *AnswerError) Unwrap() error {
 
 // Is reports whether target is [ErrMaybeHandled] and the member has a handler.
 func (e *AnswerError) Is(target error) bool { return target == ErrMaybeHandled && !e.noHandler }
-
-// answer serves a request of another member. The engine calls it.
-func (n *Node) answer(from string, text []byte) ([]byte, error) {
-	// The caller must time out first. Otherwise it would see a broken connection instead of a timeout.
-	ctx, cancel := context.WithTimeout(context.Background(), transport.DefaultStreamTimeout+time.Second)
-	defer cancel()
-	r, err := n.wait(ctx, from, text)
-	if err != nil {
-		return nil, net.ErrClosed // the engine then sends no response
-	}
-	if r.err != nil {
-		return nil, errors.New(r.err.Error()) // never net.ErrClosed, whatever the handler returned
-	}
-	return r.body, nil
-}
-
-// wait queues a request and waits for its handler's response. The error says why there is none.
-func (n *Node) wait(ctx context.Context, from string, text []byte) (reply, error) {
-	m, ok := unpack(from, bytes.Clone(text))
-	if !ok {
-		return reply{}, errors.New("malformed message")
-	}
-	select {
-	case r := <-n.enqueueRequest(m):
-		if r.err == nil && len(r.body) > MaxMessage {
-			r.err = fmt.Errorf("the answer has %d bytes, the limit is %d", len(r.body), MaxMessage)
-		}
-		return r, nil
-	case <-n.ctx.Done():
-		return reply{}, net.ErrClosed
-	case <-ctx.Done():
-		return reply{}, context.Cause(ctx)
-	}
-}
 
 // An Answer is one member's response to [Node.AskAll].
 type Answer struct {

@@ -1,7 +1,6 @@
 package nekton
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
 )
 
@@ -21,7 +19,8 @@ import (
 // The messages of one topic are handled one at a time, and the broadcasts of one sender in the order of sending; see also
 // [Node.HandleConcurrently]. While f is busy, up to 32 MiB of broadcasts are queued per topic, which is more than repair can bring at
 // once. Further ones are dropped, and counted in [Stats.MessagesLost]. Up to 1,000 requests are queued per topic, and up to 4,096 or
-// 128 MiB for all topics together. Beyond that, [Node.Ask] fails with [ErrBusy].
+// 128 MiB for all topics together. Beyond that, [Node.Ask] fails with [ErrBusy]. A request whose caller has given up leaves the queue,
+// and is counted in [Stats.RequestsSkipped].
 //
 // A panic in f crashes the process, as in any goroutine. Handle panics if f is nil.
 func (n *Node) Handle(topic string, f func(Message) (answer []byte, err error)) {
@@ -80,33 +79,36 @@ func (n *Node) register(topic string, h Handler) (remove func()) {
 		return func() {}
 	}
 	next, removeReader := n.capacityFor(topic).calls.Read(n.ctx, topic)
+	handle := func(c *call) { n.runCall(c, h.Func) }
 	var running sync.WaitGroup
 	for range max(1, h.Concurrency) {
 		running.Add(1)
-		n.spawn(func() { defer running.Done(); runHandler(next, h.Func) })
+		n.spawn(func() { defer running.Done(); runHandler(next, handle) })
 	}
 	return func() {
 		for _, c := range removeReader() {
-			c.answer <- reply{err: errors.New(noHandler(topic))}
+			c.refuse(noHandler(topic))
 		}
 		running.Wait()
 	}
 }
 
-// runHandler calls f for queued messages, until the handler is replaced or removed, or the node is closed.
-func runHandler(next func() (call, bool), f func(Message) ([]byte, error)) {
+// runHandler handles queued messages, until the handler is replaced or removed, or the node is closed.
+func runHandler(next func() (*call, bool), handle func(*call)) {
 	for c, ok := next(); ok; c, ok = next() {
-		answer, err := f(c.message)
-		if c.answer == nil {
-			continue
-		}
-		if err != nil && meansNotHandled(c.message.Topic, err.Error()) { // such as the relayed Text of an AnswerError
-			err = fmt.Errorf("handler: %w", err)
-		}
-		c.answer <- reply{bytes.Clone(answer), err} // f may reuse the slice
+		handle(c)
 	}
 }
 
+func (n *Node) runCall(c *call, f func(Message) ([]byte, error)) {
+	if c.answer != nil {
+		n.runRequest(c, f)
+		return
+	}
+	_, _ = f(c.message) // a broadcast has no response
+}
+
+// A call is a message on its way to a handler.
 type call struct {
 	message Message
 	answer  chan reply // capacity 1; nil for a broadcast
@@ -119,22 +121,11 @@ type reply struct {
 
 // enqueueBroadcast queues a broadcast for its handler, or drops it if the queue is full.
 func (n *Node) enqueueBroadcast(m Message) {
-	if err := n.capacityFor(m.Topic).calls.AddBroadcast(m.Topic, call{message: m}, len(m.Topic)+len(m.Body)); err == inbox.ErrFull {
+	m.ctx = n.ctx
+	err := n.capacityFor(m.Topic).calls.AddBroadcast(m.Topic, &call{message: m}, len(m.Topic)+len(m.Body))
+	if err == inbox.ErrFull {
 		n.noteFullQueue(m.Topic)
 	}
-}
-
-// enqueueRequest queues a request for its handler, or rejects it.
-func (n *Node) enqueueRequest(m Message) (answer chan reply) {
-	answer = make(chan reply, 1)
-	switch n.capacityFor(m.Topic).calls.AddRequest(m.Topic, call{m, answer}, max(len(m.Body), requestCost)) {
-	case inbox.ErrNoReader:
-		answer <- reply{err: errors.New(noHandler(m.Topic))}
-	case inbox.ErrFull:
-		n.noteFullQueue(m.Topic)
-		answer <- reply{err: errors.New(tooMany)}
-	}
-	return answer
 }
 
 func (n *Node) noteFullQueue(topic string) {
@@ -142,14 +133,4 @@ func (n *Node) noteFullQueue(topic string) {
 	if n.pace.Due("lost " + topic) {
 		n.log(slog.LevelWarn, "handler queue is full, dropping messages; see nekton_messages_lost_total", "topic", topic)
 	}
-}
-
-// tooMany and noHandler are the responses of a node that cannot call a handler. Other releases compare these texts.
-const tooMany = "too many messages are waiting"
-
-func noHandler(topic string) string { return fmt.Sprintf("no handler for topic %q", topic) }
-
-// meansNotHandled reports whether a caller takes an error text as proof that no handler ran.
-func meansNotHandled(topic, text string) bool {
-	return text == tooMany || text == engine.ErrAnother.Error() || text == noHandler(topic)
 }

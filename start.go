@@ -45,8 +45,8 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		name: c.Name, config: c,
 		cluster: newCluster(protocol.MaxMembers),
 
-		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[call](maxWaitingBytes)},
-		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[call](maxWaitingBytes / 4)},
+		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[*call](maxWaitingBytes)},
+		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[*call](maxWaitingBytes / 4)},
 	}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes = logs.NewSummarizer(n.config.Logger)
@@ -123,7 +123,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
-		Logger: n.config.Logger, Follow: n.follow, Answer: n.answer, Tried: n.haveTried, Inspector: n.inspector,
+		Logger: n.config.Logger, Follow: n.follow, Serve: n.serve, Tried: n.haveTried, Inspector: n.inspector,
 	})
 	for topic, h := range n.config.Handlers {
 		n.register(topic, h)

@@ -46,6 +46,8 @@ type Stats struct {
 	// MessagesLost counts the incoming broadcasts and requests that were dropped because a handler's queue was full, and the
 	// broadcasts that were skipped because no member had them any more.
 	MessagesLost uint64
+	// RequestsSkipped counts the application's incoming requests that were not handled because their caller gave up while they were queued.
+	RequestsSkipped uint64
 	// KeyUses counts this process's encryptions with the current primary key.
 	KeyUses uint64
 	// KeyFingerprint identifies that key without revealing it. It is empty without keys.
@@ -83,6 +85,7 @@ func (n *Node) Stats() Stats {
 		s.KeyFingerprint = keys[0]
 	}
 	s.TCPBytesSent, s.TCPBytesReceived, s.Asks = n.engine.SentOnStreams(), n.engine.ReceivedOnStreams(), n.asks.read()
+	s.RequestsSkipped = n.skipped.Load()
 	s.Leases = n.LeaseHints()
 	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.Counts()
 	return s

@@ -50,6 +50,8 @@ func allMetrics() []metric {
 		{"ask_duration_seconds", "", "Duration of the application's calls of Ask.", func(s *stats) value { return histogram(s.Asks.Durations) }},
 		{"messages_lost_total", "", "Messages dropped at a full handler queue, and broadcasts that were missed.",
 			func(s *stats) value { return single(s.MessagesLost) }},
+		{"requests_skipped_total", "", "Incoming requests whose caller gave up while they were queued.",
+			func(s *stats) value { return single(s.RequestsSkipped) }},
 
 		{"answers_total", "", "Acks to this node's direct probes.", func(s *stats) value { return single(s.Answers) }},
 		{"answer_seconds_total", "", "Total round-trip time of probe acks.", func(s *stats) value { return single(s.AnswerTime.Seconds()) }},

@@ -109,11 +109,13 @@ func (p *pool) noteHello(c *keptConn, took time.Duration) {
 	c.answered, c.roundTrip = time.Now(), took
 }
 
-func (p *pool) noteRequest(c *keptConn, began time.Time) {
+// noteRequest notes that a request is being written, and returns how long the network may take for it and its response.
+func (p *pool) noteRequest(c *keptConn, began time.Time) (transit time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.began, c.written, c.isPending = began, time.Now(), true
 	c.due = c.written.Add(c.responseTimeout())
+	return c.responseTimeout()
 }
 
 // noteTimeout makes a response overdue, because its caller's deadline has passed.

@@ -5,8 +5,8 @@
 //
 //	parse ─▶ lock ─▶ node ─▶ Ready ─▶ unlock ─▶ encode and send
 //
-// input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go the application's requests,
-// with kept.go and pool.go for their connections. program.go has all that only memberlist's wire protocol needs.
+// input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go and respond.go those of
+// a request, with kept.go and pool.go for its connection. program.go has all that only memberlist's wire protocol needs.
 package engine
 
 import (
@@ -48,6 +48,8 @@ type Config struct {
 	Follow func(now time.Duration, n *node.Node, events []node.Event)
 	// Answer handles a request, without any lock. If it returns net.ErrClosed, no response is sent.
 	Answer func(from string, text []byte) ([]byte, error)
+	// Serve, if set, replaces Answer. Its context ends when the caller no longer waits.
+	Serve func(context.Context, Request) ([]byte, error)
 	// Tried receives the result of a push-pull with an address: nil if another node responded.
 	Tried func(addr netip.AddrPort, err error)
 	// Other returns the engine for traffic in memberlist's wire protocol, or nil; see Engine.Beside. It is called without any lock.
@@ -60,6 +62,9 @@ type Config struct {
 
 // An Engine is a node on the network.
 type Engine struct {
+	// Responses counts each request from its arrival until its response is written. The owner adds those that it sends to itself.
+	Responses Pending
+
 	cfg         Config
 	streams     *transport.Streams
 	guest       bool // the sockets belong to another engine
@@ -116,6 +121,7 @@ func (e *Engine) openNode() {
 	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
 	e.refusals = map[string]report.Refusal{}
+	e.Responses.none = make(chan struct{}, 1)
 	e.keptInbound = semaphore.NewWeighted(maxKeptInbound)
 	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)
 	e.mu.Lock()

@@ -108,7 +108,8 @@ func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, be
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx.Err() == nil {
-		e.pool.noteRequest(c, began)
+		transit := e.pool.noteRequest(c, began)
+		f.Print = encodeBudget(ctx, transit)
 		err := e.WriteFrame(c.framing, f)
 		if err == nil {
 			c.awaiting = true
@@ -153,6 +154,8 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case <-ctx.Done():
 		if ctx.Err() == context.DeadlineExceeded {
 			e.pool.noteTimeout(c)
+		} else {
+			e.pool.hangUpLater(c)
 		}
 		c.abandoned.Store(true)
 		e.pool.put(c)

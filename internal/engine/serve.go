@@ -91,10 +91,13 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 			}
 			continue
 		}
+		if f.Kind == swim.FrameMessage {
+			return e.serveSingle(s, framing, &f)
+		}
 		if f.Kind == swim.FrameOpen {
 			peer = f.From.Addr
 		}
-		answer, more = e.answerFrame(s, &f)
+		answer, more = e.deliverFrame(s, nil, &f)
 		if answer.Kind == 0 {
 			return nil
 		}

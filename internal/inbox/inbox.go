@@ -2,12 +2,17 @@
 //
 // Broadcasts come in lumps: after a partition, repair brings all that the members retain at once. So their queue is limited by bytes,
 // and holds twice as much as that. Requests are limited by number, and none waits behind more than MaxWaiting broadcasts.
+// Package triage decides their order.
 package inbox
 
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/triage"
 )
 
 const (
@@ -25,31 +30,35 @@ const (
 var (
 	ErrNoReader = errors.New("the topic has no reader")
 	ErrFull     = errors.New("the queue is full")
+	ErrClosing  = errors.New("the inbox takes no more requests")
 )
 
 // An Inbox has a queue of messages for each topic that has a reader. It is safe for concurrent use.
-type Inbox[T any] struct {
+type Inbox[T comparable] struct {
 	mu          sync.Mutex // guards what follows, and the queues
 	queues      map[string]*queue[T]
 	backlogs    int // bytes of broadcasts
 	requestRoom int // bytes that further requests may take
+	isClosing   bool
 }
 
 type queue[T any] struct {
 	broadcasts, requests []entry[T]
-	backlog              int           // bytes of broadcasts
-	taken                uint64        // broadcasts so far
-	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another, or none
+	backlog              int             // bytes of broadcasts
+	taken                uint64          // broadcasts so far
+	wake                 chan struct{}   // of the current reader; capacity 1, closed when there is another, or none
+	estimate             triage.Estimate // of the time that the reader needs for a request
 }
 
 type entry[T any] struct {
 	message T
 	bytes   int
-	turn    uint64 // a request is next when so many broadcasts have been taken
+	turn    uint64    // a request is next when so many broadcasts have been taken
+	due     time.Time // when the response to a request must be ready
 }
 
 // New returns an Inbox whose waiting requests may take maxRequestBytes together.
-func New[T any](maxRequestBytes int) *Inbox[T] {
+func New[T comparable](maxRequestBytes int) *Inbox[T] {
 	return &Inbox[T]{queues: map[string]*queue[T]{}, requestRoom: maxRequestBytes}
 }
 
@@ -65,27 +74,66 @@ func (in *Inbox[T]) AddBroadcast(topic string, message T, size int) error {
 	if len(q.broadcasts) >= MaxWaiting && q.backlog+size > min(MaxBacklog, MaxBacklogs-in.backlogs) {
 		return ErrFull
 	}
-	q.broadcasts = append(q.broadcasts, entry[T]{message, size, 0})
+	q.broadcasts = append(q.broadcasts, entry[T]{message: message, bytes: size})
 	q.backlog, in.backlogs = q.backlog+size, in.backlogs+size
 	q.wakeLocked()
 	return nil
 }
 
-// AddRequest queues a request of size bytes. The error is ErrNoReader or ErrFull.
-func (in *Inbox[T]) AddRequest(topic string, message T, size int) error {
+// AddRequest queues a request of size bytes, whose response is useless after due. The error is ErrNoReader, ErrClosing or ErrFull.
+func (in *Inbox[T]) AddRequest(topic string, message T, size int, due time.Time) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q := in.queues[topic]
 	if q == nil {
 		return ErrNoReader
 	}
+	if in.isClosing {
+		return ErrClosing
+	}
 	if len(q.requests) >= MaxWaiting || size > in.requestRoom {
 		return ErrFull
 	}
-	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting))})
+	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting)), due})
 	in.requestRoom -= size
 	q.wakeLocked()
 	return nil
+}
+
+// Withdraw removes a request, and reports whether it was still waiting.
+func (in *Inbox[T]) Withdraw(topic string, message T) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	q := in.queues[topic]
+	if q == nil {
+		return false
+	}
+	i := slices.IndexFunc(q.requests, func(e entry[T]) bool { return e.message == message })
+	if i < 0 {
+		return false
+	}
+	in.takeRequestLocked(q, i)
+	return true
+}
+
+// Observe notes how long the reader of a topic has needed for a request.
+func (in *Inbox[T]) Observe(topic string, took time.Duration) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if q := in.queues[topic]; q != nil {
+		q.estimate.Observe(took)
+	}
+}
+
+// StopRequests removes and returns the waiting requests of all topics. Later ones get ErrClosing.
+func (in *Inbox[T]) StopRequests() (requests []T) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.isClosing = true
+	for _, q := range in.queues {
+		requests = append(requests, in.takeRequestsLocked(q)...)
+	}
+	return requests
 }
 
 // Read returns the reader of a topic: a function that waits for the next message, and that any number of goroutines may share. Its ok is
@@ -125,10 +173,7 @@ func (in *Inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (reque
 	if q.wake != wake {
 		return nil
 	}
-	for _, e := range q.requests {
-		requests = append(requests, e.message)
-		in.requestRoom += e.bytes
-	}
+	requests = in.takeRequestsLocked(q)
 	in.backlogs -= q.backlog
 	delete(in.queues, topic)
 	close(wake)
@@ -140,19 +185,40 @@ func (in *Inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (reque
 func (in *Inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	var e entry[T]
 	switch {
 	case q.wake != wake || len(q.requests)+len(q.broadcasts) == 0:
 		return message, false
 	case len(q.requests) > 0 && q.requests[0].turn <= q.taken:
-		e = takeFirst(&q.requests)
-		in.requestRoom += e.bytes
+		next := triage.Next(q.estimate, time.Now(), q.requests, func(e entry[T]) time.Time { return e.due })
+		message = in.takeRequestLocked(q, next)
 	default:
-		e = takeFirst(&q.broadcasts)
-		q.taken, q.backlog, in.backlogs = q.taken+1, q.backlog-e.bytes, in.backlogs-e.bytes
+		message = in.takeBroadcastLocked(q)
 	}
 	q.wakeLocked()
-	return e.message, true
+	return message, true
+}
+
+func (in *Inbox[T]) takeBroadcastLocked(q *queue[T]) T {
+	e := q.broadcasts[0]
+	q.broadcasts = triage.Remove(q.broadcasts, 0)
+	q.taken++
+	q.backlog -= e.bytes
+	in.backlogs -= e.bytes
+	return e.message
+}
+
+func (in *Inbox[T]) takeRequestLocked(q *queue[T], i int) T {
+	e := q.requests[i]
+	q.requests = triage.Remove(q.requests, i)
+	in.requestRoom += e.bytes
+	return e.message
+}
+
+func (in *Inbox[T]) takeRequestsLocked(q *queue[T]) (requests []T) {
+	for len(q.requests) > 0 {
+		requests = append(requests, in.takeRequestLocked(q, 0))
+	}
+	return requests
 }
 
 // wakeLocked wakes one goroutine of the reader if a message is waiting. That one wakes the next.
@@ -160,15 +226,4 @@ func (q *queue[T]) wakeLocked() {
 	if len(q.requests)+len(q.broadcasts) > 0 && len(q.wake) == 0 {
 		q.wake <- struct{}{}
 	}
-}
-
-// takeFirst removes the first element of a list, and frees the memory of a list that becomes empty.
-func takeFirst[E any](list *[]E) E {
-	var zero E
-	first := (*list)[0]
-	(*list)[0], *list = zero, (*list)[1:]
-	if len(*list) == 0 {
-		*list = nil
-	}
-	return first
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 )
 
 // fill gives a topic a reader, adds broadcasts of a kilobyte until its queue is full, and returns their number.
@@ -29,7 +30,8 @@ func take(in *Inbox[int], topic string, count int) (messages []int) {
 func TestMessagesAreTakenInOrderOfArrival(t *testing.T) {
 	in := New[int](0)
 	in.Read(context.Background(), "t")
-	for i, add := range []func(string, int, int) error{in.AddRequest, in.AddBroadcast, in.AddBroadcast, in.AddRequest, in.AddBroadcast} {
+	addRequest := func(topic string, message, size int) error { return in.AddRequest(topic, message, size, time.Time{}) }
+	for i, add := range []func(string, int, int) error{addRequest, in.AddBroadcast, in.AddBroadcast, addRequest, in.AddBroadcast} {
 		if err := add("t", i, 0); err != nil {
 			t.Fatal(err)
 		}
@@ -43,11 +45,11 @@ func TestARequestOvertakesABacklog(t *testing.T) {
 	in := New[int](0)
 	fill(in, "t")
 	for range MaxWaiting {
-		if in.AddRequest("t", -1, 0) != nil {
+		if in.AddRequest("t", -1, 0, time.Time{}) != nil {
 			t.Fatal("broadcasts have taken the room of a request")
 		}
 	}
-	if in.AddRequest("t", -1, 0) != ErrFull {
+	if in.AddRequest("t", -1, 0, time.Time{}) != ErrFull {
 		t.Error("requests have no limit")
 	}
 	if first := slices.Index(take(in, "t", 2*MaxWaiting), -1); first != MaxWaiting {
@@ -74,11 +76,11 @@ func TestStalledTopicsLeaveRoomToOthers(t *testing.T) {
 
 func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	in := New[int](10)
-	if err := in.AddRequest("t", 0, 1); err != ErrNoReader {
+	if err := in.AddRequest("t", 0, 1, time.Time{}); err != ErrNoReader {
 		t.Errorf("without a reader: %v", err)
 	}
 	previous, _ := in.Read(context.Background(), "t")
-	if first, second := in.AddRequest("t", 1, 6), in.AddRequest("t", 2, 6); first != nil || second != ErrFull {
+	if first, second := in.AddRequest("t", 1, 6, time.Time{}), in.AddRequest("t", 2, 6, time.Time{}); first != nil || second != ErrFull {
 		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
 	}
 	current, _ := in.Read(context.Background(), "t")
@@ -88,7 +90,7 @@ func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	if m, ok := current(); m != 1 || !ok {
 		t.Errorf("the new reader got %d, %v", m, ok)
 	}
-	if err := in.AddRequest("t", 3, 10); err != nil {
+	if err := in.AddRequest("t", 3, 10, time.Time{}); err != nil {
 		t.Errorf("a request that was taken still counts: %v", err)
 	}
 }
@@ -97,7 +99,7 @@ func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
 	in := New[int](2)
 	_, removeReplaced := in.Read(context.Background(), "t")
 	next, remove := in.Read(context.Background(), "t")
-	_, _, _ = in.AddRequest("t", 1, 1), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1)
+	_, _, _ = in.AddRequest("t", 1, 1, time.Time{}), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1, time.Time{})
 	if got := removeReplaced(); got != nil {
 		t.Errorf("a replaced reader removes %v", got)
 	}
@@ -107,12 +109,12 @@ func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
 	if m, ok := next(); ok {
 		t.Errorf("a removed reader gets %d", m)
 	}
-	if err := in.AddRequest("t", 4, 1); err != ErrNoReader {
+	if err := in.AddRequest("t", 4, 1, time.Time{}); err != ErrNoReader {
 		t.Errorf("after the removal: %v", err)
 	}
 	in.Read(context.Background(), "t")
 	remove()
-	if err := in.AddRequest("t", 5, 2); err != nil {
+	if err := in.AddRequest("t", 5, 2, time.Time{}); err != nil {
 		t.Errorf("a later reader, with all the room: %v", err)
 	}
 }

@@ -5,20 +5,34 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/triage"
 )
 
 // A Limiter hands out one slot for each outstanding request.
 //
-// Requests for one topic at one member form a lane, and start in order. A lane may grow while it holds less than half of the shared
-// slots that are still free, which gives a single lane a third of them. The first request of a lane is not bound by the shared slots,
-// so a healthy member is served even when stalled lanes hold all of them.
+// Requests for one topic at one member form a lane, and start in the order of package triage. A lane may grow while it holds less than
+// half of the shared slots that are still free, which gives a single lane a third of them. The first request of a lane is not bound by
+// the shared slots, so a healthy member is served even when stalled lanes hold all of them.
 type Limiter struct {
 	shared, limit int
 
 	mu      sync.Mutex // guards what follows
 	total   int
-	held    map[Lane]int
-	waiting map[Lane][]chan struct{} // closed when the request has its slot
+	held    map[Lane]usage
+	waiting map[Lane][]waiter
+}
+
+// A usage describes a lane that holds slots.
+type usage struct {
+	slots    int
+	estimate triage.Estimate // of how long a request holds its slot
+}
+
+type waiter struct {
+	granted  chan struct{} // closed when the request has its slot
+	deadline time.Time
 }
 
 // A Lane is the destination of a request.
@@ -26,14 +40,15 @@ type Lane struct{ Member, Topic string }
 
 // New returns a Limiter with limit slots, of which shared are available to requests that are not the first of their lane.
 func New(shared, limit int) *Limiter {
-	return &Limiter{shared: shared, limit: limit, held: map[Lane]int{}, waiting: map[Lane][]chan struct{}{}}
+	return &Limiter{shared: shared, limit: limit, held: map[Lane]usage{}, waiting: map[Lane][]waiter{}}
 }
 
 // Acquire waits for a slot, and reports false if ctx ends first.
 func (f *Limiter) Acquire(ctx context.Context, l Lane) bool {
 	granted := make(chan struct{})
+	deadline, _ := ctx.Deadline()
 	f.mu.Lock()
-	f.waiting[l] = append(f.waiting[l], granted)
+	f.waiting[l] = append(f.waiting[l], waiter{granted, deadline})
 	f.grantLocked(l)
 	f.mu.Unlock()
 	select {
@@ -43,26 +58,29 @@ func (f *Limiter) Acquire(ctx context.Context, l Lane) bool {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	i := slices.Index(f.waiting[l], granted)
+	i := slices.IndexFunc(f.waiting[l], func(w waiter) bool { return w.granted == granted })
 	if i < 0 {
 		return true // it was granted meanwhile
 	}
-	f.waiting[l] = slices.Delete(f.waiting[l], i, i+1)
+	f.waiting[l] = triage.Remove(f.waiting[l], i)
 	f.grantLocked(l)
 	return false
 }
 
-// Release frees a slot.
-func (f *Limiter) Release(l Lane) {
+// Release frees a slot that was acquired at the given time.
+func (f *Limiter) Release(l Lane, acquired time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.total--
-	f.held[l]--
-	if f.held[l] == 0 {
-		delete(f.held, l)
-	}
+	u := f.held[l]
+	u.slots--
+	u.estimate.Observe(time.Since(acquired))
+	f.held[l] = u
 	for other := range f.waiting {
 		f.grantLocked(other)
+	}
+	if f.held[l].slots == 0 {
+		delete(f.held, l)
 	}
 }
 
@@ -70,10 +88,13 @@ func (f *Limiter) Release(l Lane) {
 func (f *Limiter) grantLocked(l Lane) {
 	queue := f.waiting[l]
 	for len(queue) > 0 && f.hasRoomLocked(l) {
-		close(queue[0])
-		queue = queue[1:]
+		u := f.held[l]
+		next := triage.Next(u.estimate, time.Now(), queue, func(w waiter) time.Time { return w.deadline })
+		close(queue[next].granted)
+		queue = triage.Remove(queue, next)
 		f.total++
-		f.held[l]++
+		u.slots++
+		f.held[l] = u
 	}
 	if len(queue) == 0 {
 		delete(f.waiting, l)
@@ -83,8 +104,8 @@ func (f *Limiter) grantLocked(l Lane) {
 }
 
 func (f *Limiter) hasRoomLocked(l Lane) bool {
-	if f.held[l] == 0 {
+	if f.held[l].slots == 0 {
 		return f.total < f.limit
 	}
-	return 2*f.held[l] < f.shared-f.total
+	return 2*f.held[l].slots < f.shared-f.total
 }

@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"testing"
+	"time"
 )
 
 // fill takes the slots that a lane gets without waiting, and returns their number.
@@ -22,7 +23,7 @@ func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
 			t.Errorf("lane %d gets %d slots, want %d", i, got, want)
 		}
 	}
-	f.Release(Lane{Member: "a"})
+	f.Release(Lane{Member: "a"}, time.Now())
 	if got := fill(f, Lane{Member: "z"}); got != 1 || len(f.waiting) != 0 {
 		t.Errorf("after a release, a new lane gets %d slots and %d lanes wait, want 1 and 0", got, len(f.waiting))
 	}

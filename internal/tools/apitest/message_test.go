@@ -527,29 +527,28 @@ func TestCloseBeginsNoFurtherMessage(t *testing.T) {
 // While a handler is busy, others cannot fill the memory with messages for it.
 func TestMessagesThatWaitTakeLimitedMemory(t *testing.T) {
 	skipIfShort(t)
-	virtual(t, 2, nil, func(c *cluster) {
+	virtual(t, 4, nil, func(c *cluster) {
 		busy := make(chan struct{})
+		defer close(busy)
 		c.nodes[0].Handle("topic", func(nekton.Message) ([]byte, error) { <-busy; return nil, nil })
-		body, failed := make([]byte, nekton.MaxMessage), 0
-		for range 3 {
-			var group sync.WaitGroup
-			var mu sync.Mutex
+		body := make([]byte, nekton.MaxMessage)
+		var group sync.WaitGroup
+		var refused atomic.Int32
+		for _, caller := range c.nodes[1:] {
 			for range 50 {
 				group.Go(func() {
-					_, err := c.nodes[1].Ask(c.Context(), "n0", "topic", body)
+					_, err := caller.Ask(c.Context(), "n0", "topic", body)
 					if errors.Is(err, nekton.ErrBusy) {
-						mu.Lock()
-						defer mu.Unlock()
-						failed++
+						refused.Add(1)
 					}
 				})
 			}
-			group.Wait() // until nobody waits for an answer any more
+			time.Sleep(time.Second)
 		}
-		if want := 150 - 129; failed != want { // one is being handled, and 128 wait
-			c.Errorf("of 150 messages of 1 MiB, %d were refused, want %d", failed, want)
+		group.Wait()
+		if want := int32(150 - 129); refused.Load() != want { // one is being handled, and 128 wait
+			c.Errorf("of 150 messages of 1 MiB, %d were refused, want %d", refused.Load(), want)
 		}
-		close(busy)
 	})
 }
 

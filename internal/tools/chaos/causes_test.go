@@ -90,7 +90,7 @@ func causes() map[feature][]cause {
 func symptoms() []cause {
 	return []cause{
 		"quorum lost", "one more failure loses quorum", "flapping:", "not joined", "query failed", "cannot reach any other member",
-		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time",
+		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time", "requests time out",
 		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
 	}
 }
@@ -124,7 +124,7 @@ func TestOnlyTrueCausesAreNamed(t *testing.T) {
 	}
 	for _, fault := range played {
 		// These workloads have findings of their own, or cost much and add no kind of traffic.
-		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts)
+		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts, overloads)
 		without = append(without, largeZones, zoneChanges, carrierFaults)
 		with := featureList{latency, fault}
 		switch fault {

@@ -21,6 +21,7 @@ const (
 	bursts           feature = "broadcast-bursts"
 	requests         feature = "requests"
 	polling          feature = "polling"
+	overloads        feature = "overloads"
 	holds            feature = "single-holds"
 	campaigns        feature = "campaigns"
 	voterChanges     feature = "voter-changes"
@@ -59,7 +60,7 @@ const (
 func workloads() featureList {
 	return featureList{
 		staggeredStart, seedless, values, broadcasts, steadyBroadcasts, newcomers, bursts, requests, polling, holds, campaigns,
-		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines,
+		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads,
 	}
 }
 

@@ -40,6 +40,8 @@ const (
 	broadcastCounted invariant = "broadcast-counted"
 	askOnce          invariant = "ask-once"
 	askIsolated      invariant = "ask-isolated"
+	overloadIsUseful invariant = "overload-useful"
+	overloadEnds     invariant = "overload-ends"
 	minorityNoQuorum invariant = "minority-no-quorum"
 	oneVoterList     invariant = "one-voter-list"
 	quorumReturns    invariant = "quorum-returns"
@@ -76,7 +78,7 @@ func invariants() []invariant {
 		clustersApart, eventOrder, slowEventOrder, valuesMonotonic, valuesConverge, sameOwners, zoneKnown,
 		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted, lossesWereDue,
 		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
-		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes,
+		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes, overloadIsUseful, overloadEnds,
 		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
 		oneOwner, keyTokensGrow, everyKeyIsOwned,

@@ -13,6 +13,7 @@ func (p *planner) workActivities() []activity {
 		{bursts, 10 * time.Minute, p.burst},
 		{requests, 40 * time.Second, p.ask},
 		{polling, time.Minute, p.poll},
+		{overloads, 3 * time.Minute, p.overload},
 		{holds, 30 * time.Second, p.hold},
 		{campaigns, time.Minute, p.campaign},
 		{sharding, time.Minute, p.reshard},

@@ -159,6 +159,7 @@ func (p *process) start(c nekton.Config) (err error) {
 		p.current.Handle(topic, handler)
 	}
 	p.current.Handle(wideTopic, handleWide)
+	p.current.Handle(loadTopic, handleLoad)
 	p.spawn(p.waitJoined)
 	p.startSharding(p.leases.(*lease.Leases))
 	p.observe(&p.observers[0], func() {})

@@ -7,7 +7,7 @@ var apiMutants = []mutant{
 	{"a node is ready before its first Check", "apitest.TestANodeIsNotReadyBeforeItsFirstCheckHasPassed", "check.go",
 		"if c.Check != nil {", "if false {"},
 	{"stalled members take all slots", "apitest.TestStalledMembersDoNotDelayRequestsToOthers", "internal/slots/slots.go",
-		"return 2*f.held[l] < f.shared-f.total", "return f.total < f.limit"},
+		"return 2*f.held[l].slots < f.shared-f.total", "return f.total < f.limit"},
 	{"leases share the application's capacity", "apitest.TestApplicationTrafficLeavesInternalTopicsAlone", "message.go",
 		"\t\treturn n.internal\n", ""},
 	{"requests that wait keep their places", "apitest.TestAnOverloadedMemberAnswersErrBusy", "transport/streams.go",
