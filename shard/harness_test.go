@@ -104,6 +104,9 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	if a := w.anyApp(); a != nil {
 		c.Voters = a.VoterList().Names
 	}
+	if c.Name == "stray" {
+		c.Voters = []string{c.Name}
+	}
 	c.Check = func(context.Context) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()

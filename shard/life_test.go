@@ -75,6 +75,33 @@ func TestABadRolloutTakesNoKeys(t *testing.T) {
 	})
 }
 
+func TestAMemberThatLosesAVoterConflictTakesNoKeys(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 3}, func(w *world) {
+		w.Start("stray")
+		time.Sleep(defaultGrace)
+		w.expect(0, 0)
+	})
+}
+
+// Probes of failed members raise the health score of a bystander for some seconds.
+func TestOnlyALastingHealthScoreIsAFault(t *testing.T) {
+	r := record{isPlaced: true, grace: 1}
+	standingAfter := func(lossy time.Duration) standing {
+		for range lossy / tick {
+			r.notePresence(peer{status: status{Lossy: true}})
+			r.charge(false)
+		}
+		return r.standing()
+	}
+	if got := standingAfter(2 * ttl); got != healthy {
+		t.Errorf("a bystander has standing %d", got)
+	}
+	if got := standingAfter(2 * ttl); got != unfit {
+		t.Errorf("a lossy member has standing %d", got)
+	}
+}
+
 func TestKeysWaitForGraceOnce(t *testing.T) {
 	skipIfShort(t)
 	play(t, setup{members: 7}, func(w *world) {

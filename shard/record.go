@@ -87,7 +87,7 @@ func (r *record) examine(v *view, seen checkIns) {
 		r.isStopped = true
 		r.outage = 0
 	}
-	if r.canRunKeys(v, seen) && !r.hasCrashedUnseen(p) {
+	if r.canRunKeys(v, seen) {
 		r.endAbsence()
 		r.notePresence(p)
 	} else {
@@ -111,12 +111,6 @@ func (r *record) canRunKeys(v *view, seen checkIns) bool {
 		return false
 	}
 	return r.isPlaced || seen.live[t.Session] != ""
-}
-
-// hasCrashedUnseen reports whether a member that fails fast has crashed and restarted between two ticks.
-func (r *record) hasCrashedUnseen(p peer) bool {
-	hasRestarted := r.present > 0 && p.Term.Session != r.session
-	return r.failsFast && hasRestarted && !r.isStopped
 }
 
 func (r *record) noteAbsence() {
@@ -166,10 +160,11 @@ func (r *record) charge(isCommon bool) {
 		return
 	}
 	r.well = 0
+	hasJustFailed := r.absent == tick
 	switch {
-	case !r.isPlaced:
-	case r.absent > 0 && r.failsFast:
+	case r.failsFast && hasJustFailed: // even without keys, or a crash loop would get some in the next handover
 		r.outage = r.grace
+	case !r.isPlaced:
 	case r.absent > 0:
 		r.outage += tick
 	default:

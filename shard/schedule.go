@@ -56,8 +56,7 @@ func (j *judge) failOver(v *view, wanted *verdict) *verdict {
 
 // shouldAwaitExpiry reports whether moves should wait until a session that has crashed is no longer listed.
 func (j *judge) shouldAwaitExpiry(v *view) bool {
-	isDead := func(l listing) bool { return v.peers[l.Name].Term.Session != l.Term.Session }
-	if !slices.ContainsFunc(v.Sessions, isDead) || j.deferred >= maxDefer*maxSettle {
+	if !v.listsDeadSession() || j.deferred >= maxDefer*maxSettle {
 		return false
 	}
 	return j.anyPlaced(func(r *record) bool { return r.policy.Serves })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -14,8 +15,6 @@ const (
 	maxHandover = 20 * time.Second
 	// lastHandover limits the wait for a successor while there is no candidate, in case a replacement is just starting.
 	lastHandover = 5 * time.Second
-	// linger is how long a member stays after its keys have moved, so that its last acknowledgment reaches their new owners.
-	linger = 2 * tick
 
 	handoverPoll = 25 * time.Millisecond
 )
@@ -80,32 +79,35 @@ func (r *runner) serve(staying context.Context) {
 	spawn(&session, func() { r.run(running) })
 	<-staying.Done()
 	cause := context.Cause(staying)
-	r.handOver(cause)
+
+	handover, cancel := context.WithTimeout(r.Group.ctx, maxHandover)
+	defer cancel()
+	hasMoved := r.awaitSuccessor(handover)
+	r.retirement.Store(&cause) // for the keys that have not moved
+	r.wake()
+	poll(handover, r.isIdle)
 	stop(cause)
 	session.Wait()
+
+	// While the roster lists this session, no key starts without its acknowledgment. The next roster may also need this node as a voter.
+	if hasMoved {
+		poll(handover, func() bool { return !r.isListed() || !r.node.InMajority() })
+	}
 }
 
-// handOver asks the voters to move this node's keys, and waits for that. Then it stops any keys that are left, and waits for their calls.
-// It returns after maxHandover, or when the node is closed.
-func (r *runner) handOver(cause error) {
-	ctx, cancel := context.WithTimeout(r.Group.ctx, maxHandover)
-	defer cancel()
+// awaitSuccessor asks the voters to move this node's keys, and waits for that.
+func (r *runner) awaitSuccessor(ctx context.Context) (hasMoved bool) {
 	r.publish(func(own *status) {
 		own.Leaving = !own.Draining
 		own.Draining = true
 	})
 	began := time.Now()
 	poll(ctx, func() bool { return !r.shouldAwaitSuccessor(time.Since(began)) })
-	hasMoved := !r.Placement().has(r.node.Name())
+	hasMoved = !r.Placement().has(r.node.Name())
 	if !hasMoved {
 		r.log.Info("nekton: shard member stops without a successor", "waited", time.Since(began).Round(time.Second))
 	}
-	r.retirement.Store(&cause)
-	r.wake()
-	poll(ctx, r.isIdle)
-	if hasMoved && r.tenure.Load().check() {
-		pause(ctx, linger)
-	}
+	return hasMoved
 }
 
 func (r *runner) shouldAwaitSuccessor(waited time.Duration) bool {
@@ -120,6 +122,10 @@ func (r *runner) shouldAwaitSuccessor(waited time.Duration) bool {
 		}
 	}
 	return waited < lastHandover
+}
+
+func (r *runner) isListed() bool {
+	return slices.ContainsFunc(r.view.Load().Sessions, func(l listing) bool { return l.Term.Session == r.id })
 }
 
 func (r *runner) isIdle() bool {

@@ -92,6 +92,19 @@ func TestADeploymentCostsNoRequest(t *testing.T) {
 	})
 }
 
+// After b has gone, a is in its quiet period, and so no roster can be issued.
+func TestAVoterThatLeavesBlocksNoLaterStart(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 3, serves: true}, func(w *world) {
+		w.Restart("a")
+		_ = w.group("c").SetKeys(nil)
+		time.Sleep(time.Second)
+		w.stopWithin(ttl, "b")
+		_ = w.group("c").SetKeys(w.keys)
+		w.await("the added keys", time.Second, w.allRun)
+	})
+}
+
 func TestAHandoverWaitsOutACrash(t *testing.T) {
 	skipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
@@ -100,6 +113,45 @@ func TestAHandoverWaitsOutACrash(t *testing.T) {
 		w.Crash("e")
 		w.stopWithin(2*ttl, "d")
 		w.expectNoGap()
+	})
+}
+
+func TestACrashLoopCostsNoMoreThanACrash(t *testing.T) {
+	skipIfShort(t)
+	for _, period := range []time.Duration{time.Second, 3 * time.Second} {
+		t.Run(period.String(), func(t *testing.T) {
+			play(t, setup{members: 5, serves: true}, func(w *world) {
+				d := w.Running()["d"]
+				time.AfterFunc(2*ttl, d.stop)
+				for range 30 * time.Second / period {
+					w.Crash("e")
+					w.Start("e")
+					time.Sleep(period)
+				}
+				<-d.done
+				w.await("all keys", ttl, w.allRun)
+				w.locked(func() {
+					if w.handoff > 7*time.Second {
+						w.t.Errorf("a key had no owner for %v", w.handoff)
+					}
+				})
+			})
+		})
+	}
+}
+
+func TestAHandoverAvoidsANewcomerThatHasCrashed(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, serves: true}, func(w *world) {
+		own := len(w.keysOf("d"))
+		w.Start("e")
+		time.Sleep(2 * time.Second)
+		w.Crash("e")
+		w.Start("e")
+		time.Sleep(2 * ttl)
+		w.stopWithin(ttl, "d")
+		w.expectNoGap()
+		w.expect(own, 0)
 	})
 }
 

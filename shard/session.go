@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,7 +58,11 @@ func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
 	accepted := make(chan time.Time)
 	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
+	began := time.Now()
 	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
+		if s.shouldHoldBack(time.Since(began)) {
+			continue
+		}
 		spawn(&tasks, func() {
 			sent := time.Now()
 			if err := s.checkIn(ctx, parent, &tasks); err != nil {
@@ -78,6 +83,18 @@ func (s *session) keep(ctx, parent context.Context) {
 	defer cancel()
 	_, _ = s.askVoters(last, &tasks, s.request(parent, checkOut)) // without it, the session expires
 	tasks.Wait()
+}
+
+// shouldHoldBack reports whether a new session of Serve should wait until the other members have got over a crash. If its process is in a
+// crash loop, it would otherwise block their starts for another TTL. It could start no key in that time anyway.
+func (s *session) shouldHoldBack(age time.Duration) bool {
+	v := s.view.Load()
+	isNew := s.tenure.Load() == nil && age < ttl
+	if !isNew || !v.peers[s.node.Name()].Serves {
+		return false
+	}
+	hasSurvivor := slices.ContainsFunc(v.placement.members, func(m Member) bool { return !m.Down })
+	return hasSurvivor && v.listsDeadSession()
 }
 
 func (s *session) checkIn(ctx, running context.Context, tasks *sync.WaitGroup) error {

@@ -35,6 +35,11 @@ func (v *view) hasAcknowledged(l listing) bool {
 	return p.Term.Session == l.Term.Session && p.Seen == v.Number
 }
 
+// listsDeadSession reports whether the roster lists a session that is gone. No key can start until a roster omits it.
+func (v *view) listsDeadSession() bool {
+	return slices.ContainsFunc(v.Sessions, func(l listing) bool { return v.peers[l.Name].Term.Session != l.Term.Session })
+}
+
 // noteBlockage works out for how long starts have been blocked, given the previous view.
 func (v *view) noteBlockage(old *view) {
 	isBlocked := slices.ContainsFunc(v.Sessions, func(l listing) bool { return !v.hasAcknowledged(l) })
