@@ -26,7 +26,6 @@ type ledger struct {
 	mu      sync.Mutex // guards what follows
 	keys    [shardKeys]keyHistory
 	moves   int           // starts on another member than the previous one
-	stops   int           // on members that were not shutting down
 	overlap time.Duration // summed over the keys
 	gap     time.Duration // the longest time for which a key did not run
 }
@@ -38,7 +37,7 @@ type keyHistory struct {
 }
 
 // note records that a member starts (1) or stops (-1) a key.
-func (l *ledger) note(key int, member string, change int, isRunning bool) {
+func (l *ledger) note(key int, member string, change int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := &l.keys[key]
@@ -47,24 +46,23 @@ func (l *ledger) note(key int, member string, change int, isRunning bool) {
 	} else if k.runners == 0 {
 		l.gap = max(l.gap, time.Since(k.changed))
 	}
-	switch {
-	case change > 0 && (k.last != member || k.runners > 0):
-		l.moves, k.last = l.moves+1, member
-	case change < 0 && isRunning:
-		l.stops++
+	isMove := k.last != member || k.runners > 0
+	if change > 0 && isMove {
+		l.moves++
+		k.last = member
 	}
 	k.runners, k.changed = k.runners+change, time.Now()
 }
 
 // A tally is what a ledger has counted.
-type tally struct{ moves, stops, overlap, gap float64 }
+type tally struct{ moves, overlap, gap float64 }
 
 // take returns the counts since its previous call.
 func (l *ledger) take() tally {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := tally{float64(l.moves), float64(l.stops), l.overlap.Seconds(), l.gap.Seconds()}
-	l.moves, l.stops, l.overlap, l.gap = 0, 0, 0, 0
+	t := tally{float64(l.moves), l.overlap.Seconds(), l.gap.Seconds()}
+	l.moves, l.overlap, l.gap = 0, 0, 0
 	if slices.ContainsFunc(l.keys[:], func(k keyHistory) bool { return k.runners == 0 }) {
 		t.gap = time.Hour.Seconds()
 	}
@@ -80,13 +78,13 @@ type sharder struct {
 }
 
 func (s *sharder) Close() error {
+	s.group.Close() // first, because the node owns keys by Owners until it leaves
 	s.stop()
 	s.tasks.Wait()
-	s.group.Close()
 	return s.Node.Close()
 }
 
-func startSharder(c nekton.Config, config shard.Config, ledgers *[2]ledger) (*sharder, error) {
+func startSharder(c nekton.Config, config shard.Config, entry entryPoint, ledgers *[2]ledger) (*sharder, error) {
 	node, err := nekton.Start(c)
 	if err != nil {
 		return nil, err
@@ -102,14 +100,17 @@ func startSharder(c nekton.Config, config shard.Config, ledgers *[2]ledger) (*sh
 	var alive context.Context
 	alive, s.stop = context.WithCancel(context.Background())
 	s.tasks.Go(func() { s.followOwners(alive, keys, &ledgers[0]) })
-	s.tasks.Go(func() {
-		_ = s.group.Run(alive, keys, func(ctx context.Context, key string, _ int64) error {
-			ledgers[1].note(index[key], c.Name, 1, true)
-			<-ctx.Done()
-			ledgers[1].note(index[key], c.Name, -1, alive.Err() == nil)
-			return nil
-		})
-	})
+	work := func(ctx context.Context, key string, _ int64) error {
+		ledgers[1].note(index[key], c.Name, 1)
+		<-ctx.Done()
+		ledgers[1].note(index[key], c.Name, -1)
+		return nil
+	}
+	if entry == withServe {
+		s.tasks.Go(func() { _ = s.group.Serve(alive, work) })
+		return s, s.group.SetKeys(keys)
+	}
+	s.tasks.Go(func() { _ = s.group.Run(alive, keys, work) })
 	return s, nil
 }
 
@@ -122,7 +123,7 @@ func (s *sharder) followOwners(ctx context.Context, keys []string, l *ledger) {
 				now = 1
 			}
 			if now != changes[i] {
-				l.note(i, s.Name(), now-changes[i], isRunning)
+				l.note(i, s.Name(), now-changes[i])
 				changes[i] = now
 			}
 		}
@@ -146,8 +147,15 @@ type shardRun struct {
 	names []string
 }
 
+type entryPoint int
+
+const (
+	withServe entryPoint = iota
+	withRun
+)
+
 // playShards applies a fault to a cluster in which all keys run, and returns the tallies of Owners and of package shard.
-func (b *bench) playShards(members int, grace time.Duration, fault func(shardRun)) (tallies [2]tally) {
+func (b *bench) playShards(members int, entry entryPoint, fault func(shardRun)) (tallies [2]tally) {
 	b.virtual(func(t *testing.T) {
 		var ledgers [2]ledger
 		var r shardRun
@@ -156,7 +164,7 @@ func (b *bench) playShards(members int, grace time.Duration, fault func(shardRun
 		}
 		r.Cluster = nektontest.NewCluster(t, func(c nekton.Config) (*sharder, error) {
 			c.Voters, c.Logger = r.names[:3], slog.New(slog.DiscardHandler)
-			return startSharder(c, shard.Config{Zone: fmt.Sprint(slices.Index(r.names, c.Name) % shardZones), Grace: grace}, &ledgers)
+			return startSharder(c, shard.Config{Zone: fmt.Sprint(slices.Index(r.names, c.Name) % shardZones)}, entry, &ledgers)
 		}, r.names...)
 		r.OnCrash = func(s *sharder) { s.stop(); s.Kill(); s.tasks.Wait() }
 		r.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
@@ -203,42 +211,74 @@ func (r shardRun) cutZone() {
 	time.Sleep(20 * time.Second)
 }
 
-// shardRows prints the table of docs/sharding.md. Each cell is one run.
+func (r shardRun) coordinator() string {
+	hint, _ := r.Running()[r.last()].LeaseHint("nekton/shard/coordinator/")
+	return hint.Holder
+}
+
+func (r shardRun) failHost(name string) {
+	r.Cut(nektontest.Link{To: name})
+	r.Crash(name)
+}
+
+// shardRows prints the table of docs/sharding.md. Each cell is one run, except for the failovers.
 func (b *bench) shardRows() {
-	sizes := []int{10, 50}
+	n, large, phases := 10, 50, 5
 	if b.size.runs == 1 {
-		sizes = []int{4}
+		n, large, phases = 4, 5, 1
 	}
 	whole := func(n float64) string { return fmt.Sprintf("%.0f", n) }
-	for _, n := range sizes {
-		what := func(text string) string { return fmt.Sprintf("%d members: %s", n, text) }
-		t := b.playShards(n, 0, shardRun.flap)
-		b.figure(what("a member flaps ten times: key moves"), whole, func(i int) float64 { return t[i].moves })
-		graces := []time.Duration{time.Nanosecond}
-		if n == 10 { // these rows take long, and do not depend on the size
-			graces = append(graces, 10*time.Second, 30*time.Second)
-			t = b.playShards(n, 0, rollingRestart(15*time.Second, 5*time.Second))
-			b.figure(what("rolling restart, 15 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
-		}
-		t = b.playShards(n, 0, rollingRestart(2*time.Second, time.Second))
-		b.figure(what("rolling restart, 2 s apart: key moves"), whole, func(i int) float64 { return t[i].moves })
-		b.figure(what("the same: keys of running members that stop"), whole, func(i int) float64 { return t[i].stops })
-		b.alone(what("the same: longest wait of a restarted member's key"), duration(t[1].gap))
-		t = b.playShards(n, 0, shardRun.cutZone)
-		b.figure(what("a zone is cut off for 120 s: key-seconds with two owners"), whole, func(i int) float64 { return t[i].overlap })
-		b.shardTrafficAndHandoff(n, what)
-		for _, grace := range graces {
-			t = b.playShards(n, grace, func(r shardRun) { r.Crash(r.last()); time.Sleep(grace + 10*time.Second) })
-			b.figure(what(fmt.Sprint("failover after a process crash, `Grace` ", grace)), duration, func(i int) float64 { return t[i].gap })
-		}
-	}
+	t := b.playShards(n, withServe, shardRun.flap)
+	b.figure("A member flaps ten times: key moves", whole, func(i int) float64 { return t[i].moves })
+	t = b.playShards(n, withServe, rollingRestart(2*time.Second, time.Second))
+	b.figure("Rolling restart: key moves", whole, func(i int) float64 { return t[i].moves })
+	b.alone("Rolling restart: longest time without an owner", duration(t[1].gap))
+	t = b.playShards(n, withRun, rollingRestart(2*time.Second, time.Second))
+	b.alone("Rolling restart with `Run`: key moves", whole(t[1].moves))
+	b.alone("Rolling restart with `Run`: longest time without an owner", duration(t[1].gap))
+	t = b.playShards(n, withServe, shardRun.cutZone)
+	b.figure("A zone is cut off for 120 s: key-seconds with two owners", whole, func(i int) float64 { return t[i].overlap })
+	b.failoverRows(n, phases)
+	b.shardTrafficAndHandoff(n)
+	b.shardTrafficAndHandoff(large)
 	b.placementRows()
 }
 
-func (b *bench) shardTrafficAndHandoff(members int, what func(string) string) {
+// failoverRows prints the slowest of several runs, whose faults are spread over the time between two check-ins.
+func (b *bench) failoverRows(members, phases int) {
+	const checkInInterval = 1250 * time.Millisecond
+	for _, c := range []struct {
+		what  string
+		entry entryPoint
+		fault func(shardRun)
+	}{
+		{"a process crash", withServe, func(r shardRun) { r.Crash(r.last()) }},
+		{"a host failure", withServe, func(r shardRun) { r.failHost(r.last()) }},
+		{"a crash of the coordinator", withServe, func(r shardRun) { r.Crash(r.coordinator()) }},
+		{"a host failure of the coordinator", withServe, func(r shardRun) { r.failHost(r.coordinator()) }},
+		{"a voter's crash, just when another has restarted", withServe, func(r shardRun) { r.Restart("m0"); r.Crash("m1") }},
+		{"a process crash, with `Run`", withRun, func(r shardRun) { r.Crash(r.last()) }},
+	} {
+		var slowest [2]float64
+		for phase := range phases {
+			tallies := b.playShards(members, c.entry, func(r shardRun) {
+				time.Sleep(checkInInterval * time.Duration(phase) / time.Duration(phases))
+				c.fault(r)
+				time.Sleep(40 * time.Second)
+			})
+			for i, t := range tallies {
+				slowest[i] = max(slowest[i], t.gap)
+			}
+		}
+		b.figure("Failover after "+c.what, duration, func(i int) float64 { return slowest[i] })
+	}
+}
+
+func (b *bench) shardTrafficAndHandoff(members int) {
+	what := func(text string) string { return fmt.Sprintf("%s, %d members", text, members) }
 	const window = 20 * time.Second
 	var rates [2]float64
-	t := b.playShards(members, 0, func(r shardRun) {
+	t := b.playShards(members, withServe, func(r shardRun) {
 		total := func(name string) float64 {
 			s := r.Running()[name].Stats()
 			return float64(s.BytesSent + s.BytesReceived + s.TCPBytesSent + s.TCPBytesReceived)
@@ -249,8 +289,9 @@ func (b *bench) shardTrafficAndHandoff(members int, what func(string) string) {
 		b.check(r.Running()[r.last()].group.Drain(context.Background()))
 		time.Sleep(5 * time.Second)
 	})
-	b.alone(what("planned handoff, slowest key"), duration(t[1].gap))
-	b.alone(what("traffic at rest, sent and received: a voter; another member"), fmt.Sprintf("%.1f; %.1f kB/s", rates[0]/1e3, rates[1]/1e3))
+	b.alone(what("Planned handover of the slowest key"), duration(t[1].gap))
+	b.alone(what("Idle traffic of a voter"), fmt.Sprintf("%.1f kB/s", rates[0]/1e3))
+	b.alone(what("Idle traffic of another member"), fmt.Sprintf("%.1f kB/s", rates[1]/1e3))
 }
 
 // placementRows compares the pure functions.
