@@ -34,8 +34,8 @@ race: ## run all tests under the race detector
 random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
-chaos: ## run the whole-library simulation for DURATION, starting at seed FROM
-	go test ./internal/tools/chaos -timeout 0 -skip Deployments -for $(DURATION) -from $(FROM)
+chaos: ## run the whole-library simulations for DURATION each, starting at seed FROM
+	go test ./internal/tools/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
 mutants: ## run the mutation tests: each injected bug must fail the test named with it
 	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/tools/mutants

@@ -30,6 +30,7 @@ const (
 type fleet struct {
 	*cluster
 	keys         []string
+	serves       bool              // members of the current release that join from now on call Serve
 	owners       map[string]*owner // those that run, by name
 	coordinators map[release]bool  // the releases that have coordinated a settled group
 
@@ -112,12 +113,19 @@ func (f *fleet) join(r release, name string) {
 		o.coordinator = func() string { hint, _ := n.LeaseHint(coordinatorLease); return hint.Holder }
 	}
 	f.owners[name] = o
+	serves := f.serves
+	work := func(ctx context.Context, key string, token int64) error {
+		f.work(ctx, o, key, token)
+		return nil
+	}
 	go func() {
 		defer close(o.done)
-		_ = o.group.Run(context.Background(), f.keys, func(ctx context.Context, key string, token int64) error {
-			f.work(ctx, o, key, token)
-			return nil
-		})
+		if g, isCurrent := o.group.(*shard.Group); isCurrent && serves {
+			_ = g.SetKeys(f.keys)
+			_ = g.Serve(context.Background(), work)
+		} else {
+			_ = o.group.Run(context.Background(), f.keys, work)
+		}
 	}()
 }
 
@@ -284,6 +292,29 @@ func TestShardsMoveBetweenReleasesAfterACrashAndADrain(t *testing.T) {
 					f.join(r, name)
 					f.settle("the restart of " + name)
 				}
+				f.overthrow()
+			}
+		})
+	})
+}
+
+// Members in Serve hand their keys over, and crash, under a coordinator of each release.
+func TestServeWorksWithVotersOfEitherRelease(t *testing.T) {
+	bothWays(t, func(c *cluster, first, _ release) {
+		playFleet(c, []release{first, first, first, old}, func(f *fleet) {
+			f.serves = true
+			for round := range 2 {
+				leaver, victim := fmt.Sprint("e", round), fmt.Sprint("f", round)
+				f.join(current, leaver)
+				f.join(current, victim)
+				f.settle("the start of Serve")
+				f.stop(leaver)
+				time.Sleep(time.Second)
+				if missing := f.unsettled(); missing != "" {
+					f.Errorf("after the handover, %s", missing)
+				}
+				f.kill(victim)
+				f.settle("the crash of " + victim)
 				f.overthrow()
 			}
 		})

@@ -13,27 +13,29 @@ import (
 
 // An event is something that happens to the workers of a service. It returns when it is over, and leaves healthy workers.
 type event struct {
-	name string
-	play func()
+	name         string
+	play         func()
+	isDeployment bool
 }
 
 func (s *service) events() []event {
 	return []event{
-		{"rolling deployment with stable names", func() { s.roll(false) }},
-		{"rolling deployment with new names", func() { s.roll(true) }},
-		{"blue/green deployment", s.switchOver},
-		{"bad rollout", s.rollOutBadly},
-		{"scaling to and from zero", s.scaleThroughZero},
-		{"hosts are lost a few seconds apart", s.loseHosts},
-		{"crash loops with stable names", func() { s.crashInLoops(false) }},
-		{"crash loops with new names", func() { s.crashInLoops(true) }},
+		{"rolling deployment with stable names", func() { s.roll(s.workers, false) }, true},
+		{"rolling deployment with new names", func() { s.roll(s.workers, true) }, true},
+		{"rolling deployment of the voters", func() { s.roll(s.voters, false) }, true},
+		{"blue/green deployment", s.switchOver, true},
+		{"bad rollout", s.rollOutBadly, true},
+		{"scaling to and from zero", s.scaleThroughZero, false},
+		{"hosts are lost a few seconds apart", s.loseHosts, false},
+		{"crash loops with stable names", func() { s.crashInLoops(false) }, false},
+		{"crash loops with new names", func() { s.crashInLoops(true) }, false},
 	}
 }
 
 // newSpec draws a worker with a new name. A third of them have calls that are slow to stop.
 func (s *service) newSpec() podSpec {
 	s.names++
-	spec := podSpec{name: fmt.Sprint("w", s.names)}
+	spec := podSpec{name: fmt.Sprint("w", s.names), role: worker}
 	if s.random.IntN(3) == 0 {
 		spec.stopTime = s.upTo(12 * time.Second)
 	}
@@ -50,16 +52,17 @@ func (s *service) scaleUp(count int, areSick bool) (pods []*pod) {
 	return pods
 }
 
-func (s *service) roll(hasNewNames bool) {
-	for i, old := range s.workers {
+func (s *service) roll(pods []*pod, hasNewNames bool) {
+	for i, old := range pods {
 		if hasNewNames {
-			s.workers[i] = s.start(s.newSpec())
+			pods[i] = s.start(s.newSpec())
 			time.Sleep(s.upTo(15 * time.Second))
 			s.shutDown(old)
 		} else {
 			s.shutDown(old)
 			time.Sleep(s.upTo(15 * time.Second))
-			s.workers[i] = s.start(old.podSpec)
+			pods[i] = s.start(old.podSpec)
+			time.Sleep(time.Second) // until it is ready
 		}
 	}
 }

@@ -20,14 +20,18 @@ import (
 	"github.com/nekton-go/nekton/shard"
 )
 
-// The life of a sharded service with default settings. The network and the three voters stay healthy, and the workers are deployed,
-// scaled and crashed. So availability is checked throughout, and not only after a fault.
+// The life of a sharded service with default settings. A quorum of the three voters stays healthy, and the workers are deployed, scaled and
+// crashed. So availability is checked throughout, and not only after a fault.
 
 const (
 	keyStarts       invariant = "key-starts"
 	healthyKeepKeys invariant = "healthy-keep-keys"
+	deploymentGap   invariant = "deployment-gap"
 
-	serviceKeys = 24
+	steadyKeys  = 24             // they are in every list, and never fail
+	serviceKeys = steadyKeys + 4 // with Serve, the others come and go, and fail
+
+	maxGap = 2 * time.Second // how long a client retries a request
 )
 
 func TestAServiceLivesThroughItsDeployments(t *testing.T) {
@@ -57,18 +61,24 @@ type service struct {
 	history
 	network nektontest.Network
 	random  *rand.Rand
+	serves  bool // the workers call Serve, and not Run
+	router  *pod
+	voters  []*pod
 	workers []*pod
 	names   int // how many have been made up
 	tasks   sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows, and the changing fields of pods
-	pods   []*pod     // all that ever ran, beginning with the voters
-	keys   [serviceKeys]serviceKey
-	faulty int // how many members the current event crashes
+	mu         sync.Mutex // guards what follows, and the changing fields of pods
+	pods       []*pod     // all that ever ran
+	keys       [serviceKeys]serviceKey
+	faulty     int  // how many members the current event crashes
+	isSeamless bool // the current event must cost no request
 }
 
 type serviceKey struct {
 	runsOn    *pod // nil while it does not run
+	ranOn     *pod // where it started last
+	stopped   time.Duration
 	token     int64
 	owner     *pod // the healthy owner that has not started it, or nil
 	waitsFrom time.Duration
@@ -78,7 +88,8 @@ type serviceKey struct {
 type pod struct {
 	podSpec
 	node   *nekton.Node
-	group  *shard.Group
+	group  *shard.Group // nil for an agent
+	stop   func()       // ends its part in the group, and waits for that
 	began  time.Duration
 	ended  bool // it has crashed, or begun to shut down
 	killed bool
@@ -86,8 +97,17 @@ type pod struct {
 
 func (p *pod) isHealthy() bool { return !p.ended && !p.isSick }
 
+type role string
+
+const (
+	worker role = "worker"
+	router role = "router" // it only calls Join
+	agent  role = "agent"  // it only calls Vote
+)
+
 type podSpec struct {
 	name     string
+	role     role
 	isSick   bool          // its Check never passes
 	stopTime time.Duration // of its calls
 }
@@ -106,9 +126,16 @@ func (s *service) upTo(d time.Duration) time.Duration {
 func (s *service) live(seed uint64) {
 	oneWay := s.upTo(25 * time.Millisecond)
 	s.network.Delay(nektontest.Link{}, oneWay/2, oneWay)
-	for _, name := range []string{"v0", "v1", "v2"} {
-		s.start(podSpec{name: name})
+	s.serves = seed%4 != 0
+	if s.random.IntN(2) == 0 {
+		s.note("no UDP gets from w1 to v0")
+		s.network.Cut(nektontest.Link{From: "w1", To: "v0", OneWay: true, Only: nektontest.UDP})
 	}
+	votersRole := []role{worker, router, agent}[s.random.IntN(3)]
+	for _, name := range []string{"v0", "v1", "v2"} {
+		s.voters = append(s.voters, s.start(podSpec{name: name, role: votersRole}))
+	}
+	s.router = s.start(podSpec{name: "router", role: router})
 	ctx, stop := context.WithCancel(context.Background())
 	s.tasks.Go(func() {
 		for sleep(ctx, time.Second/4) {
@@ -119,12 +146,13 @@ func (s *service) live(seed uint64) {
 	time.Sleep(lease.MaxTerm + 10*time.Second)
 	events := s.events()
 	for _, e := range []event{events[seed%uint64(len(events))], events[s.random.IntN(len(events))]} {
-		s.note("EVENT: %s", e.name)
+		s.note("EVENT: %s; with Serve: %v", e.name, s.serves)
+		s.locked(func() { s.isSeamless = s.serves && e.isDeployment })
 		e.play()
 		time.Sleep(time.Minute) // Grace, the longest settling time and the slowest call
 		s.locked(func() {
 			s.faulty = 0
-			idle := slices.IndexFunc(s.keys[:], func(k serviceKey) bool { return k.runsOn == nil })
+			idle := slices.IndexFunc(s.keys[:steadyKeys], func(k serviceKey) bool { return k.runsOn == nil })
 			s.check(everyKeyIsOwned, idle < 0, "key %d does not run", idle)
 		})
 	}
@@ -148,33 +176,13 @@ func (s *service) start(spec podSpec) *pod {
 	if p.node, err = nekton.Start(c); err != nil {
 		panic(err)
 	}
-	if p.group, err = shard.Join(p.node, lease.New(p.node), shard.Config{}); err != nil {
-		panic(err)
+	if spec.role == agent {
+		s.startVoting(p)
+	} else {
+		s.joinGroup(p)
 	}
 	s.locked(func() { s.pods = append(s.pods, p) })
-	if !slices.Contains(voters, spec.name) {
-		s.tasks.Go(func() { s.work(p) })
-	}
 	return p
-}
-
-func (s *service) work(p *pod) {
-	var keys []string
-	for i := range serviceKeys {
-		keys = append(keys, fmt.Sprint(i))
-	}
-	_ = p.group.Run(context.Background(), keys, func(ctx context.Context, name string, token int64) error {
-		key := &s.keys[slices.Index(keys, name)]
-		s.locked(func() { s.checkStart(p, name, key, token) })
-		<-ctx.Done()
-		time.Sleep(p.stopTime)
-		s.locked(func() {
-			if key.runsOn == p {
-				key.runsOn = nil
-			}
-		})
-		return nil
-	})
 }
 
 func (s *service) crash(p *pod) {
@@ -197,7 +205,7 @@ func (s *service) shutDown(pods ...*pod) {
 		s.note("%s shuts down", p.name)
 		s.locked(func() { p.ended = true })
 		closing.Go(func() {
-			p.group.Close()
+			p.stop()
 			_ = p.node.Close()
 		})
 	}
@@ -210,17 +218,22 @@ func (s *service) checkStart(p *pod, name string, key *serviceKey, token int64) 
 		return
 	}
 	s.check(oneOwner, key.runsOn == nil, "key %s starts on %s while it runs elsewhere", name, p.name)
-	s.check(keyTokensGrow, token > key.token, "key %s starts on %s with token %d after %d", name, p.name, token, key.token)
+	isRestart := s.serves && key.ranOn == p && token == key.token
+	s.check(keyTokensGrow, token > key.token || isRestart, "key %s starts on %s with token %d after %d", name, p.name, token, key.token)
 	hasHealthyOwner := slices.ContainsFunc(s.keys[:], func(k serviceKey) bool { return k.runsOn != nil && k.runsOn.isHealthy() })
 	s.check(healthyKeepKeys, !p.isSick || !hasHealthyOwner, "key %s starts on %s, whose Check has never passed", name, p.name)
-	*key = serviceKey{runsOn: p, token: token}
+	*key = serviceKey{runsOn: p, ranOn: p, token: token}
 }
 
 // checkStarts: a key whose owner is healthy starts within the bound of docs/sharding.md, unless its previous call is still running.
+// In a deployment with Serve, every key starts within maxGap.
 func (s *service) checkStarts() {
-	placement := s.pods[0].group.Placement()
-	for i := range s.keys {
+	placement := s.router.group.Placement()
+	for i := range steadyKeys {
 		key := &s.keys[i]
+		if s.isSeamless && key.runsOn == nil {
+			s.check(deploymentGap, s.now()-key.stopped <= maxGap, "key %d has not run since %v", i, key.stopped)
+		}
 		owner := s.healthyOwner(placement, fmt.Sprint(i))
 		if key.runsOn != nil {
 			owner = nil

@@ -4,8 +4,10 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -22,16 +24,17 @@ const (
 	keyTokensGrow   invariant = "key-tokens-grow"
 	everyKeyIsOwned invariant = "every-key-owned"
 
-	shardKeys = 12
+	shardKeys   = 12
+	unsteadyKey = shardKeys // one more, which only Serve has: it comes and goes, and fails
 )
 
 // shardTruth is what has happened to the keys.
 type shardTruth struct {
 	keyCalls []*keyCall
-	lastCall [shardKeys]*keyCall
+	lastCall [unsteadyKey + 1]*keyCall
 }
 
-// A keyCall is one call of the function that was passed to Run.
+// A keyCall is one call of the function that was passed to Serve or Run.
 type keyCall struct {
 	process *process
 	key     int
@@ -89,21 +92,12 @@ func (p *process) startSharding(leases *lease.Leases) {
 
 func (p *process) runKeys(group *shard.Group) {
 	defer group.Close()
-	keys := make([]string, shardKeys)
-	for i := range keys {
-		keys[i] = fmt.Sprint(i)
-	}
 	p.spawn(func() {
-		_ = group.Run(p.ctx, keys, func(ctx context.Context, key string, token int64) error {
-			c := &keyCall{process: p, key: slices.Index(keys, key), token: token}
-			p.locked(func() { p.w.checkKeyStart(c) })
-			<-ctx.Done()
-			time.Sleep(time.Duration(c.key) * 40 * time.Millisecond) // a member that is cut off has 500 ms to stop
-			p.locked(func() {
-				p.w.keyCalls = slices.DeleteFunc(p.w.keyCalls, func(other *keyCall) bool { return other == c })
-			})
-			return nil
-		})
+		if p.serves() {
+			p.serveKeys(group)
+		} else {
+			_ = group.Run(p.ctx, numberedKeys(shardKeys), p.runKey)
+		}
 	})
 	select {
 	case <-p.reshards:
@@ -113,11 +107,65 @@ func (p *process) runKeys(group *shard.Group) {
 	}
 }
 
+// serves reports whether the process calls Serve. Most groups mix that with Run.
+func (p *process) serves() bool { return (p.w.seed+uint64(p.id))%3 != 0 }
+
+// serveKeys also runs requests, and keeps removing and adding the unsteady key.
+func (p *process) serveKeys(group *shard.Group) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	p.spawn(func() {
+		for round := 0; ctx.Err() == nil; round++ {
+			_ = group.SetKeys(numberedKeys(shardKeys + round/8%2))
+			for key := range unsteadyKey + 1 {
+				p.spawn(func() { p.requestKey(group, key) })
+			}
+			sleep(ctx, 2*time.Second)
+		}
+	})
+	_ = group.Serve(p.ctx, p.runKey)
+}
+
+func (p *process) runKey(ctx context.Context, name string, token int64) error {
+	key, _ := strconv.Atoi(name)
+	c := &keyCall{process: p, key: key, token: token}
+	p.locked(func() { p.w.checkKeyStart(c) })
+	defer p.locked(func() {
+		p.w.keyCalls = slices.DeleteFunc(p.w.keyCalls, func(other *keyCall) bool { return other == c })
+	})
+	if key == unsteadyKey {
+		sleep(ctx, 3*time.Second)
+		return errors.New("no such table")
+	}
+	<-ctx.Done()
+	time.Sleep(time.Duration(key) * 40 * time.Millisecond) // a member that is cut off has 500 ms to stop
+	return nil
+}
+
+// requestKey: no later owner starts a key during a request.
+func (p *process) requestKey(group *shard.Group, key int) {
+	_ = group.Do(context.Background(), strconv.Itoa(key), func(ctx context.Context, token int64) error {
+		var first *keyCall
+		p.locked(func() { first = p.w.lastCall[key] })
+		sleep(ctx, time.Second)
+		time.Sleep(400 * time.Millisecond)
+		p.locked(func() {
+			last := p.w.lastCall[key]
+			hasStarted := last != first && last.wasSafe
+			if hasStarted && !p.killed {
+				p.w.verify(oneOwner, last.token == token, "key %d has started on %s during a request on %s", key, last, p)
+			}
+		})
+		return nil
+	})
+}
+
 // checkKeyStart: the tokens of a key grow. One owner counts as checked when a key has moved.
 func (w *world) checkKeyStart(c *keyCall) {
 	c.wasSafe = w.leasesAreSafe()
 	if last := w.lastCall[c.key]; last != nil && last.wasSafe && c.wasSafe {
-		w.check(keyTokensGrow, c.token > last.token, "key %d starts on %s after %s", c.key, c, last)
+		isRestart := c.process.serves() && c.process == last.process && c.token == last.token
+		w.check(keyTokensGrow, c.token > last.token || isRestart, "key %d starts on %s after %s", c.key, c, last)
 		if last.process != c.process {
 			w.count(oneOwner)
 		}
@@ -127,7 +175,7 @@ func (w *world) checkKeyStart(c *keyCall) {
 }
 
 // checkKeyOwners: no key runs twice. It returns the calls by key.
-func (w *world) checkKeyOwners() (running [shardKeys]*keyCall) {
+func (w *world) checkKeyOwners() (running [unsteadyKey + 1]*keyCall) {
 	w.keyCalls = slices.DeleteFunc(w.keyCalls, func(c *keyCall) bool { return c.process.killed })
 	for _, c := range w.keyCalls {
 		if other := running[c.key]; other != nil && w.leasesAreSafe() {
@@ -150,7 +198,7 @@ func (w *world) checkKeysRecover() {
 		w.mu.Lock()
 		running := w.checkKeyOwners()
 		w.mu.Unlock()
-		idle = slices.Index(running[:], nil)
+		idle = slices.Index(running[:shardKeys], nil)
 	}
 	w.check(everyKeyIsOwned, idle < 0, "key %d does not run", idle)
 }
