@@ -76,7 +76,6 @@ func TestEachQueueIsConsumedOnce(t *testing.T) {
 func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network nektontest.Network
-		var store fencedStore
 		var group sync.WaitGroup
 		stops, tokens := map[string]context.CancelFunc{}, make(chan int64, 10)
 		for _, name := range []string{"a", "b", "c"} {
@@ -84,9 +83,6 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 			stops[name] = stop
 			group.Go(func() {
 				err := serve(ctx, host(&network, name), func(ctx context.Context, token int64) error {
-					if err := store.write(token, name); err != nil {
-						t.Error(err)
-					}
 					tokens <- token
 					<-ctx.Done()
 					return ctx.Err()
@@ -116,8 +112,9 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 		if next == "" || next == old {
 			t.Errorf("after %s has shut down, the leader is %q", old, next)
 		}
-		if store.write(first, old) == nil {
-			t.Error("the store accepted a stale token")
+		second := <-tokens
+		if second <= first {
+			t.Errorf("the token %d follows %d", second, first)
 		}
 		for _, stop := range stops {
 			stop()

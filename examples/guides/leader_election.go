@@ -3,7 +3,6 @@ package guides
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -36,21 +35,4 @@ func followLeader(ctx context.Context, node *nekton.Node, route func(leader stri
 	for hint := range node.WatchLease(ctx, "scheduler") {
 		route(hint.Holder)
 	}
-}
-
-// A fencedStore stands for the storage system that the leader writes to.
-type fencedStore struct {
-	mu      sync.Mutex
-	highest int64
-	value   string
-}
-
-func (s *fencedStore) write(token int64, value string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if token < s.highest {
-		return errors.New("stale fencing token: a newer leader has written")
-	}
-	s.highest, s.value = token, value
-	return nil
 }

@@ -48,7 +48,7 @@ func main() {
 		log.Fatal(err)
 	}
 	err = schedule(ctx, lease.New(node), func(token int64) {
-		// A real job sends the fencing token with every write, and the database rejects tokens lower than the highest it has seen.
+		// A real job stores the fencing token before its first read, and sends it with every write: see docs/leader-election.md.
 		fmt.Println(time.Now().Format(time.TimeOnly), *name, "runs the job with fencing token", token)
 	})
 	if !errors.Is(err, context.Canceled) {
