@@ -1,9 +1,32 @@
 // Package swim implements SWIM (Das, Gupta, Motivala, DSN 2002) and Lifeguard (Dadgar, Phillips, Currey, 2018) as a state machine without
 // I/O. It is written to be read beside the papers. docs/protocol.md is the longer guide.
 //
+// # One protocol period
+//
+// A [Core] is one member. The caller owns the clock and the network, and needs three methods to run the protocol of the papers:
+//
+//   - [Core.Tick] runs the timers that are due.
+//   - [Core.Receive] handles a UDP packet.
+//   - [Core.Ready], called after each input, returns the packets to send, the membership changes, and the time of the next Tick.
+//
+// Under [PlainSWIM], a period in which member a probes member b goes as follows. The example ProtocolPeriod prints the first three steps.
+//
+//  1. Direct probe (SWIM §3.1). Tick at a chooses b as the target (probeRoundRobin), and Ready returns a ping for it (startProbe).
+//  2. Ack. Receive at b handles the ping (handlePing), and Ready returns an ack. Receive at a then ends the probe (handleAck).
+//  3. Indirect probe. If no ack has arrived after ProbeTimeout, Tick sends a ping-req to k other members (probeIndirectly). Each pings b
+//     (handlePingReq), and passes its ack on to a (forwardAck).
+//  4. Suspicion (§4.2). If the period ends without any ack, Tick fails the probe, and a marks b as suspect (Core.suspect).
+//  5. Dissemination (§4.1). The change is queued (disseminate), and added to a's next pings, ping-reqs and acks (piggyback). Receive
+//     applies it at each receiver (receiveUpdate), which queues it too if it overrides the entry there (supersedes).
+//  6. Refutation or failure (§4.2). If the suspicion reaches b, it raises its incarnation and disseminates that it is alive (refute).
+//     Otherwise the suspicion times out some periods later, and Tick declares b dead ([member.Table.Expire]).
+//
+// [Core.Join] and [Core.Frame] add a member to a group, and [Core.View] reads its list. The other methods serve the extensions.
+//
 // # Reading order
 //
-// These files are the papers. Apart from constructors, they touch no extension's state, and call each extension at most once per function.
+// These eleven files implement the papers, and contain all steps above. On a first reading, skip their calls into other files. Apart from
+// constructors, they touch no extension's state, and call each extension at most once per function.
 //
 //	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
 //	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks
@@ -74,9 +97,8 @@
 //
 // # Use
 //
-// A [Core] is one member. The caller owns the clock and the network. It passes one input at a time, and then calls [Core.Ready] for
-// everything that it must do. The example shows the whole loop. now is monotonic. The wall clock may jump: it only aligns the members'
-// schedules. A Core is not safe for concurrent use.
+// The package example shows the caller's whole loop, including TCP connections. The argument now is monotonic. The wall clock may jump: it
+// only aligns the members' schedules. A Core is not safe for concurrent use.
 //
 // The package encodes nothing: a packet is a struct, and a [Wire] gives its size. It does not read the members' metadata either, but
 // detects different versions by the hash that is passed to [Core.Publish].
