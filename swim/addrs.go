@@ -15,8 +15,10 @@ const staleAddrPeriods = 10
 // Reached reports the local address of a connection: see [member.Table.Move].
 func (c *Core) Reached(now time.Duration, at netip.Addr) {
 	c.noteInput(now)
-	unpinged := !c.CutOff() && c.view.Others() > 0 && now-c.Pinged() > staleAddrPeriods*c.cfg.ProbeInterval
-	c.handleChanges(now, c.members.Move(now, at, unpinged || c.members.Astray()))
+	hasPeers := !c.CutOff() && c.view.Others() > 0
+	unpinged := hasPeers && now-c.Pinged() > staleAddrPeriods*c.cfg.ProbeInterval
+	unreachable := unpinged || c.members.Astray()
+	c.handleChanges(now, c.members.Move(now, at, unreachable))
 }
 
 // Host sets the addresses of this node's host. If the advertised one is gone, a connection to a member shows the new one: see Reached.

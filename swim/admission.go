@@ -22,21 +22,28 @@ const (
 // itself, and gossip rounds would not slow down when the nodes are short of CPU.
 func (c *Core) isPartOfMassStart(change member.Change) bool {
 	isJoin := change.Was == member.Unknown && change.Member.State == member.Alive
-	return isJoin && !c.cfg.GossipAll && (c.updates.Len() >= massStartUpdates || c.probes.IsCrowded())
+	if !isJoin || c.cfg.GossipAll {
+		return false
+	}
+	return c.updates.Len() >= massStartUpdates || c.probes.IsCrowded()
 }
 
 // addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members.
 func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
-	if c.dialect == nil && (p.Probe.Greets || c.Meeting()) {
+	isAdmitting := p.Probe.Greets || c.Meeting()
+	if c.dialect == nil && isAdmitting {
 		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
 	}
-	switch life := p.Probe.Life; {
-	case p.Probe.Greets && life != (member.Life{}) && life != peer.Stamp.Life:
+	life := p.Probe.Life
+	isUnlistedInstance := life != (member.Life{}) && life != peer.Stamp.Life
+	isWithheld := c.CutOff() && peer.State.Live() // for the dead, see isWithheldDeath
+	switch {
+	case p.Probe.Greets && isUnlistedInstance:
 		p.For = Mark(p.To.Name, life)
 		c.addOwnUpdate(p)
 		p.Room = min(p.Room, greetingRoom)
 		return false
-	case peer.State == member.Unknown || c.CutOff() && peer.State.Live(): // for the dead, see isWithheldDeath
+	case peer.State == member.Unknown || isWithheld:
 		p.Room = 0
 		return false
 	}

@@ -21,8 +21,11 @@ func buddy(to probe.Peer, msg probe.Message) string {
 // retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
 func (c *Core) addAccusation(p *Packet, name string) (included string) {
 	m := c.asToldIn(p, name)
-	if m.State <= member.Alive || m.State == member.Suspect && c.cfg.Rules == PlainSWIM {
+	if m.State == member.Unknown || m.State == member.Alive {
 		return ""
+	}
+	if m.State == member.Suspect && c.cfg.Rules == PlainSWIM {
+		return "" // plain SWIM has no buddy system
 	}
 	if !c.isWithheldDeath(&m) {
 		c.addUpdate(p, &m.Claim, 0)

@@ -95,6 +95,8 @@ func New(cfg Config) *Core {
 	}, cfg.Rand)
 	c.updates = gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes)
 	c.rounds = gossip.NewRounds(cfg.GossipInterval, cfg.GossipNodes, cfg.Rand)
-	c.cfg, c.view, c.rounds.Rules = cfg, c.members.View(), cfg.Rules
+	c.cfg = cfg
+	c.view = c.members.View()
+	c.rounds.Rules = cfg.Rules
 	return c
 }

@@ -75,9 +75,12 @@ func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
 	c.noteInput(now)
 	c.handleOutcome(now, c.probes.Meet(now, c.view)) // here, so that all candidates of a batch of inputs are queued first
 	c.continueLeave(now)
-	*r, c.ready = c.ready, r.emptied()
+	spare := r.emptied()
+	*r = c.ready
+	c.ready = spare
 	c.appGossip = more
-	c.wakeAt = max(now, min(c.members.Next(), c.probes.Next(), c.nextRound(), c.nextAntiEntropy(), c.nextReachCheck()))
+	next := min(c.members.Next(), c.probes.Next(), c.nextRound(), c.nextAntiEntropy(), c.nextReachCheck())
+	c.wakeAt = max(now, next)
 	r.Next = c.wakeAt
 }
 
@@ -87,7 +90,8 @@ func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
 		c.send(s.To, s.Msg)
 	}
 	c.dialPings(out)
-	answered, verdicts := out.Answered, out.Verdicts
+	answered := out.Answered
+	verdicts := out.Verdicts
 	out.Verdicts = nil // the calls below may start probes, which reuse out
 	if answered {
 		c.noteResponse(now)
@@ -109,13 +113,16 @@ func (c *Core) suspect(now time.Duration, v probe.Verdict) {
 		return // it has failed, left or restarted in the meantime
 	}
 	c.noteHealth()
-	c.handleChanges(now, c.members.Apply(now, c.accusation(m.Claim, &v), member.Own))
+	accusation := c.accusation(m.Claim, &v)
+	change := c.members.Apply(now, accusation, member.Own)
+	c.handleChanges(now, change)
 	c.addCrashEvidence(now, &v)
 }
 
 // accusation returns the update "Suspect(m), says this node", at the listed incarnation.
 func (c *Core) accusation(m member.Claim, v *probe.Verdict) member.Claim {
-	m.State, m.From = member.Suspect, c.cfg.Self.Name
+	m.State = member.Suspect
+	m.From = c.cfg.Self.Name
 	return withRefusal(m, v)
 }
 
@@ -131,10 +138,13 @@ func (c *Core) handleChanges(now time.Duration, changes ...member.Change) {
 // recordChange passes a change to the caller, and to the parts that keep state about members.
 func (c *Core) recordChange(now time.Duration, change member.Change) {
 	c.reportChange(change)
-	switch m := change.Member; {
-	case !change.News:
+	if !change.News {
 		return
-	case m.Name == c.cfg.Self.Name && change.Was > member.Alive:
+	}
+	m := change.Member
+	wasAccused := change.Was != member.Unknown && change.Was != member.Alive
+	switch {
+	case m.Name == c.cfg.Self.Name && wasAccused:
 		c.probes.Refuted() // Lifeguard §IV-A
 	case !m.State.Live():
 		c.probes.Forget(m.Name)

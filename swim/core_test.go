@@ -78,7 +78,7 @@ func TestUpdatesForAnotherProcessAreIgnored(t *testing.T) {
 }
 
 // Acks must not use up the retransmissions of a leave before the first gossip round.
-func TestAcksLeaveUpdatesToARoundThatIsDue(t *testing.T) {
+func TestAcksDeferUpdatesToADueGossipRound(t *testing.T) {
 	claim := func(i int) member.Claim {
 		return member.Claim{Name: string(rune('a' + i)), State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 7946)}
@@ -190,7 +190,7 @@ func TestOnlyARefusalAtTheMembersAddressCounts(t *testing.T) {
 }
 
 // On memberlist's wire protocol, a list does not name its sender. If no member has its source address, it could never be corrected.
-func TestAnAnonymousListDoesNotShowUnreachability(t *testing.T) {
+func TestAListWithoutASenderDoesNotProveUnreachability(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		return member.Claim{Name: name, State: member.Alive, Stamp: member.Stamp{Incarnation: 1},
 			Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)}

@@ -39,7 +39,11 @@ const (
 // StreamStays reports that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
 // has not responded over UDP yet is probed.
 func (c *Core) StreamStays(now time.Duration, name string) {
-	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 && c.cfg.Rules == Nekton {
+	if c.cfg.Rules != Nekton {
+		return
+	}
+	hasAckedOverUDP := c.probes.RoundTrip(name) != 0
+	if m := c.view.Get(name); m.State.Live() && !hasAckedOverUDP {
 		c.probeFor(now, m, probe.Doubt)
 	}
 }
@@ -56,7 +60,11 @@ func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
 // StreamEnded reports that a member has closed its idle connection with FIN, and has not said that it has outlived it.
 func (c *Core) StreamEnded(now time.Duration, name string) {
 	c.noteInput(now)
-	if m := c.view.Get(name); m.State.Live() && !c.CutOff() && !c.hasLeft() && c.cfg.Rules == Nekton {
+	mayAccuse := !c.CutOff() && !c.hasLeft()
+	if c.cfg.Rules != Nekton || !mayAccuse {
+		return
+	}
+	if m := c.view.Get(name); m.State.Live() {
 		c.probeFor(now, m, probe.StreamEnded)
 	}
 }
@@ -86,7 +94,8 @@ func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
 		return
 	}
 	c.members.Refused(now, v.Member.Name)
-	if !c.cfg.IgnoreRefusals && now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval {
+	receivesNoUDP := now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval
+	if !c.cfg.IgnoreRefusals && receivesNoUDP {
 		c.members.NoGossip(v.Member.Name)
 	}
 	if v.Crashed {
@@ -110,7 +119,8 @@ func (c *Core) checkRefusal(now time.Duration, m member.Member) {
 func (c *Core) noteRefusal(now time.Duration, name string) {
 	c.members.Refused(now, name)
 	if m := c.view.Get(name); c.members.Encrypted && m.State == member.Suspect {
-		m.From, m.Refused = c.cfg.Self.Name, true
+		m.From = c.cfg.Self.Name
+		m.Refused = true
 		c.handleChanges(now, c.members.Apply(now, m.Claim, member.Exchange))
 	}
 }
@@ -118,9 +128,11 @@ func (c *Core) noteRefusal(now time.Duration, name string) {
 // addRefusals adds to a packet with a suspicion one update for each other accuser that was refused, as far as there is room.
 func (c *Core) addRefusals(p *Packet, m *member.Member, reserved int) {
 	for i, accuser := range m.Suspicion.Accusers {
-		if m.Suspicion.Refusals>>i&1 == 1 && accuser != m.From {
+		wasRefused := m.Suspicion.Refusals>>i&1 == 1
+		if wasRefused && accuser != m.From {
 			update := m.Claim
-			update.From, update.Refused = accuser, true
+			update.From = accuser
+			update.Refused = true
 			c.addUpdate(p, &update, reserved)
 		}
 	}

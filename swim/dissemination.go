@@ -19,11 +19,16 @@ import (
 
 // disseminate queues a member's entry if it has changed. The queue holds only the name, so packets always carry the latest state.
 func (c *Core) disseminate(now time.Duration, change member.Change) {
-	m := change.Member
-	if !change.News || c.isWithheld(m.Name) || c.isPartOfMassStart(change) {
+	if !change.News {
 		return
 	}
-	urgent := m.State == member.Suspect || change.Was == member.Suspect || m.Name == c.cfg.Self.Name // a suspicion timer is running
+	m := change.Member
+	if c.isWithheld(m.Name) || c.isPartOfMassStart(change) {
+		return
+	}
+	concernsSuspicion := m.State == member.Suspect || change.Was == member.Suspect
+	mayBeRefutation := m.Name == c.cfg.Self.Name
+	urgent := concernsSuspicion || mayBeRefutation // a suspicion timer is running
 	c.updates.Add(m.Name, urgent)
 	c.announceToSelected(change)
 	c.expedite(now, change) // rounds.go: under nekton's rules, the next gossip round starts at once
@@ -42,7 +47,8 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 
 // send sends a message, or none if it is zero, with piggybacked updates.
 func (c *Core) send(to probe.Peer, msg probe.Message) {
-	p, peer := c.newPacket(to, msg), c.view.Get(to.Name)
+	p := c.newPacket(to, msg)
+	peer := c.view.Get(to.Name)
 	c.addLeaves(p, &peer)               // leave.go: a leaving node says so in every probe message
 	listed := c.addressPacket(p, &peer) // admission.go: an unlisted peer gets no updates, so this node amplifies no forged packets
 	if !listed {
@@ -67,7 +73,8 @@ func (c *Core) piggyback(p *Packet, included string) {
 	}
 	c.updates.Take(c.view.Live(), func(name string) bool {
 		m := c.view.Get(name)
-		if m.State == member.Unknown || name == included || hasUpdate(p, name) {
+		isInPacket := name == included || hasUpdate(p, name)
+		if m.State == member.Unknown || isInPacket {
 			return true
 		}
 		fits := c.addUpdate(p, &m.Claim, reserved)

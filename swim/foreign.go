@@ -34,7 +34,8 @@ func (c *Core) isTrustedSeed(addr netip.AddrPort) bool {
 		return false
 	}
 	m := c.view.Get(c.view.Whose(addr))
-	return m.State == member.Unknown || !m.State.Live() && c.stalls.lastInput >= m.Since+staleSeedPeriod
+	isLongGone := !m.State.Live() && c.stalls.lastInput >= m.Since+staleSeedPeriod
+	return m.State == member.Unknown || isLongGone
 }
 
 // knows reports whether the member list has the process of a claim, in any state.
@@ -65,8 +66,9 @@ func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
 // alone or lists another member that has restarted in the same way.
 func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	for bucket, sum := range dial.First.Sums {
-		if sum != 0 && len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) {
-			return true // equal buckets are left out of the answer
+		isEqual := len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) // the answer omits equal buckets
+		if sum != 0 && isEqual {
+			return true
 		}
 	}
 	if slices.ContainsFunc(answer.Rows, func(r repair.Row) bool { return c.knows(&r.Claim) }) {
@@ -97,13 +99,22 @@ func peek(m member.Member) Dial {
 // finishPeek starts a push-pull with the process that has answered a peek, if it belongs to this cluster. The rule is that of
 // isSameCluster, but without instance IDs a member is identified by its name and address.
 func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
-	shares, alone := false, true
+	sharesMember := false
+	alone := true
 	for _, r := range answer.Rows {
-		if r.Addr != dial.To || r.Name != answer.From.Name {
-			shares, alone = shares || c.listsAt(r.Name, r.Addr), alone && !r.State.Live()
+		isResponder := r.Addr == dial.To && r.Name == answer.From.Name
+		if isResponder {
+			continue
+		}
+		if c.listsAt(r.Name, r.Addr) {
+			sharesMember = true
+		}
+		if r.State.Live() {
+			alone = false
 		}
 	}
-	if !shares && !(alone && answer.From.Name == dial.Name) {
+	restartedAlone := alone && answer.From.Name == dial.Name
+	if !sharesMember && !restartedAlone {
 		c.rejectForeign(now, answer.From.Name, dial.To)
 		return
 	}
@@ -115,7 +126,10 @@ func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
 // listsAt reports whether the member list has a name at an address.
 func (c *Core) listsAt(name string, addr netip.AddrPort) bool {
 	m := c.view.Get(name)
-	return m.State != member.Unknown && (m.Addr == addr || m.Says() == addr)
+	if m.State == member.Unknown {
+		return false
+	}
+	return m.Addr == addr || m.Says() == addr
 }
 
 // answerUntrusted is Frame for a frame whose membership updates must not be merged.
@@ -151,6 +165,7 @@ func (c *Core) rejectForeign(now time.Duration, name string, at netip.AddrPort) 
 // TakeForeign returns the process of another cluster that was last found at the address of a member, unless an earlier call has
 // returned it.
 func (c *Core) TakeForeign() (peer probe.Peer, ok bool) {
-	ok, c.foreign.unreported = c.foreign.unreported, false
+	ok = c.foreign.unreported
+	c.foreign.unreported = false
 	return c.foreign.last, ok
 }

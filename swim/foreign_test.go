@@ -33,7 +33,7 @@ func coreWith(self repair.Row, others ...repair.Row) *swim.Core {
 	return core
 }
 
-func TestWhichProcessIsAcceptedAtTheAddressOfAMember(t *testing.T) {
+func TestOnlyTheSameClusterIsAcceptedAtAMembersAddress(t *testing.T) {
 	a, b, c := process("a", 1, 1), process("b", 1, 2), process("c", 1, 3)
 	for name, test := range map[string]struct {
 		found    repair.Row // at the address of b

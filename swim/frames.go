@@ -37,18 +37,25 @@ func (c *Core) ackFrame(ping *Frame) Frame {
 func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok bool) {
 	c.noteInput(now)
 	c.completeFrame(dial, f)
-	switch {
-	case f.Kind.isRequest() != (dial == nil), f.Kind == FrameAck && f.Seq != dial.First.Seq: // such an ack may be a replay
+	isInbound := dial == nil
+	if f.Kind.isRequest() != isInbound {
 		return answer, false
-	case c.cfg.WholeTables && f.Kind == FrameAnswer && dial.Verify:
+	}
+	needsVerifying := f.Kind == FrameAnswer && dial.Verify
+	switch {
+	case f.Kind == FrameAck && f.Seq != dial.First.Seq: // such an ack may be a replay
+		return answer, false
+	case c.cfg.WholeTables && needsVerifying:
 		c.finishPeek(now, dial, f)
 		return answer, false
 	case !c.isTrusted(dial, f):
 		return c.answerUntrusted(now, dial, f)
 	}
-	sender, at := f.From.Name, netip.AddrPort{} // at is where the sender has responded
+	sender := f.From.Name
+	var at netip.AddrPort // where the sender has responded
 	if dial != nil {
-		sender, at = cmp.Or(sender, dial.First.Name), dial.To
+		sender = cmp.Or(sender, dial.First.Name)
+		at = dial.To
 		c.Spoke(f.From.Name, at)
 		c.noteResponse(now)
 	} else {
@@ -102,7 +109,8 @@ func (c *Core) Answer(open *Frame) Frame {
 func (c *Core) restFrame(dial *Dial, answer *Frame) Frame {
 	rest := Frame{Kind: FrameRest, From: c.ownRow()}
 	compared := len(dial.First.Sums) > 0 // not if this node was joining or isolated
-	if !dial.First.Join && (!compared || len(answer.Buckets) == 0) {
+	foundDifferences := compared && len(answer.Buckets) > 0
+	if !dial.First.Join && !foundDifferences {
 		rest.Rows = []repair.Row{rest.From} // the peer may not list this node, and then waits for this frame: see isTrusted
 	} else if compared {
 		rest.Rows = repair.Better(c.view, answer.Buckets, answer.Rows)
@@ -122,14 +130,11 @@ func (c *Core) mergeWholeList(now time.Duration, dial *Dial, f *Frame) {
 
 // mergeFrame applies the updates of a frame. The sender is admitted at once if it has responded at its advertised or listed address.
 func (c *Core) mergeFrame(now time.Duration, f *Frame, at netip.AddrPort) {
-	why, trust := probe.Meet, member.Exchange
-	if f.Kind == FrameOpen && f.Join {
-		why = probe.Join
-	} else if f.Kind == FrameAnswer && c.view.Live() == 1 && !c.cfg.WholeTables {
-		why = probe.Learn
-	}
-	if m := c.view.Get(f.From.Name); f.From.Addr == at || at.IsValid() && m.Addr == at && m.Stamp.Life == f.From.Stamp.Life {
-		trust, f.From.Claim = member.Own, f.From.At(at)
+	why := c.admissionReason(f)
+	trust := member.Exchange
+	if c.provesAddress(&f.From.Claim, at) {
+		trust = member.Own
+		f.From.Claim = f.From.At(at)
 	}
 	if f.From.Name != "" {
 		c.members.Heard(now, f.From.Name)
@@ -138,4 +143,27 @@ func (c *Core) mergeFrame(now time.Duration, f *Frame, at netip.AddrPort) {
 	for i := range f.Rows {
 		c.handleAdmission(now, c.apply(now, &f.Rows[i].Claim, member.Exchange), why)
 	}
+}
+
+// admissionReason returns the reason with which to probe the new members in a frame.
+func (c *Core) admissionReason(f *Frame) probe.Reason {
+	senderJoins := f.Kind == FrameOpen && f.Join
+	selfJoins := f.Kind == FrameAnswer && c.view.Live() == 1
+	switch {
+	case senderJoins:
+		return probe.Join
+	case selfJoins && !c.cfg.WholeTables:
+		return probe.Learn
+	}
+	return probe.Meet
+}
+
+// provesAddress reports whether a sender has responded at its advertised address, or at the one where its instance is listed.
+func (c *Core) provesAddress(sender *member.Claim, at netip.AddrPort) bool {
+	if sender.Addr == at {
+		return true
+	}
+	m := c.view.Get(sender.Name)
+	isListedThere := m.Addr == at && m.Stamp.Life == sender.Stamp.Life
+	return at.IsValid() && isListedThere
 }

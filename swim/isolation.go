@@ -29,10 +29,15 @@ func (c *Core) LastAnswer() time.Duration { return c.isolation.lastResponse }
 
 // detectIsolation begins the isolation if no member has responded since the start of a failed probe.
 func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
-	if c.cfg.Rules != Nekton || c.isolation.lastResponse >= probeStart || c.CutOff() || c.view.Others() == 0 {
+	if c.cfg.Rules != Nekton || c.CutOff() {
 		return
 	}
-	c.isolation.since, c.isolation.target = now, target
+	anyResponded := c.isolation.lastResponse >= probeStart
+	if anyResponded || c.view.Others() == 0 {
+		return
+	}
+	c.isolation.since = now
+	c.isolation.target = target
 	c.handleChanges(now, c.members.Distrust(now)...)
 	for _, m := range c.view.Pick(c.cfg.Rand, survivorSample, func(member.Member) bool { return true }) {
 		c.send(peerOf(m), probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name}) // an ack leads to checkReconnected
@@ -73,5 +78,9 @@ func (c *Core) isWithheld(name string) bool { return c.CutOff() && name != c.cfg
 // isWithheldDeath reports whether a member is dead in the list of a node that is isolated, or was when it declared that. The member is
 // not told, and need not refute it.
 func (c *Core) isWithheldDeath(m *member.Member) bool {
-	return m.State == member.Dead && (m.From == "" || c.CutOff()) && !c.cfg.BelieveDeaths
+	if m.State != member.Dead || c.cfg.BelieveDeaths {
+		return false
+	}
+	declaredInIsolation := m.From == "" // see member.Table.TakeBack
+	return declaredInIsolation || c.CutOff()
 }

@@ -52,10 +52,12 @@ func (c *Core) Leave(now time.Duration) {
 		}
 	}
 	c.handleChanges(now, c.members.Leave(now))
-	l.remaining, l.pending = map[string]bool{}, map[string]bool{}
+	l.remaining = map[string]bool{}
+	l.pending = map[string]bool{}
 	for i := range c.view.Live() {
 		name := c.view.At(i - MaxIdleStreams).Name // the neighbors come first, since their idle connections are about to close
-		l.untold, l.remaining[name] = append(l.untold, name), false
+		l.untold = append(l.untold, name)
+		l.remaining[name] = false
 	}
 	c.continueLeave(now)
 	for _, m := range l.others { // they may still be counting on this node
@@ -67,12 +69,20 @@ func (c *Core) Leave(now time.Duration) {
 // that stay have acked, or no ack is worth waiting for.
 func (c *Core) Departed() (heard, missed int, done bool) {
 	l := &c.leave
-	return l.acks, len(l.remaining) - l.takers, c.hasLeft() && (l.takers >= leaveAcks || l.isAnswered())
+	missed = len(l.remaining) - l.takers
+	isSettled := l.takers >= leaveAcks || l.isAnswered()
+	return l.acks, missed, c.hasLeft() && isSettled
 }
 
 // isAnswered reports whether no ack is worth waiting for. That of a leaving member is, if it would be the first: when all leave at once,
 // each then stays long enough to ack the others.
-func (l *leave) isAnswered() bool { return l.probing == 0 || len(l.pending) == 0 && l.acks > 0 }
+func (l *leave) isAnswered() bool {
+	if l.probing == 0 {
+		return true
+	}
+	awaitsOnlyLeavers := len(l.pending) == 0
+	return awaitsOnlyLeavers && l.acks > 0
+}
 
 // continueLeave pings further members until enough have taken over. If fewer remain, it pings those again with the leaves that have
 // arrived in the meantime, whose senders may have no link to them.
@@ -109,7 +119,11 @@ func (c *Core) announceLeave(now time.Duration, to member.Member) {
 // addLeaves adds this node's leave and the other recent ones to a probe message, whatever the retransmit limit says. An ack then proves
 // that the member has them, and shows whether it is leaving too.
 func (c *Core) addLeaves(p *Packet, to *member.Member) {
-	if !c.hasLeft() || p.Probe.Kind == 0 || to.State == member.Unknown || to.Addr != p.To.Addr {
+	if !c.hasLeft() || p.Probe.Kind == 0 {
+		return
+	}
+	isListedThere := to.State != member.Unknown && to.Addr == p.To.Addr
+	if !isListedThere {
 		return
 	}
 	p.For = Mark(to.Name, to.Stamp.Life) // an isolated node sends no other updates
@@ -130,17 +144,19 @@ func (c *Core) appendLeaves(rows []repair.Row) []repair.Row {
 }
 
 func (c *Core) noteLeaveResult(v probe.Verdict) {
-	l, name := &c.leave, v.Member.Name
+	l := &c.leave
+	name := v.Member.Name
 	delete(l.pending, name)
 	l.probing--
 	switch acked, remains := l.remaining[name]; {
 	case v.Refused:
 		l.forget(name)
-	case v.Alive && remains && !acked:
-		l.remaining[name] = true
-		l.acks, l.takers = l.acks+1, l.takers+1
-	case v.Alive && !remains:
+	case v.Alive && !remains: // it is leaving too, and cannot take over
 		l.acks++
+	case v.Alive && !acked:
+		l.remaining[name] = true
+		l.acks++
+		l.takers++
 	}
 }
 

@@ -9,8 +9,9 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// Extension: memberlist's wire protocol, for clusters that also have memberlist or serf nodes. The differences in behavior are named
-// fields of Config, and package dialect supplies what the messages omit. No other file asks which wire protocol is in use.
+// Extension: memberlist's wire protocol, for clusters that also have memberlist or serf nodes. The differences in behavior are named fields
+// of Config, and package dialect supplies what the messages omit. Only admission.go and repair.go also ask which wire protocol is in use,
+// for the fingerprints of incomplete lists.
 
 // adaptToWire sets the fields that describe memberlist nodes and returns a dialect, or does nothing and returns nil.
 func (cfg *Config) adaptToWire() *dialect.Dialect {
@@ -19,17 +20,28 @@ func (cfg *Config) adaptToWire() *dialect.Dialect {
 	}
 	cfg.Self.Stamp = dialect.Stamp(cfg.Self.Stamp.Life)
 	cfg.Confirmations = cmp.Or(max(0, cfg.SuspicionMult-2), -1)
-	cfg.IgnoreRefusals, cfg.BelieveDeaths, cfg.GossipAll, cfg.WholeTables, cfg.Moves = !cfg.DetectCrashes, true, true, true, true
+	cfg.IgnoreRefusals = !cfg.DetectCrashes
+	cfg.BelieveDeaths = true
+	cfg.GossipAll = true
+	cfg.WholeTables = true
+	cfg.Moves = true
 	return dialect.New(cfg.Rand, cfg.Payloads)
 }
 
 // apply applies an update from a peer, and reports a conflicting address as memberlist does.
 func (c *Core) apply(now time.Duration, update *member.Claim, trust member.Trust) member.Change {
-	m := c.view.Get(update.Name)
-	if c.cfg.Moves && update.State == member.Alive && m.State.Live() && update.Addr != m.Addr && !m.Addr.Addr().IsUnspecified() {
+	if c.cfg.Moves && c.hasConflictingAddr(update) {
 		c.ready.Rivals = append(c.ready.Rivals, *update)
 	}
 	return c.members.Apply(now, *update, trust)
+}
+
+// hasConflictingAddr reports whether an alive update puts a live member at another address.
+func (c *Core) hasConflictingAddr(update *member.Claim) bool {
+	m := c.view.Get(update.Name)
+	bothLive := update.State == member.Alive && m.State.Live()
+	addrDiffers := update.Addr != m.Addr && !m.Addr.Addr().IsUnspecified()
+	return bothLive && addrDiffers
 }
 
 // Update sets this node's Meta, and disseminates it.
@@ -48,17 +60,21 @@ func (c *Core) Select(s *Selection) { c.selection = (*dialect.Selection)(s) }
 
 // announceToSelected disseminates this node's entry again after a join, since other members' selections may exclude the newcomer.
 func (c *Core) announceToSelected(change member.Change) {
-	if c.selection != nil && change.Member.State.Live() && !change.Was.Live() {
+	isJoin := change.Member.State.Live() && !change.Was.Live()
+	if c.selection != nil && isJoin {
 		c.updates.Add(c.cfg.Self.Name, false)
 	}
 }
 
 // completeFrame adds what memberlist's response to a push-pull omits: that it is a response, and who sent it.
 func (c *Core) completeFrame(dial *Dial, f *Frame) {
-	if c.dialect == nil || dial == nil || f.Kind != FrameOpen {
+	isResponse := dial != nil && f.Kind == FrameOpen
+	if c.dialect == nil || !isResponse {
 		return
 	}
-	f.Kind, f.Buckets, f.Print = FrameAnswer, repair.Differ(repair.Sums(c.view), nil), dialect.Fingerprint(f.Rows)
+	f.Kind = FrameAnswer
+	f.Buckets = repair.Differ(repair.Sums(c.view), nil)
+	f.Print = dialect.Fingerprint(f.Rows)
 	if sender := dialect.Owner(f.Rows, dial.To, dial.Name); sender.Name != "" {
 		f.From = sender
 	}

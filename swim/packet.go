@@ -50,10 +50,15 @@ func peerOf(m member.Member) probe.Peer { return probe.Peer{Name: m.Name, Addr: 
 
 func isAlive(m member.Member) bool { return m.State == member.Alive }
 
+// mayReplyTo reports whether a reply address is on the sender's own host or is a member's. A packet cannot direct responses elsewhere.
+func (c *Core) mayReplyTo(to, from netip.AddrPort) bool {
+	return to.Addr() == from.Addr() || c.view.Whose(to) != ""
+}
+
 // checkPacket identifies and records the sender of a packet, and drops content that is meant for another instance: see Mark.
 func (c *Core) checkPacket(now time.Duration, from netip.AddrPort, p *Packet) (sender probe.Peer) {
-	if to := p.ReplyTo; to.IsValid() && (to.Addr() == from.Addr() || c.view.Whose(to) != "") {
-		from = to // only the sender's own host or a member, so that a packet cannot direct responses elsewhere
+	if p.ReplyTo.IsValid() && c.mayReplyTo(p.ReplyTo, from) {
+		from = p.ReplyTo
 	}
 	if p.From == "" {
 		p.From = c.view.Whose(from)
@@ -62,7 +67,8 @@ func (c *Core) checkPacket(now time.Duration, from netip.AddrPort, p *Packet) (s
 	c.members.Spoke(p.From, netip.AddrPortFrom(from.Addr(), 0))
 	c.members.Heard(now, p.From)
 	if self := c.view.Self(); self.Stamp.Life != (member.Life{}) && p.For != Mark(self.Name, self.Stamp.Life) {
-		p.Claims, p.Pieces = p.Claims[:0], p.Pieces[:0]
+		p.Claims = p.Claims[:0]
+		p.Pieces = p.Pieces[:0]
 	}
 	return probe.Peer{Name: p.From, Addr: from}
 }
@@ -70,7 +76,8 @@ func (c *Core) checkPacket(now time.Duration, from netip.AddrPort, p *Packet) (s
 // checkAck drops what an ack carries unless it was a response to an outstanding ping.
 func (c *Core) checkAck(p *Packet, solicited bool) {
 	if !solicited {
-		p.Probe.Payload, p.Probe.Ask = nil, 0
+		p.Probe.Payload = nil
+		p.Probe.Ask = 0
 	}
 	c.dialect.Answered(p.Print, p.Probe.Payload)
 }
@@ -78,7 +85,8 @@ func (c *Core) checkAck(p *Packet, solicited bool) {
 // notePing tells the extensions what a ping implies: its sender is running, and lists this node.
 func (c *Core) notePing(now time.Duration, sender probe.Peer, p *Packet) {
 	ping := &p.Probe
-	if ping.Kind != probe.Ping || ping.Name != "" && ping.Name != c.cfg.Self.Name {
+	isForAnother := ping.Name != "" && ping.Name != c.cfg.Self.Name
+	if ping.Kind != probe.Ping || isForAnother {
 		return // a ping for another name is for a member that had this address, possibly in another cluster
 	}
 	if sender.Name == c.cfg.Self.Name && !c.view.Here(sender.Addr) { // an earlier process with this name is checking for its successor

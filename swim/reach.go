@@ -32,14 +32,17 @@ const (
 )
 
 func (r *reach) notePing(now time.Duration, from string) {
-	r.pinged, r.unreachable = now, false
+	r.pinged = now
+	r.unreachable = false
 	r.dropWitness(from)
 }
 
 // dropWitness records that a member lists this node, or is gone.
 func (r *reach) dropWitness(name string) {
 	if name == r.witness {
-		r.witness, r.apart, r.confirmed = "", nil, false
+		r.witness = ""
+		r.apart = nil
+		r.confirmed = false
 	}
 }
 
@@ -59,14 +62,18 @@ func (c *Core) Apart() bool { return c.reach.unreachable || c.reach.confirmed }
 
 // Lists reports whether a live member lists this node too, as far as is known.
 func (c *Core) Lists(name string) bool {
-	return !c.reach.unreachable && !(c.reach.confirmed && slices.Contains(c.reach.apart, name))
+	omitsThisNode := c.reach.confirmed && slices.Contains(c.reach.apart, name)
+	return !c.reach.unreachable && !omitsThisNode
 }
 
 func (c *Core) nextReachCheck() time.Duration {
-	r, period, next := &c.reach, c.cfg.ProbeInterval, member.Never
-	if c.cfg.Rules != Nekton || period <= 0 || c.view.Others() == 0 {
-		return next
+	r := &c.reach
+	period := c.cfg.ProbeInterval
+	expectsPings := period > 0 && c.view.Others() > 0
+	if c.cfg.Rules != Nekton || !expectsPings {
+		return member.Never
 	}
+	next := member.Never
 	if !r.unreachable {
 		next = max(r.pinged+overduePeriods*period, r.requested+period)
 	}
@@ -77,14 +84,16 @@ func (c *Core) nextReachCheck() time.Duration {
 }
 
 func (c *Core) checkReach(now time.Duration) {
-	r, period := &c.reach, c.cfg.ProbeInterval
+	r := &c.reach
+	period := c.cfg.ProbeInterval
 	if now < c.nextReachCheck() {
 		return
 	}
 	if r.witness != "" && now >= r.recheckAt {
 		r.recheckAt = now + period
 		d := c.verifiedPushPull(c.view.Get(r.witness).Addr)
-		d.Name, d.First.Bare = r.witness, true
+		d.Name = r.witness
+		d.First.Bare = true
 		c.dial(d)
 	}
 	if now >= r.pinged+unreachablePeriods*period {
@@ -103,9 +112,13 @@ func (c *Core) checkReach(now time.Duration) {
 
 // checkListed looks for this node in a peer's list. A joining node is not in it yet, and an anonymous list could not be requested again.
 func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
-	r, peer := &c.reach, list.From.Name
-	joining := dial.First.Join || dial.Verify && c.view.Live() == 1
-	if joining || peer == "" || c.cfg.Rules != Nekton {
+	r := &c.reach
+	peer := list.From.Name
+	if c.cfg.Rules != Nekton || peer == "" {
+		return
+	}
+	isRejoining := dial.Verify && c.view.Live() == 1
+	if dial.First.Join || isRejoining {
 		return
 	}
 	apart := repair.Apart(c.view, list.Buckets, list.Rows)
@@ -114,7 +127,11 @@ func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
 		return
 	}
 	if r.witness == "" {
-		r.since, r.recheckAt = now, now+c.cfg.ProbeInterval
+		r.since = now
+		r.recheckAt = now + c.cfg.ProbeInterval
+	} else if now >= r.since+c.cfg.ProbeInterval {
+		r.confirmed = true
 	}
-	r.witness, r.apart, r.confirmed = peer, apart, r.confirmed || r.witness != "" && now >= r.since+c.cfg.ProbeInterval
+	r.witness = peer
+	r.apart = apart
 }

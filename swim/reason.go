@@ -11,7 +11,9 @@ import (
 
 // verifyChange contacts a member if a change of its entry needs its own response.
 func (c *Core) verifyChange(now time.Duration, change member.Change) {
-	switch m := change.Member; {
+	m := change.Member
+	hasJustLeft := m.State == member.Left && change.Was.Live()
+	switch {
 	case change.Meet:
 		c.probeFor(now, m, probe.Meet)
 	case change.Check && m.Suspicion.Disputed:
@@ -20,7 +22,7 @@ func (c *Core) verifyChange(now time.Duration, change member.Change) {
 		c.checkRefusal(now, m)
 	case change.Check:
 		c.probeFor(now, m, probe.Doubt)
-	case m.State == member.Left && change.Was.Live() && m.Name != c.cfg.Self.Name:
+	case hasJustLeft && m.Name != c.cfg.Self.Name:
 		c.send(peerOf(m), probe.Message{}) // if the leave was forged, the member refutes it
 	}
 }
@@ -32,6 +34,7 @@ func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
 // maybeHandleExtraVerdict handles the result of a probe, unless it is a failure that makes the target suspect.
 func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool {
 	c.AlsoAt(v.Member.Name, v.OtherAddrs)
+	reportsRoundTrip := v.Alive && c.cfg.Payloads
 	switch {
 	case v.Why.IsStranger():
 		c.reportAdmission(now, v.Member.Claim, v.Alive)
@@ -40,7 +43,7 @@ func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool 
 		c.noteLeaveResult(v)
 	case v.Moved:
 		c.useOtherAddr(v.Member.Claim)
-	case v.Why == probe.Command || v.Alive && c.cfg.Payloads:
+	case v.Why == probe.Command || reportsRoundTrip:
 		c.ready.Pings = append(c.ready.Pings, v)
 	default:
 		return false

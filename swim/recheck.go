@@ -21,7 +21,8 @@ func (c *Core) asToldIn(p *Packet, name string) member.Member {
 func (c *Core) asToldTo(receiver, name string) member.Member {
 	m := c.view.Get(name)
 	if m.Suspicion.Disputed && name == receiver {
-		m.State, m.From = member.Suspect, c.cfg.Self.Name
+		m.State = member.Suspect
+		m.From = c.cfg.Self.Name
 	}
 	return m
 }

@@ -23,15 +23,26 @@ func (c *Core) Repairs() *repair.Repairer { return c.repairs }
 // members are being admitted. Releases up to 0.3 even put the fingerprint of their incomplete list into their greetings.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
 	m := c.view.Get(name)
-	if c.dialect == nil && theirs != c.view.Fingerprint() && (c.Meeting() || c.probes.HasJustAdmitted(now, c.view)) {
+	isPeer := m.State.Live() && name != c.cfg.Self.Name
+	if theirs == 0 || !isPeer {
 		return
 	}
-	if theirs != 0 && name != c.cfg.Self.Name && m.State.Live() {
-		c.repairs.Seen(now, m.Addr, c.view.Fingerprint(), theirs)
-		if theirs == c.view.Fingerprint() {
-			c.reach.dropWitness(name)
-		}
+	ours := c.view.Fingerprint()
+	if theirs != ours && c.expectsDifferences(now) {
+		return
 	}
+	c.repairs.Seen(now, m.Addr, ours, theirs)
+	if theirs == ours {
+		c.reach.dropWitness(name)
+	}
+}
+
+// expectsDifferences reports whether admissions in progress explain a differing fingerprint.
+func (c *Core) expectsDifferences(now time.Duration) bool {
+	if c.dialect != nil {
+		return false
+	}
+	return c.Meeting() || c.probes.HasJustAdmitted(now, c.view)
 }
 
 func (c *Core) nextAntiEntropy() time.Duration {
@@ -56,7 +67,9 @@ func (c *Core) runAntiEntropy(now, wall time.Duration) {
 		}
 	}
 	for _, addr := range c.repairs.Seek(now, wall, c.view, c.CutOff()) {
-		if m := c.view.Get(c.view.Whose(addr)); c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(addr) {
+		m := c.view.Get(c.view.Whose(addr))
+		mayBeReused := m.State == member.Dead && !c.repairs.IsSeed(addr)
+		if c.cfg.WholeTables && mayBeReused {
 			c.dial(peek(m))
 		} else {
 			c.dial(c.verifiedPushPull(addr))
@@ -80,7 +93,10 @@ func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
 	default:
 		f.Sums = repair.Sums(c.view)
 	}
-	verify = verify && !c.cfg.WholeTables && !c.isTrustedSeed(with) // memberlist has no instance IDs: see peek
+	if c.cfg.WholeTables { // memberlist has no instance IDs: see peek
+		verify = false
+	}
+	verify = verify && !c.isTrustedSeed(with)
 	f.Join = f.Join && !verify
 	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f, Verify: verify}
 }

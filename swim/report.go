@@ -52,10 +52,14 @@ func (c *Core) reportChange(change member.Change) {
 	if change.Full {
 		c.report.stats.Full++
 	}
-	if change.News && m.Name != c.cfg.Self.Name && m.State == member.Alive && change.Was == member.Suspect {
+	isReleasedDeath := change.Was == member.Dead && m.State == member.Dead // the caller has seen it during the isolation
+	isNew := change.News && !isReleasedDeath
+	isRefutation := change.Was == member.Suspect && m.State == member.Alive
+	isPeersRefutation := isRefutation && m.Name != c.cfg.Self.Name
+	if isNew && isPeersRefutation {
 		c.report.stats.FalseAlarms++
 	}
-	if released := change.Was == member.Dead && m.State == member.Dead; change.News && !released || change.Replaced {
+	if isNew || change.Replaced {
 		c.repairs.MembersChanged()
 		c.ready.Changes = append(c.ready.Changes, change)
 	}
@@ -87,7 +91,8 @@ const maxUnmet = 8
 func (c *Core) Unmet() []Unmet { return c.report.unmet }
 
 func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, responded bool) {
-	unmet, since := slices.Clone(c.report.unmet), now
+	unmet := slices.Clone(c.report.unmet)
+	since := now
 	if i := slices.IndexFunc(unmet, func(u Unmet) bool { return u.Claim.Name == candidate.Name }); i >= 0 {
 		if unmet[i].Claim.Stamp.Life == candidate.Stamp.Life {
 			since = unmet[i].Since

@@ -12,7 +12,10 @@ import (
 
 // nextRound returns when to send the next round: never while there is nothing to send, or no member that would trust it.
 func (c *Core) nextRound() time.Duration {
-	if !c.appGossip && !c.cfg.Talks && c.updates.Len() == 0 || c.CutOff() || c.view.Others() == 0 {
+	hasAppData := c.appGossip || c.cfg.Talks
+	hasContent := hasAppData || c.updates.Len() > 0
+	hasReceivers := !c.CutOff() && c.view.Others() > 0
+	if !hasContent || !hasReceivers {
 		return member.Never
 	}
 	return c.rounds.Next()
@@ -34,23 +37,29 @@ func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
 		return first
 	}
 	return append(first, c.view.Pick(c.cfg.Rand, k-len(first), func(m member.Member) bool {
-		return (isAlive(m) || c.cfg.Rules != Nekton) && c.selection.Allows(m.Name) &&
-			!slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
+		isSkipped := c.cfg.Rules == Nekton && !isAlive(m)
+		if isSkipped || !c.selection.Allows(m.Name) {
+			return false
+		}
+		return !slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
 	})...)
 }
 
 // expedite sends a newly queued change sooner than the next regular round would.
 func (c *Core) expedite(now time.Duration, change member.Change) {
 	m := change.Member
-	if m.State != member.Left || !c.cfg.Talks && !c.cfg.ByesWait {
+	leavesWait := c.cfg.Talks || c.cfg.ByesWait
+	if m.State != member.Left || !leavesWait {
 		c.rounds.Fresh()
 	}
 	if m.State == member.Dead && m.Refused {
 		c.rounds.Hurry(now) // the suspicion has just used up the early rounds
 	}
-	if m.State == member.Suspect && m.From == c.cfg.Self.Name && c.cfg.Rules == Nekton {
+	isOwnAccusation := m.State == member.Suspect && m.From == c.cfg.Self.Name
+	if isOwnAccusation && c.cfg.Rules == Nekton {
 		// The round may go to newcomers, which do not list the suspect and would not forward the suspicion.
-		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard }) {
+		listsSuspect := func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard }
+		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, listsSuspect) {
 			c.send(peerOf(o), probe.Message{})
 		}
 	}
@@ -59,8 +68,13 @@ func (c *Core) expedite(now time.Duration, change member.Change) {
 // maybeDeferUpdates limits a probe message to this node's own update, and reports whether it did. Probes often go to the same few
 // members, so they must not use up the retransmissions just before a round. Nor must the greetings of a mass start.
 func (c *Core) maybeDeferUpdates(p *Packet) bool {
-	deferred := p.Probe.Greets || p.Probe.Kind != 0 && (c.cfg.GossipAll || c.rounds.Due(c.stalls.lastInput))
-	if p.Probe.Greets || deferred && c.updates.Has(c.cfg.Self.Name) {
+	if p.Probe.Greets {
+		c.addOwnUpdate(p)
+		return true
+	}
+	roundCarriesThem := c.cfg.GossipAll || c.rounds.Due(c.stalls.lastInput)
+	deferred := p.Probe.Kind != 0 && roundCarriesThem
+	if deferred && c.updates.Has(c.cfg.Self.Name) {
 		c.addOwnUpdate(p)
 	}
 	return deferred

@@ -17,7 +17,9 @@ func (c *Core) noteInput(now time.Duration) {
 	s.rotate(now)
 	s.worst[0] = max(s.worst[0], now-c.wakeAt)
 	if now-c.wakeAt > c.cfg.ProbeTimeout {
-		s.end, s.length, c.wakeAt = now, now-s.lastInput, now
+		s.end = now
+		s.length = now - s.lastInput
+		c.wakeAt = now
 		c.reach.pinged = min(now, c.reach.pinged+s.length)
 		if c.cfg.Rules == Nekton {
 			c.members.Forgive(now, s.length)
@@ -29,9 +31,11 @@ func (c *Core) noteInput(now time.Duration) {
 
 func (s *stalls) rotate(now time.Duration) {
 	if now >= s.minute+2*time.Minute {
-		s.minute, s.worst = now, [2]time.Duration{}
+		s.minute = now
+		s.worst = [2]time.Duration{}
 	} else if now >= s.minute+time.Minute {
-		s.minute, s.worst = now, [2]time.Duration{0, s.worst[0]}
+		s.minute = now
+		s.worst = [2]time.Duration{0, s.worst[0]}
 	}
 }
 

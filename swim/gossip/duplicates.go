@@ -37,11 +37,13 @@ const ringSettles = 5 * time.Second
 // factor log n of the limit makes up for random targets. While rounds follow the graph of rounds.go, a copy therefore counts log n times,
 // so that a change costs each member the same in a group of any size.
 func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (dropped bool) {
-	e, weight := q.entries[item], 1
+	e := q.entries[item]
 	if e == nil {
 		return false
 	}
-	if q.fanout > 1 && isGraphUsable(view) && !view.HasNewcomers(now-ringSettles) {
+	weight := 1
+	followsGraph := q.fanout > 1 && isGraphUsable(view)
+	if followsGraph && !view.HasNewcomers(now-ringSettles) {
 		weight = digits(view.Live())
 	}
 	e.duplicates.count += weight

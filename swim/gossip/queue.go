@@ -62,15 +62,18 @@ func (q *Queue[T]) Take(n int, fits func(T) bool) {
 	if len(q.entries) == 0 {
 		return
 	}
-	taken, misses := make([]*entry[T], 0, 32), 0 // on the stack, for a usual packet
+	taken := make([]*entry[T], 0, 32) // on the stack, for a usual packet
+	misses := 0
 	for rank, list := range q.ranks {
 		for tried := 0; tried < len(list) && misses < maxMisses; {
 			i := q.offerIndex(len(list), tried)
 			added := fits(list[i].item)
 			if added {
-				taken, list = append(taken, list[i]), slices.Delete(list, i, i+1)
+				taken = append(taken, list[i])
+				list = slices.Delete(list, i, i+1)
 			} else {
-				misses, tried = misses+1, tried+1
+				misses++
+				tried++
 			}
 		}
 		q.ranks[rank] = list
@@ -80,7 +83,8 @@ func (q *Queue[T]) Take(n int, fits func(T) bool) {
 
 // countSent drops the entries that have reached the retransmit limit, and queues the others again.
 func (q *Queue[T]) countSent(taken []*entry[T], n int) {
-	limit, remaining := q.Copies(n), taken[:0]
+	limit := q.Copies(n)
+	remaining := taken[:0]
 	for _, e := range taken {
 		e.sent++
 		if q.isSpent(e, limit) {
@@ -127,4 +131,7 @@ func (q *Queue[T]) DropFunc(old func(T) bool) {
 }
 
 // Clear removes all items, and releases their memory.
-func (q *Queue[T]) Clear() { q.entries, q.ranks = map[T]*entry[T]{}, nil }
+func (q *Queue[T]) Clear() {
+	q.entries = map[T]*entry[T]{}
+	q.ranks = nil
+}

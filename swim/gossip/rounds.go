@@ -95,8 +95,11 @@ func (r *Rounds) begin(now time.Duration) (followsGraph bool) {
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
-	followsGraph = (r.fresh || r.leftOver) && r.Rules == member.Nekton
-	r.fresh, r.churn, r.leftOver = false, false, false
+	hasNewUpdates := r.fresh || r.leftOver
+	followsGraph = hasNewUpdates && r.Rules == member.Nekton
+	r.fresh = false
+	r.churn = false
+	r.leftOver = false
 	r.last = now
 	return followsGraph
 }

@@ -19,7 +19,8 @@ const carriersPerEdge = 2
 // Zones are ignored while several members are suspect, since all carriers of an edge may be among them.
 func (r *Rounds) RoundByZone(now time.Duration, view member.View) (targets []member.Member, due bool) {
 	self := view.Self()
-	if now < r.Next() || !isGraphUsable(view) || !self.State.Live() {
+	canUseZones := isGraphUsable(view) && self.State.Live()
+	if now < r.Next() || !canUseZones {
 		return r.Round(now, view)
 	}
 	zones, own := view.Zones()
@@ -32,8 +33,9 @@ func (r *Rounds) RoundByZone(now time.Duration, view member.View) (targets []mem
 		local = r.aliveSuccessors(home, position)
 	}
 	local = append(local, home.Pick(r.rng, r.fanout-len(local), func(m member.Member) bool {
+		isPeer := isAlive(m) && m.Name != self.Name
 		isChosen := slices.ContainsFunc(local, func(o member.Member) bool { return o.Name == m.Name })
-		return isAlive(m) && m.Name != self.Name && !isChosen
+		return isPeer && !isChosen
 	})...)
 
 	for edge, to := range r.successors(own, len(zones)) {

@@ -38,7 +38,12 @@ func (t *Table) isElsewhere(c *Claim) bool { return c.Addr.IsValid() && !sameAdd
 
 // Spoke records the source address of traffic under a name. Port 0 stands for the advertised port.
 func (t *Table) Spoke(name string, from netip.AddrPort) {
-	if m := t.members[name]; name == "" || m != nil && (m == t.self || m.Addr.Addr() == from.Addr()) {
+	m := t.members[name]
+	if name == "" || m == t.self {
+		return
+	}
+	isInUse := m != nil && m.Addr.Addr() == from.Addr()
+	if isInUse {
 		return
 	}
 	if known := t.addrs.other[name]; !slices.Contains(known.sources, from) {
@@ -80,13 +85,18 @@ func (v View) Elsewhere(c Claim, more ...netip.AddrPort) (list []netip.AddrPort)
 	if c.Stamp.Life == (Life{}) {
 		return nil // without an instance ID, another process could respond there
 	}
-	held, known := v.Get(c.Name), v.t.addrs.other[c.Name]
+	held := v.Get(c.Name)
+	known := v.t.addrs.other[c.Name]
 	for _, at := range slices.Concat([]netip.AddrPort{c.Says(), held.Addr, held.Says()}, known.sources, known.reported, more) {
 		if at.Port() == 0 {
 			at = netip.AddrPortFrom(at.Addr(), c.Says().Port())
 		}
+		isDuplicate := at == c.Addr || slices.Contains(list, at)
+		if !at.IsValid() || isDuplicate {
+			continue
+		}
 		there := c.At(at)
-		if at.IsValid() && at != c.Addr && !slices.Contains(list, at) && v.t.isUsable(&there, Gossip) {
+		if v.t.isUsable(&there, Gossip) {
 			list = append(list, at)
 		}
 	}
@@ -106,7 +116,7 @@ func (v View) Addrs(m Member) []netip.AddrPort {
 func (t *Table) locate(m *entry, c Claim, trust Trust) Claim {
 	switch {
 	case trust == Own || c.Stamp.Life == (Life{}):
-	case m.State.Live() && m.Stamp.Life == c.Stamp.Life:
+	case m.isLiveInstance(c.Stamp.Life):
 		return c.At(m.Addr)
 	case !t.isUsable(&c, trust):
 		if others := t.View().Elsewhere(c); len(others) > 0 {
@@ -119,7 +129,10 @@ func (t *Table) locate(m *entry, c Claim, trust Trust) Claim {
 // Found records that a live member has responded at another address, which is used from now on.
 func (t *Table) Found(c Claim) Change {
 	m := t.members[c.Name]
-	if m == nil || m == t.self || !m.State.Live() || m.Stamp.Life != c.Stamp.Life || m.Addr == c.Addr {
+	if m == nil || m == t.self {
+		return Change{}
+	}
+	if !m.isLiveInstance(c.Stamp.Life) || m.Addr == c.Addr {
 		return Change{}
 	}
 	former := m.Claim
@@ -139,20 +152,24 @@ func (a *addrs) hostHas(at netip.AddrPort) bool {
 
 // Here reports whether an address may be this node's.
 func (v View) Here(at netip.AddrPort) bool {
-	return sameAddr(at, v.t.self.Addr) || v.t.self.Addr.Addr().IsUnspecified() || v.t.addrs.hostHas(at)
+	own := v.t.self.Addr
+	if own.Addr().IsUnspecified() {
+		return true // this node does not know its address yet
+	}
+	return sameAddr(at, own) || v.t.addrs.hostHas(at)
 }
 
 // Astray reports whether the host has lost the address that this node has learned. A configured address is never questioned.
 func (t *Table) Astray() bool {
-	return t.addrs.learned && len(t.addrs.host) > 0 && !t.addrs.hostHas(t.self.Addr)
+	isGone := len(t.addrs.host) > 0 && !t.addrs.hostHas(t.self.Addr)
+	return t.addrs.learned && isGone
 }
 
 // OtherAddrs returns the host's routable addresses besides the advertised one. Link-local addresses come last.
 func (v View) OtherAddrs() (list []netip.AddrPort) {
-	for _, link := range []bool{false, true} {
+	for _, isInScope := range []func(netip.Addr) bool{netip.Addr.IsGlobalUnicast, isLinkLocalIPv6} {
 		for _, at := range v.t.addrs.host {
-			ip := at.Addr()
-			if usable := !link && ip.IsGlobalUnicast() || link && ip.Is6() && ip.IsLinkLocalUnicast(); usable && !sameAddr(at, v.t.self.Addr) {
+			if isInScope(at.Addr()) && !sameAddr(at, v.t.self.Addr) {
 				list = append(list, at)
 			}
 		}
@@ -160,16 +177,31 @@ func (v View) OtherAddrs() (list []netip.AddrPort) {
 	return list[:min(len(list), maxReported)]
 }
 
+func isLinkLocalIPv6(ip netip.Addr) bool { return ip.Is6() && ip.IsLinkLocalUnicast() }
+
 // Move records the local address of a connection. It becomes the advertised address if that is unspecified or loopback, or if that was
 // learned in the same way and has become unreachable for other members.
 func (t *Table) Move(now time.Duration, to netip.Addr, unreachable bool) Change {
-	own := t.self.Addr.Addr()
-	keep := !own.IsUnspecified() && (!own.IsLoopback() || to.IsLoopback()) && (!t.addrs.learned || !unreachable || to.IsLoopback())
-	if keep || to == own || !to.IsValid() || !t.self.State.Live() {
+	if !t.self.State.Live() || !t.shouldMove(to, unreachable) {
 		return Change{}
 	}
 	t.addrs.learned = true
 	return t.Relocate(now, netip.AddrPortFrom(to, t.self.Addr.Port()))
+}
+
+// shouldMove reports whether the local address of a connection is better than the advertised one.
+func (t *Table) shouldMove(to netip.Addr, unreachable bool) bool {
+	switch own := t.self.Addr.Addr(); {
+	case !to.IsValid() || to == own:
+		return false
+	case own.IsUnspecified():
+		return true
+	case to.IsLoopback():
+		return false
+	case own.IsLoopback():
+		return true
+	}
+	return t.addrs.learned && unreachable
 }
 
 // Relocate changes this node's advertised address.

@@ -15,11 +15,14 @@ import (
 // admit applies an alive update that supersedes the entry m, or asks for the probe that must come first.
 func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	c = t.locate(m, c, trust)
-	listed := m.State.Live() && c.Stamp.Life == m.Stamp.Life
+	listed := m.isLiveInstance(c.Stamp.Life)
+	listedThere := listed && c.Addr == m.Addr
+	listedElsewhere := listed && c.Addr != m.Addr
+	needsNoProbe := trust == Own || acceptsRefutation(m, &c)
 	switch {
 	case !t.isUsable(&c, trust):
 		return Change{}
-	case listed && c.Addr == m.Addr && (trust == Own || acceptsRefutation(m, &c)):
+	case listedThere && needsNoProbe:
 		moved := c.Named != nil && *c.Named != m.Says()
 		change := t.setState(now, m, c)
 		change.Check = moved // it advertises a new address: does it still respond at the old one?
@@ -28,7 +31,7 @@ func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change 
 		return Change{Full: true}
 	case trust == Own:
 		return t.setState(now, t.entryOf(c.Name), c)
-	case listed && m.State == Alive && c.Addr != m.Addr:
+	case listedElsewhere && m.State == Alive:
 		return Change{Member: m.member(), Check: true} // it claims a new address: does it still respond at the old one?
 	}
 	return Change{Member: Member{Claim: c, Suspicion: m.suspicion()}, Meet: true}
@@ -45,17 +48,52 @@ func (t *Table) Met(now time.Duration, c Claim, there bool) Change {
 	return t.releaseWithheldDeath(c)
 }
 
-// isUsable reports whether an update has a valid name, and an address that this node may contact. So that a forged packet cannot direct
-// traffic at local services, a loopback or link-local address counts only if this node has one too, or has no address yet and got the
-// update over TCP. An address with a zone was seen on that very link. Reserved addresses also need TCP.
+// isUsable reports whether an update has a valid name, and an address that this node may contact.
 func (t *Table) isUsable(c *Claim, trust Trust) bool {
-	ip, own := c.Addr.Addr().Unmap(), t.self.Addr.Addr().Unmap()
-	local := ip.IsLoopback() && !own.IsLoopback() || ip.IsLinkLocalUnicast() && ip.Zone() == "" && !own.IsLinkLocalUnicast()
-	if ip.Is4() && (ip.As4()[0] == 0 || ip.As4() == [4]byte{255, 255, 255, 255}) || isReserved(ip) && !isReserved(own) && trust == Gossip {
+	isValidName := len(c.Name) <= MaxName && Printable(c.Name)
+	return isValidName && t.mayContact(c.Addr, trust)
+}
+
+// mayContact reports whether this node may send to an address from an update. So that a forged packet cannot direct traffic at local
+// services, a host-local address counts only if this node has no address yet and got the update over TCP.
+func (t *Table) mayContact(addr netip.AddrPort, trust Trust) bool {
+	ip := addr.Addr().Unmap()
+	own := t.self.Addr.Addr().Unmap()
+	isForgeable := trust == Gossip
+	switch {
+	case addr.Port() == 0 || !isUnicast(ip):
+		return false
+	case !Within(t.cfg.Networks, ip):
+		return false
+	case isReserved(ip) && !isReserved(own):
+		return !isForgeable
+	case isHostLocal(ip, own):
+		return own.IsUnspecified() && !isForgeable
+	}
+	return true
+}
+
+// isUnicast reports whether an address is neither unspecified, multicast, broadcast, nor in 0.0.0.0/8.
+func isUnicast(ip netip.Addr) bool {
+	if ip.IsUnspecified() || ip.IsMulticast() {
 		return false
 	}
-	return Within(t.cfg.Networks, ip) && c.Addr.Port() != 0 && !ip.IsUnspecified() && !ip.IsMulticast() &&
-		(!local || own.IsUnspecified() && trust != Gossip) && len(c.Name) <= MaxName && Printable(c.Name)
+	if !ip.Is4() {
+		return true
+	}
+	octets := ip.As4()
+	return octets[0] != 0 && octets != [4]byte{255, 255, 255, 255}
+}
+
+// isHostLocal reports whether ip is a loopback or link-local address, while this node's own address is not of that kind.
+func isHostLocal(ip, own netip.Addr) bool {
+	switch {
+	case ip.IsLoopback():
+		return !own.IsLoopback()
+	case ip.IsLinkLocalUnicast() && ip.Zone() == "": // an address with a zone was seen on that very link
+		return !own.IsLinkLocalUnicast()
+	}
+	return false
 }
 
 // isReserved reports whether an address is in 240.0.0.0/4, which some clouds assign to pods.

@@ -33,21 +33,32 @@ func (t *Table) shortenForCrash(m *entry, end time.Duration) time.Duration {
 // must also have closed its idle connection, or another member must have waited for a refutation and declared it dead.
 func (t *Table) hasCrashed(m *entry) bool {
 	s := m.suspicion()
-	return t.cfg.BelieveRefusals && s.Refused > 0 && (s.Crashed || s.Declared)
+	hasRefused := t.cfg.BelieveRefusals && s.Refused > 0
+	isCorroborated := s.Crashed || s.Declared
+	return hasRefused && isCorroborated
 }
 
 // isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
 func (t *Table) isTakenOver(m *entry) bool {
-	return t.cfg.BelieveRefusals && t.newcomers.latest > m.Heard && t.latestArrivalAt(m.Addr) > m.Heard
+	anyJoined := t.newcomers.latest > m.Heard
+	if !t.cfg.BelieveRefusals || !anyJoined {
+		return false
+	}
+	return t.latestArrivalAt(m.Addr) > m.Heard
 }
 
 // nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption only this node's
 // own refusal counts, and a lost segment can delay it.
 func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
 	s := m.Suspicion
+	needsOwnRefusal := t.cfg.BelieveRefusals && !t.Encrypted
+	refusedOnlyOthers := m.Refused && s.Refused == 0
+	if !needsOwnRefusal || !refusedOnlyOthers {
+		return Never
+	}
 	last := max(s.Start, s.Silent, s.Asked)
 	next := last + max(t.cfg.ProbeInterval/crashTimeoutDivisor, last-s.Start)
-	if m.Refused && s.Refused == 0 && t.cfg.BelieveRefusals && !t.Encrypted && next < end {
+	if next < end {
 		return next
 	}
 	return Never
@@ -61,14 +72,19 @@ func (t *Table) noteRefusal(now time.Duration, m *entry, c Claim, change *Change
 
 // confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.
 func (t *Table) confirmRefusal(now time.Duration, m *entry, c Claim, change *Change) {
-	if s := m.Suspicion; c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {
+	s := m.Suspicion
+	isNeeded := c.Refused && t.needsRefusals(s)
+	if isNeeded && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
 	}
 	counted := t.countRefusal(now, m, c)
 	change.News = change.News || counted
-	change.Check = c.Refused && !m.Refused && c.From != t.self.Name
+	isFirstRefusal := c.Refused && !m.Refused
+	change.Check = isFirstRefusal && c.From != t.self.Name
 	if change.News || change.Check {
-		m.From, m.Refused = c.From, c.Refused || m.Refused && !t.Encrypted // a trusted update reports only its own accuser's refusal
+		keepsRefusal := m.Refused && !t.Encrypted // a trusted update reports only its own accuser's refusal
+		m.From = c.From
+		m.Refused = c.Refused || keepsRefusal
 	}
 }
 
@@ -79,8 +95,12 @@ func (t *Table) needsRefusals(s *Suspicion) bool {
 // countRefusal counts an accuser's refusal toward refusalQuorum, and reports whether it is new.
 func (t *Table) countRefusal(now time.Duration, m *entry, c Claim) bool {
 	s := m.Suspicion
+	if !c.Refused || !t.needsRefusals(s) {
+		return false
+	}
 	i := slices.Index(s.Accusers, c.From)
-	if !c.Refused || !t.needsRefusals(s) || i < 0 || s.Refusals>>i&1 == 1 {
+	isUncounted := i >= 0 && s.Refusals>>i&1 == 0
+	if !isUncounted {
 		return false
 	}
 	s.Refusals |= 1 << i
@@ -99,7 +119,7 @@ func (m *entry) withOwnRefusal() Claim {
 
 // Refused records that a suspect has refused a connection from this node.
 func (t *Table) Refused(now time.Duration, name string) {
-	if m := t.members[name]; m != nil && m.State == Suspect && m.Suspicion.Refused == 0 {
+	if m := t.findSuspect(name); m != nil && m.Suspicion.Refused == 0 {
 		m.Suspicion.Refused = now
 		t.retime(m)
 	}
@@ -107,15 +127,16 @@ func (t *Table) Refused(now time.Duration, name string) {
 
 // CrashedAt records that a suspect has closed its idle connection and has now refused a new one. Its time to refute counts from now.
 func (t *Table) CrashedAt(now time.Duration, name string) {
-	if m := t.members[name]; m != nil && m.State == Suspect && !m.Suspicion.Crashed {
-		m.Suspicion.Crashed, m.Suspicion.Refused = true, now
+	if m := t.findSuspect(name); m != nil && !m.Suspicion.Crashed {
+		m.Suspicion.Crashed = true
+		m.Suspicion.Refused = now
 		t.retime(m)
 	}
 }
 
 // NoGossip records that no confirmation of a suspicion can arrive, so that the shortest timeout applies.
 func (t *Table) NoGossip(name string) {
-	if m := t.members[name]; m != nil && m.State == Suspect {
+	if m := t.findSuspect(name); m != nil {
 		m.Suspicion.NoGossip = true
 		t.retime(m)
 	}
@@ -123,7 +144,7 @@ func (t *Table) NoGossip(name string) {
 
 // Pinged records a ping from a member. It has not crashed, so if it is suspect, the usual timeout applies.
 func (t *Table) Pinged(name string) {
-	if m := t.members[name]; m != nil && m.State == Suspect {
+	if m := t.findSuspect(name); m != nil {
 		m.Suspicion.Crashed = false
 		t.retime(m)
 	}

@@ -13,7 +13,8 @@ func (t *Table) recordHistory(m, was *entry) {
 		t.history.deaths[m.Name] = why
 	}
 	if m.State == Suspect && len(t.suspects) > 1 { // the first suspect may have been alone until now
-		t.suspects[0].Suspicion.Crowd, m.Suspicion.Crowd = true, true
+		t.suspects[0].Suspicion.Crowd = true
+		m.Suspicion.Crowd = true
 	}
 }
 

@@ -14,7 +14,8 @@ func (t *Table) Distrust(now time.Duration) (changes []Change) {
 	for _, m := range slices.Clone(t.ring) {
 		if m != t.self && m.State == Alive {
 			c := m.Claim
-			c.State, c.From = Suspect, t.self.Name
+			c.State = Suspect
+			c.From = t.self.Name
 			changes = append(changes, t.setState(now, m, c))
 			m.Suspicion.Silent = now
 		}
@@ -28,9 +29,11 @@ func (t *Table) Distrust(now time.Duration) (changes []Change) {
 func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	t.CutOff = false
 	for _, m := range slices.Concat(t.suspects, t.tombstones) {
-		stands := m.State == Left || m.From != t.self.Name || m.Since < since || t.hasCrashed(m) || t.isTakenOver(m)
+		stands := !t.isDueToIsolation(m, since)
 		alive := m.Claim
-		alive.State, alive.From, alive.Refused = Alive, "", false
+		alive.State = Alive
+		alive.From = ""
+		alive.Refused = false
 		switch {
 		case stands && m.State == Suspect: // it may not know of the suspicion, and its accusers may be gone
 			changes = append(changes, Change{Member: m.member(), Was: Suspect, Check: true})
@@ -51,10 +54,23 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 	return changes
 }
 
+// isDueToIsolation reports whether a suspicion or death rests only on this node's failed probes in the isolation that began at since.
+func (t *Table) isDueToIsolation(m *entry, since time.Duration) bool {
+	accusedMeanwhile := m.From == t.self.Name && m.Since >= since
+	if m.State == Left || !accusedMeanwhile {
+		return false
+	}
+	return !t.hasCrashed(m) && !t.isTakenOver(m)
+}
+
 // releaseWithheldDeath disseminates a death from the time of an isolation, if the member still does not respond afterwards.
 func (t *Table) releaseWithheldDeath(c Claim) Change {
 	m := t.members[c.Name]
-	if t.CutOff || m == nil || m.State != Dead || m.From != "" || m.Stamp != c.Stamp {
+	if t.CutOff || m == nil {
+		return Change{}
+	}
+	isWithheld := m.State == Dead && m.From == ""
+	if !isWithheld || m.Stamp != c.Stamp {
 		return Change{}
 	}
 	m.From = t.self.Name

@@ -38,8 +38,17 @@ func (a Life) Near(b Life) bool {
 // applyToUnknownLife records the leave of an instance that is not listed: the leave may have overtaken the join, and members that do
 // list the instance need it. Accusations of such an instance are ignored, since it may be invented. m is nil for an unknown name.
 func (t *Table) applyToUnknownLife(now time.Duration, m *entry, c Claim, trust Trust) Change {
-	isLatest := m == nil || !m.State.Live() && c.Stamp.Life.Compare(m.Stamp.Life) > 0
-	if c.State != Left || trust != Gossip || !isLatest || !t.isUsable(&c, Gossip) || len(t.tombstones) >= t.cfg.MaxMembers {
+	if c.State != Left || trust != Gossip {
+		return Change{}
+	}
+	if m != nil {
+		isLater := c.Stamp.Life.Compare(m.Stamp.Life) > 0
+		if m.State.Live() || !isLater {
+			return Change{}
+		}
+	}
+	hasRoom := len(t.tombstones) < t.cfg.MaxMembers
+	if !hasRoom || !t.isUsable(&c, Gossip) {
 		return Change{}
 	}
 	if m == nil {
@@ -73,7 +82,9 @@ func (t *Table) resolveDuplicate(now time.Duration, c Claim, running bool) Chang
 		return t.outlive(c.Stamp.Life)
 	}
 	change := t.Leave(now)
-	change.News, change.Replaced, change.Heir = false, true, c // not disseminated, because the name stays in use
+	change.News = false // not disseminated, because the name stays in use
+	change.Replaced = true
+	change.Heir = c
 	return change
 }
 

@@ -55,7 +55,8 @@ func (c *Claim) Says() netip.AddrPort {
 // member did not know its address yet, and learns it without raising its incarnation.
 func (c Claim) At(addr netip.AddrPort) Claim {
 	advertised := c.Says()
-	c.Addr, c.Named = addr, nil
+	c.Addr = addr
+	c.Named = nil
 	if advertised != addr && !advertised.Addr().IsUnspecified() {
 		named := advertised // a copy, so that only this rare case allocates
 		c.Named = &named
@@ -65,7 +66,11 @@ func (c Claim) At(addr netip.AddrPort) Claim {
 
 // describedBy returns c with the address and the metadata of another update.
 func (c Claim) describedBy(o *Claim) Claim {
-	c.Addr, c.Named, c.Meta, c.Versions, c.Long = o.Addr, o.Named, o.Meta, o.Versions, o.Long
+	c.Addr = o.Addr
+	c.Named = o.Named
+	c.Meta = o.Meta
+	c.Versions = o.Versions
+	c.Long = o.Long
 	return c
 }
 
@@ -97,6 +102,9 @@ func (m *entry) member() Member {
 		Claim: m.Claim, Since: m.Since, Came: m.Came, Heard: m.Heard, Suspicion: m.suspicion(), Values: m.Values, Place: m.Place, Sum: m.Sum,
 	}
 }
+
+// isLiveInstance reports whether the entry lists the given instance as alive or suspect.
+func (m *entry) isLiveInstance(life Life) bool { return m.State.Live() && m.Stamp.Life == life }
 
 // suspicion returns a copy of the suspicion, or the zero value.
 func (m *entry) suspicion() (s Suspicion) {

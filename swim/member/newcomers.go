@@ -21,8 +21,9 @@ type arrivals struct {
 }
 
 func (t *Table) noteArrival(now time.Duration, m, was *entry) {
-	if m.State.Live() && (!was.State.Live() || m.Stamp.Life != was.Stamp.Life) {
-		m.Came, m.Heard = now, now
+	if m.State.Live() && !was.isLiveInstance(m.Stamp.Life) {
+		m.Came = now
+		m.Heard = now
 		if m != t.self {
 			t.newcomers.latest = now
 		}
@@ -36,7 +37,8 @@ func (t *Table) updateCaches(m, was *entry) {
 	if slices.Contains(n.earliest, m) {
 		n.earliest = nil
 	}
-	if len(t.suspects) == 0 || was.State == Alive && n.byAddr[was.Addr].count > 1 {
+	sharedItsAddr := was.State == Alive && n.byAddr[was.Addr].count > 1
+	if len(t.suspects) == 0 || sharedItsAddr {
 		n.byAddr = nil
 	} else if was.State == Alive {
 		delete(n.byAddr, was.Addr)
@@ -52,7 +54,8 @@ func (t *Table) updateCaches(m, was *entry) {
 func (t *Table) addToEarliest(o *entry) {
 	if o != t.self && o.State == Alive {
 		n := &t.newcomers
-		n.earliest = slices.Insert(n.earliest, n.countBefore(o.Came+1), o)[:min(len(n.earliest)+1, t.cfg.Confirmations)]
+		n.earliest = slices.Insert(n.earliest, n.countBefore(o.Came+1), o)
+		n.earliest = n.earliest[:min(len(n.earliest), t.cfg.Confirmations)]
 	}
 }
 
@@ -84,7 +87,8 @@ func (t *Table) expectedConfirmations(m *entry, k int) int {
 	if t.cfg.Rules != Nekton {
 		return k
 	}
-	if m.Suspicion.Declared || m.Suspicion.NoGossip || t.CutOff {
+	noneCanArrive := m.Suspicion.NoGossip || t.CutOff
+	if m.Suspicion.Declared || noneCanArrive {
 		return 0
 	}
 	n := &t.newcomers
@@ -117,7 +121,8 @@ func (v View) Before(came time.Duration) View {
 	t := &Table{self: v.t.self, ring: make([]*entry, 0, v.Live()), places: make([]uint64, 0, v.Live())}
 	for i, m := range v.t.ring {
 		if m == t.self || m.Came <= came {
-			t.ring, t.places = append(t.ring, m), append(t.places, v.t.places[i])
+			t.ring = append(t.ring, m)
+			t.places = append(t.places, v.t.places[i])
 		}
 	}
 	return View{t}

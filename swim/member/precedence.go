@@ -20,16 +20,23 @@ import (
 // [1] In the paper, death is final. Here a member that was wrongly declared dead can refute and return.
 // [2] The paper's Confirm wins at any incarnation, so a delayed packet could remove a member that has already refuted.
 func supersedes(s State, i uint32, held State, j uint32) bool {
+	if held == Unknown {
+		return s == Alive
+	}
 	switch s {
 	case Alive:
 		// The incarnation wraps around. Otherwise a forged update with the highest one could never be superseded.
-		return held == Unknown || i > j || i < j && j == math.MaxUint32
+		hasWrapped := j == math.MaxUint32 && i < j
+		return i > j || hasWrapped
 	case Suspect:
-		return held == Alive && i >= j || held == Suspect && i > j
+		if held == Suspect {
+			return i > j
+		}
+		return held == Alive && i >= j
 	case Dead:
 		return held.Live() && i >= j
 	case Left:
-		return held != Unknown && held != Left && i >= j
+		return held != Left && i >= j
 	}
 	return false
 }
@@ -60,8 +67,9 @@ func (t *Table) applyAlive(now time.Duration, m *entry, c Claim, trust Trust) Ch
 		m = &entry{Claim: Claim{Name: c.Name}}
 	}
 	order := c.Stamp.Life.Compare(m.Stamp.Life)
+	isUnrefutedDeath := m.State == Dead && c.Stamp == m.Stamp
 	switch {
-	case trust == Own && m.State == Dead && c.Stamp == m.Stamp:
+	case trust == Own && isUnrefutedDeath:
 		// It responds without having refuted, so no other member has told it that it is dead.
 	case order == 0 && !supersedes(Alive, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation):
 		return Change{}
@@ -74,21 +82,31 @@ func (t *Table) applyAlive(now time.Duration, m *entry, c Claim, trust Trust) Ch
 // applyFailure applies a suspect, dead or left update about the listed instance of a member.
 func (t *Table) applyFailure(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	// Deviation: an accuser cannot raise the incarnation. A leave can, if an instance ID shows that it is the member's own.
-	if c.State != Left || c.Stamp.Life == (Life{}) {
+	isOwnLeave := c.State == Left && c.Stamp.Life != (Life{})
+	if !isOwnLeave {
 		c.Stamp.Incarnation = min(c.Stamp.Incarnation, m.Stamp.Incarnation)
 	}
 	i, j := c.Stamp.Incarnation, m.Stamp.Incarnation
+	bothSuspect := c.State == Suspect && m.State == Suspect
 	switch {
-	case c.State == Dead && (trust == Exchange || trust == Gossip && t.cfg.Rules == Nekton):
+	case c.State == Dead && t.verifiesDeathsFrom(trust):
 		return t.verifyDeath(now, m, c, trust) // the member is only suspect, and has a last chance to refute
-	case c.State == Suspect && m.State == Suspect && i == j:
+	case bothSuspect && i == j:
 		return t.confirm(now, m, c, trust) // Lifeguard §IV-B
-	case c.State == Suspect && supersedes(c.State, i, m.State, j):
+	case !supersedes(c.State, i, m.State, j):
+		return Change{}
+	case c.State == Suspect:
 		return t.suspect(now, m, c, trust)
-	case supersedes(c.State, i, m.State, j):
-		return t.setState(now, m, c)
 	}
-	return Change{}
+	return t.setState(now, m, c)
+}
+
+// verifiesDeathsFrom reports whether a dead update from a source is verified first. The papers accept every one at once.
+func (t *Table) verifiesDeathsFrom(trust Trust) bool {
+	if trust == Gossip {
+		return t.cfg.Rules == Nekton
+	}
+	return trust == Exchange
 }
 
 // applyToSelf applies an update about this node, and refutes it if it is wrong.
@@ -99,19 +117,25 @@ func (t *Table) applyToSelf(c Claim, trust Trust) Change {
 		return Change{}
 	case c.Stamp.Life != own.Life:
 		return t.applyToOtherLife(c, trust) // it concerns another process with this name
-	case c.State == Alive && c.Stamp.Incarnation <= own.Incarnation && t.describesSelf(&c):
-		return Change{} // this node's own update, gossiped back
+	case t.isEcho(&c):
+		return Change{}
 	case c.Stamp.Incarnation < own.Incarnation:
 		return t.announce(Alive) // the sender has missed the refutation
 	}
 	return t.refute(c)
 }
 
-// describesSelf reports whether an alive update can be this node's own. On a wire protocol without instance IDs, an earlier run may have
-// had the same incarnation, and differs only in its address or Meta.
-func (t *Table) describesSelf(c *Claim) bool {
-	earlierRun := c.Stamp == t.self.Stamp && c.Stamp.Life == (Life{}) && !bytes.Equal(c.Meta, t.self.Meta)
-	return !earlierRun && !t.isElsewhere(c)
+// isEcho reports whether an update about this instance is its own alive update, gossiped back.
+func (t *Table) isEcho(c *Claim) bool {
+	if c.State != Alive || c.Stamp.Incarnation > t.self.Stamp.Incarnation {
+		return false
+	}
+	// On a wire protocol without instance IDs, an earlier run may have had the same incarnation, and differs only in its address or Meta.
+	mayBeEarlierRun := c.Stamp == t.self.Stamp && c.Stamp.Life == (Life{})
+	if mayBeEarlierRun && !bytes.Equal(c.Meta, t.self.Meta) {
+		return false
+	}
+	return !t.isElsewhere(c)
 }
 
 // refute raises this node's incarnation above that of a wrong update, and announces alive with the new one (SWIM §4.2).

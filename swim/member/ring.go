@@ -33,7 +33,8 @@ func (r Ring) pickExcept(except *entry, rng *rand.Rand, k int, ok func(Member) b
 	if n == 0 {
 		return nil
 	}
-	first, step := rng.IntN(n), 1+rng.IntN(n)
+	first := rng.IntN(n)
+	step := 1 + rng.IntN(n)
 	for gcd(step, n) > 1 { // or the walk would skip members
 		step = 1 + rng.IntN(n)
 	}

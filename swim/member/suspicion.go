@@ -51,9 +51,12 @@ func (t *Table) suspect(now time.Duration, m *entry, c Claim, trust Trust) Chang
 // confirm counts another accuser of a suspect. Only the first k confirmations are counted and disseminated (Lifeguard §IV-B).
 func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := Change{Was: Suspect}
-	if s := m.Suspicion; len(s.Accusers) <= t.cfg.Confirmations && t.isNewAccuser(s, c.From) {
+	s := m.Suspicion
+	needsMore := len(s.Accusers) <= t.cfg.Confirmations
+	if needsMore && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
-		m.From, change.News = c.From, true // the next update names this accuser; the earlier ones have been sent
+		m.From = c.From // the next update names this accuser; the earlier ones have been sent
+		change.News = true
 	}
 	t.confirmRefusal(now, m, c, &change)
 	change.Member = m.member()
@@ -64,7 +67,8 @@ func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Chang
 // isNewAccuser reports whether a suspicion from a member is independent of the earlier ones. Deviation: the member must be alive.
 func (t *Table) isNewAccuser(s *Suspicion, name string) bool {
 	accuser := t.members[name]
-	return accuser != nil && accuser.State == Alive && !slices.Contains(s.Accusers, name)
+	isAlive := accuser != nil && accuser.State == Alive
+	return isAlive && !slices.Contains(s.Accusers, name)
 }
 
 func (s *Suspicion) addAccuser(name string) {
@@ -78,12 +82,14 @@ func (s *Suspicion) addAccuser(name string) {
 // deadline returns when a suspect is dead unless it refutes. Under the papers' rules it is SuspicionTimeout after the start of the
 // suspicion. Nekton's rules adjust it as the comments below say, and move the start by the length of any local stall (stall.go).
 func (t *Table) deadline(m *entry) time.Duration {
-	n, s := len(t.ring), m.Suspicion
+	n := len(t.ring)
+	s := m.Suspicion
 	k := min(t.cfg.Confirmations, n-2) // all but the suspect and the first accuser can confirm
 	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
 	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, receives no UDP, or has missed them.
 	k = t.expectedConfirmations(m, k)
-	end := s.Start + t.timeout(len(s.Accusers)-1, k)
+	confirmations := len(s.Accusers) - 1
+	end := s.Start + t.timeout(confirmations, k)
 	end = t.shortenForCrash(m, end)   // crash.go: a tenth of a period after a crash, one period if its address was taken over
 	return t.adjustForRecheck(m, end) // recheck.go: not before this node's final probe has had a period
 }
@@ -97,7 +103,8 @@ func (t *Table) Expire(now time.Duration) (changes []Change) {
 			changes = append(changes, recheck)
 		} else if now >= end {
 			dead := m.withOwnRefusal()
-			dead.State, dead.From = Dead, t.self.Name
+			dead.State = Dead
+			dead.From = t.self.Name
 			changes = append(changes, t.setState(now, m, dead))
 		}
 	}

@@ -53,9 +53,11 @@ type Table struct {
 // New returns a list with one member, self.
 func New(cfg Config, self Claim) *Table {
 	t := &Table{cfg: cfg, members: map[string]*entry{}, lives: lives{self.Stamp.Boot}}
-	t.addrs.other, t.history.deaths = map[string]otherAddrs{}, map[string]Suspicion{}
+	t.addrs.other = map[string]otherAddrs{}
+	t.history.deaths = map[string]Suspicion{}
 	t.self = t.entryOf(self.Name)
-	self.State, self.Stamp.Incarnation = Alive, max(1, self.Stamp.Incarnation)
+	self.State = Alive
+	self.Stamp.Incarnation = max(1, self.Stamp.Incarnation)
 	t.setState(0, t.self, self)
 	return t
 }
@@ -68,13 +70,23 @@ func (t *Table) entryOf(name string) *entry {
 	return t.members[name]
 }
 
+// findSuspect returns the entry of a member if it is suspect, and otherwise nil.
+func (t *Table) findSuspect(name string) *entry {
+	if m := t.members[name]; m != nil && m.State == Suspect {
+		return m
+	}
+	return nil
+}
+
 // setState replaces an entry with an update. No other function changes the state of a member.
 func (t *Table) setState(now time.Duration, m *entry, c Claim) Change {
 	was := *m
 	if c.State != Alive {
 		c = c.describedBy(&was.Claim) // only a member's own updates change its address and metadata
 	}
-	m.Claim, m.Since, m.Suspicion = c, now, nil
+	m.Claim = c
+	m.Since = now
+	m.Suspicion = nil
 	if c.State == Suspect {
 		m.Suspicion = &Suspicion{Start: now, Accusers: []string{c.From}}
 	}
@@ -114,9 +126,11 @@ func (t *Table) relist(m *entry, was State) {
 	}
 	switch i := t.position(m); {
 	case m.State.Live() && !was.Live():
-		t.ring, t.places = slices.Insert(t.ring, i, m), slices.Insert(t.places, i, m.Place)
+		t.ring = slices.Insert(t.ring, i, m)
+		t.places = slices.Insert(t.places, i, m.Place)
 	case !m.State.Live() && was.Live():
-		t.ring, t.places = slices.Delete(t.ring, i, i+1), slices.Delete(t.places, i, i+1)
+		t.ring = slices.Delete(t.ring, i, i+1)
+		t.places = slices.Delete(t.places, i, i+1)
 	}
 }
 
@@ -130,7 +144,10 @@ func remove(list []*entry, m *entry) []*entry {
 // position returns the index that a member has on the ring, or would have. Members with the same Place are ordered by name.
 func (t *Table) position(m *entry) int {
 	i, _ := slices.BinarySearch(t.places, m.Place)
-	for i < len(t.ring) && t.places[i] == m.Place && t.ring[i].Name < m.Name {
+	for i < len(t.ring) && t.places[i] == m.Place {
+		if t.ring[i].Name >= m.Name {
+			break
+		}
 		i++
 	}
 	return i
@@ -138,12 +155,17 @@ func (t *Table) position(m *entry) int {
 
 // removeTombstones removes those that are older than TombstoneTTL, and the oldest ones beyond MaxMembers.
 func (t *Table) removeTombstones(now time.Duration) {
-	for len(t.tombstones) > 0 && (now >= t.tombstones[0].Since+t.cfg.TombstoneTTL || len(t.tombstones) > t.cfg.MaxMembers) {
-		name := t.tombstones[0].Name
+	for len(t.tombstones) > 0 {
+		oldest := t.tombstones[0]
+		hasExpired := now >= oldest.Since+t.cfg.TombstoneTTL
+		isOverLimit := len(t.tombstones) > t.cfg.MaxMembers
+		if !hasExpired && !isOverLimit {
+			return
+		}
 		t.tombstones = t.tombstones[1:]
-		delete(t.members, name)
-		t.addrs.forget(name)
-		t.history.forget(name)
+		delete(t.members, oldest.Name)
+		t.addrs.forget(oldest.Name)
+		t.history.forget(oldest.Name)
 	}
 }
 

@@ -117,7 +117,7 @@ func TestOnlyTheMemberRaisesItsIncarnation(t *testing.T) {
 }
 
 // The latest instance counts, even if an earlier one still responds. A leave is final, even if an older update follows it.
-func TestOldUpdatesDoNotReturn(t *testing.T) {
+func TestStaleUpdatesAreIgnored(t *testing.T) {
 	tab := table("m", "a", "b")
 	next := claim("m", Alive, 1)
 	next.Stamp.Generation++
@@ -134,7 +134,7 @@ func TestOldUpdatesDoNotReturn(t *testing.T) {
 }
 
 // Whichever instance ID is forged for this node, its next run can outlive it.
-func TestARestartOutlivesAForgedInstanceID(t *testing.T) {
+func TestARestartSupersedesAForgedInstanceID(t *testing.T) {
 	lie := claim("self", Alive, 1)
 	lie.Stamp.Boot = math.MaxUint64 - 1<<16
 	for day := range uint64(3) {
@@ -272,7 +272,7 @@ func TestAnAccuserProbesItsSuspectInEachPeriod(t *testing.T) {
 }
 
 // Next never names a time at which Expire does nothing, even if a suspicion ends before its recheck.
-func TestExpireHasWorkAtNext(t *testing.T) {
+func TestNextReturnsWhenExpireIsDue(t *testing.T) {
 	for _, mult := range []int{-1, 0, 1, 4} {
 		tb := table("b", "c", "d")
 		tb.cfg.SuspicionMult = mult
@@ -288,7 +288,7 @@ func TestExpireHasWorkAtNext(t *testing.T) {
 }
 
 // After any sequence of inputs, ring, suspects and tombstones hold exactly the members in those states, and the ring is sorted.
-func TestListsFollowTheStates(t *testing.T) {
+func TestIndexesMatchTheMemberStates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	tab, now := table(), time.Duration(0)
 	for range 20000 {

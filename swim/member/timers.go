@@ -27,8 +27,13 @@ func (t *Table) timerOf(m *entry) time.Duration {
 // nextTimer returns the earliest timer of all suspects.
 func (t *Table) nextTimer() time.Duration {
 	c := &t.timers
-	if !c.isValid || c.cutOff != t.CutOff || c.encrypted != t.Encrypted {
-		c.isValid, c.due, c.first, c.cutOff, c.encrypted = true, Never, nil, t.CutOff, t.Encrypted
+	fieldsChanged := c.cutOff != t.CutOff || c.encrypted != t.Encrypted
+	if !c.isValid || fieldsChanged {
+		c.isValid = true
+		c.due = Never
+		c.first = nil
+		c.cutOff = t.CutOff
+		c.encrypted = t.Encrypted
 		for _, m := range t.suspects {
 			t.retime(m)
 		}
@@ -54,7 +59,8 @@ func (t *Table) retime(m *entry) {
 	}
 	due := t.timerOf(m)
 	if due < c.due {
-		c.due, c.first = due, m
+		c.due = due
+		c.first = m
 	} else if due > c.due && m == c.first {
 		c.isValid = false
 	}
@@ -67,7 +73,8 @@ func (t *Table) retimeAll() { t.timers.isValid = false }
 func (t *Table) timeout(confirmations, k int) time.Duration {
 	c := &t.timers
 	if c.size != len(t.ring) {
-		c.size, c.timeouts = len(t.ring), c.timeouts[:0]
+		c.size = len(t.ring)
+		c.timeouts = c.timeouts[:0]
 	}
 	k = max(k, 0)
 	for expected := len(c.timeouts); expected <= k; expected++ {

@@ -30,14 +30,18 @@ func (v View) Get(name string) Member {
 // members that have left too, so that members that have missed the leave detect a failure.
 func (v View) Answers(asker, name string, life Life) bool {
 	self := v.t.self
-	return (name == "" || name == self.Name) && (life == Life{} || life == self.Stamp.Life) &&
-		(self.State.Live() || v.Get(asker).State == Left)
+	nameMatches := name == "" || name == self.Name
+	instanceMatches := life == (Life{}) || life == self.Stamp.Life
+	if !nameMatches || !instanceMatches {
+		return false
+	}
+	return self.State.Live() || v.Get(asker).State == Left
 }
 
 // ShortestDeadline returns when a suspect's timeout ends if enough members confirm. It is Never for other members.
 func (v View) ShortestDeadline(name string) time.Duration {
-	m := v.t.members[name]
-	if m == nil || m.State != Suspect {
+	m := v.t.findSuspect(name)
+	if m == nil {
 		return Never
 	}
 	return m.Suspicion.Start + v.t.cfg.SuspicionTimeout(len(v.t.ring), 0, 0)
@@ -46,7 +50,10 @@ func (v View) ShortestDeadline(name string) time.Duration {
 // Holds reports whether the list already has the state and the version of an update about another member.
 func (v View) Holds(c *Claim) bool {
 	m := v.t.members[c.Name]
-	return m != nil && m != v.t.self && m.State == c.State && m.Stamp == c.Stamp
+	if m == nil || m == v.t.self {
+		return false
+	}
+	return m.State == c.State && m.Stamp == c.Stamp
 }
 
 // Whose returns the name of the latest live member at an address, or else of the latest one that was there. It is empty if there is none.
@@ -54,7 +61,11 @@ func (v View) Whose(addr netip.AddrPort) string {
 	last := &entry{}
 	for _, list := range [2][]*entry{v.t.ring, v.t.tombstones} {
 		for _, m := range list {
-			if m.Addr == addr && (!last.State.Live() || m.State.Live() && m.Came >= last.Came) {
+			if m.Addr != addr {
+				continue
+			}
+			isLaterAndLive := m.State.Live() && m.Came >= last.Came
+			if !last.State.Live() || isLaterAndLive {
 				last = m
 			}
 		}

@@ -44,7 +44,8 @@ func (p *Prober) pingOtherAddrs(q *probe, view member.View, reported ...netip.Ad
 			continue
 		}
 		d := Dial{Peer{q.target.Name, addr}, q.target.Stamp.Life, p.rng.Uint32()}
-		q.addrs.tried, q.addrs.pending = append(q.addrs.tried, addr), append(q.addrs.pending, d)
+		q.addrs.tried = append(q.addrs.tried, addr)
+		q.addrs.pending = append(q.addrs.pending, d)
 		p.out.send(d.To, Message{Kind: Ping, Seq: d.Seq, Name: d.To.Name, Life: d.Life})
 		if !p.isProvenAddr(q) {
 			p.out.Dials = append(p.out.Dials, d)
@@ -78,7 +79,8 @@ func (p *Prober) locateByAck(now time.Duration, q *probe, from Peer, ack *Messag
 		p.Forget(q.target.Name) // the address is no longer proven, unless it responds next time
 		return true
 	}
-	q.addrs.vouched, q.next = true, now+(q.deadline-q.start)*2/5
+	q.addrs.vouched = true
+	q.next = now + (q.deadline-q.start)*2/5
 	return false
 }
 

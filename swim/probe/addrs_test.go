@@ -66,7 +66,7 @@ func TestAMemberMovesOnlyWhenItsAddressFails(t *testing.T) {
 }
 
 // After a relayed ack, a probe keeps looking for a direct path. If the target is declared dead meanwhile, that ack is outdated.
-func TestARelayedAckDoesNotOutlastADeath(t *testing.T) {
+func TestARelayedAckIsDiscardedAfterADeath(t *testing.T) {
 	claim := func(name string, last byte) member.Claim {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, last}), 7946)
 		return member.Claim{Name: name, Addr: addr, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 1}, Incarnation: 1}}

@@ -32,7 +32,8 @@ const finTimeoutDivisor = 50
 // hurryAfterFIN connects at once to a member that has closed its idle connection, which shows whether the process still exists.
 func (p *Prober) hurryAfterFIN(now time.Duration, q *probe) {
 	if q.why == StreamEnded {
-		q.refusal.afterFIN, q.next = true, now+(q.deadline-q.start)/finTimeoutDivisor
+		q.refusal.afterFIN = true
+		q.next = now + (q.deadline-q.start)/finTimeoutDivisor
 		p.dial(now, q)
 	}
 }
@@ -60,7 +61,8 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 	}
 	for _, r := range p.relays {
 		if r.seq == seq {
-			r.refusal.refused, r.next = true, now // nack at once
+			r.refusal.refused = true
+			r.next = now // nack at once
 		}
 	}
 	return out
@@ -87,8 +89,13 @@ func (p *Prober) countRelayRefusal(q *probe, nack *Message) {
 
 // maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and all relays. After a FIN, one is enough.
 func (p *Prober) maybeFailEarly(q *probe) {
-	confirmed := q.refusal.relays == q.relays || q.why == StreamEnded && q.refusal.relays > 0
-	if q.stage == indirect && q.refusal.refused && confirmed && len(q.addrs.pending) == 0 {
+	refusedEverywhere := q.refusal.refused && len(q.addrs.pending) == 0
+	if q.stage != indirect || !refusedEverywhere {
+		return
+	}
+	refusedAllRelays := q.refusal.relays == q.relays
+	refusedOneAfterFIN := q.why == StreamEnded && q.refusal.relays > 0
+	if refusedAllRelays || refusedOneAfterFIN {
 		p.fail(q)
 	}
 }
@@ -97,7 +104,8 @@ func (p *Prober) maybeFailEarly(q *probe) {
 // response has, this node's own proxy may be restarting too. Without relays there is no way to check.
 func (p *Prober) refusalEvidence(q *probe) Verdict {
 	canReceive := p.crashes.lastHeard >= q.start || q.relays == 0
-	return Verdict{Refused: q.refusal.refused, Crashed: q.why == StreamEnded && q.refusal.refused && canReceive}
+	refusedAfterFIN := q.why == StreamEnded && q.refusal.refused
+	return Verdict{Refused: q.refusal.refused, Crashed: refusedAfterFIN && canReceive}
 }
 
 // Pinged records a ping from a member. It has not crashed, so its probe continues as an ordinary one.
@@ -111,9 +119,15 @@ func (p *Prober) Pinged(name string) {
 
 // WasRefused reports whether a member has refused the connection of a probe in progress, this node's own or a relayed one.
 func (p *Prober) WasRefused(m member.Member) bool {
-	return slices.ContainsFunc(p.probes, func(q *probe) bool {
-		return q.refusal.refused && q.target.Name == m.Name && q.target.Addr == m.Addr && q.target.Stamp == m.Stamp
-	}) || slices.ContainsFunc(p.relays, func(r *relay) bool { return r.request.Name == m.Name && r.refusal == relayRefusal{m.Stamp, true} })
+	refusedProbe := func(q *probe) bool {
+		isSameVersion := q.targets(&m.Claim) && q.target.Stamp.Incarnation == m.Stamp.Incarnation
+		return q.refusal.refused && isSameVersion
+	}
+	refusedRelay := func(r *relay) bool {
+		isSameVersion := r.request.Name == m.Name && r.refusal.stamp == m.Stamp
+		return r.refusal.refused && isSameVersion
+	}
+	return slices.ContainsFunc(p.probes, refusedProbe) || slices.ContainsFunc(p.relays, refusedRelay)
 }
 
 // LastHeard returns the start of the latest probe that got an ack or a nack over UDP.

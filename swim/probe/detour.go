@@ -31,16 +31,19 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 	if p.isPlain(q) {
 		return p.cfg.IndirectProbes, nil
 	}
-	k, barred := max(2*q.detour.k, p.cfg.IndirectProbes), view.Get(q.target.Name).Addr != q.target.Addr
+	k = max(2*q.detour.k, p.cfg.IndirectProbes)
+	barred := view.Get(q.target.Name).Addr != q.target.Addr
+	neighborsAskToo := q.why == StreamEnded && view.Live() > oneRelayAbove
 	switch {
 	case q.why.IsStranger() && p.IsCrowded(): // in a mass start, all nodes know the same few relays
 		k = 0
-	case barred || q.why == StreamEnded && view.Live() > oneRelayAbove:
+	case barred || neighborsAskToo:
 		k = min(k, 1)
 	}
 	q.detour = detour{k: k, wanted: q.relays + k, barred: barred}
 	last := view.Get(p.detours.lastRelay)
-	if k > 0 && last.State == member.Alive && last.Name != q.target.Name && last.Name != view.Self().Name {
+	isUsable := q.canUseRelay(&last) && last.Name != view.Self().Name
+	if k > 0 && isUsable {
 		relays = append(relays, last)
 	}
 	return k, relays
@@ -48,8 +51,12 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 
 // wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
 func (q *probe) wantsMoreRelays(view member.View) bool {
-	return q.why.IsStranger() && !q.addrs.vouched && !q.detour.barred && q.relays >= q.detour.wanted &&
-		view.Get(q.target.Name).State == member.Suspect
+	awaitsAdmission := q.why.IsStranger() && !q.addrs.vouched
+	canAskMore := !q.detour.barred && q.relays >= q.detour.wanted
+	if !awaitsAdmission || !canAskMore {
+		return false
+	}
+	return view.Get(q.target.Name).State == member.Suspect
 }
 
 // hurryDetour starts the next round once half of the relays have nacked. The rest may be unreachable too.

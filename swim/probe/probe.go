@@ -37,10 +37,13 @@ type Prober struct {
 
 // New returns a prober.
 func New(cfg Config, rng *rand.Rand) *Prober {
-	p := &Prober{cfg: cfg, rng: rng, health: health{enabled: cfg.Rules != member.PlainSWIM}, timing: timing{byHash: map[uint64]roundTrip{}}}
+	p := &Prober{cfg: cfg, rng: rng}
+	p.health.enabled = cfg.Rules != member.PlainSWIM
+	p.timing.byHash = map[uint64]roundTrip{}
 	p.roundRobin.due = member.Never
 	if cfg.Rules != member.Nekton && cfg.ProbeInterval > 0 {
-		p.roundRobin = roundRobin{seed: rng.Uint64(), due: time.Duration(rng.Int64N(int64(cfg.ProbeInterval)))} // periods are not aligned
+		p.roundRobin.seed = rng.Uint64()
+		p.roundRobin.due = time.Duration(rng.Int64N(int64(cfg.ProbeInterval))) // the members' periods are not aligned
 	}
 	return p
 }
@@ -146,10 +149,11 @@ func (p *Prober) ping(q *probe, seq uint32) {
 
 // timeOut continues a probe whose stage has ended without an ack.
 func (p *Prober) timeOut(now time.Duration, q *probe, view member.View) {
+	periodIsOver := p.isPlain(q) && now >= q.deadline
 	switch {
 	case q.stage == indirect && q.wantsMoreRelays(view):
 		p.probeIndirectly(now, q, view) // detour.go: the target has refuted, so some member can reach it
-	case q.stage == indirect || p.isPlain(q) && now >= q.deadline:
+	case q.stage == indirect || periodIsOver:
 		q.expireVouch(view)
 		p.fail(q)
 	default:
@@ -162,19 +166,26 @@ func (p *Prober) timeOut(now time.Duration, q *probe, view member.View) {
 
 // probeIndirectly asks k random members to ping the target, in case only the direct path is broken (SWIM §3.1).
 func (p *Prober) probeIndirectly(now time.Duration, q *probe, view member.View) {
-	q.stage, q.next = indirect, q.deadline
+	q.stage = indirect
+	q.next = q.deadline
 	p.prepareIndirectStage(now, q) // retry.go: the relays get at least two fifths of the timeout
 	p.pingOtherAddrs(q, view)
 	k, relays := p.preferredRelays(q, view) // detour.go: the last relay that has succeeded is one of the k
-	relays = append(relays, view.Pick(p.rng, k-len(relays), func(m member.Member) bool {
-		return m.State == member.Alive && m.Name != q.target.Name && (len(relays) == 0 || m.Name != relays[0].Name)
-	})...)
+	random := view.Pick(p.rng, k-len(relays), func(m member.Member) bool {
+		isChosen := len(relays) > 0 && m.Name == relays[0].Name
+		return q.canUseRelay(&m) && !isChosen
+	})
+	relays = append(relays, random...)
 	for _, relay := range relays {
 		q.relays++
 		p.out.send(Peer{relay.Name, relay.Addr}, q.pingReq(now))
 		p.probeRelay(now, q, relay.Claim) // reason.go: if no relay responds either, this node is the one at fault
 	}
 	p.maybeFailEarly(q) // crash.go: refused connections leave nothing to wait for
+}
+
+func (q *probe) canUseRelay(m *member.Member) bool {
+	return m.State == member.Alive && m.Name != q.target.Name
 }
 
 func (q *probe) pingReq(now time.Duration) Message {
@@ -208,7 +219,8 @@ func (p *Prober) handlePing(now time.Duration, from Peer, ping Message, view mem
 
 // handleAck ends the probe that an ack belongs to. The ack may come from the target or from a relay.
 func (p *Prober) handleAck(now time.Duration, from Peer, ack Message, view member.View) {
-	q, v := p.find(ack.Seq), Verdict{}
+	q := p.find(ack.Seq)
+	var v Verdict
 	p.measureAck(now, q, from, &ack, &v)
 	if q == nil {
 		p.forwardAck(ack.Seq)
@@ -226,7 +238,8 @@ func (p *Prober) handleAck(now time.Duration, from Peer, ack Message, view membe
 // find returns the probe that has sent a sequence number, or nil.
 func (p *Prober) find(seq uint32) *probe {
 	for _, q := range p.probes {
-		if q.seq == seq || q.isRetry(seq) || q.addrs.index(seq) >= 0 {
+		isExtraPing := q.isRetry(seq) || q.addrs.index(seq) >= 0
+		if q.seq == seq || isExtraPing {
 			return q
 		}
 	}
@@ -236,7 +249,8 @@ func (p *Prober) find(seq uint32) *probe {
 // handleNack counts a relay that is reachable, although it cannot reach the target either (Lifeguard §IV-A).
 func (p *Prober) handleNack(now time.Duration, nack Message, view member.View) {
 	q := p.find(nack.Seq)
-	if q == nil || q.seq != nack.Seq || q.nacks >= q.relays {
+	answersPingReq := q != nil && q.seq == nack.Seq
+	if !answersPingReq || q.nacks >= q.relays {
 		return
 	}
 	q.nacks++
@@ -269,7 +283,9 @@ func (p *Prober) fail(q *probe) {
 func (p *Prober) finish(q *probe, v Verdict) {
 	p.probes = slices.DeleteFunc(p.probes, func(o *probe) bool { return o == q })
 	p.admission.noteFinished(q)
-	v.Member.Claim, v.Start, v.Why = q.target, q.start, q.why
+	v.Member.Claim = q.target
+	v.Start = q.start
+	v.Why = q.why
 	if !v.Alive || p.reportsSuccess(&v) {
 		p.out.Verdicts = append(p.out.Verdicts, v)
 	}

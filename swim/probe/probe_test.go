@@ -58,7 +58,7 @@ func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 }
 
 // Members that join together stop being newcomers together. No probe is skipped at that moment.
-func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
+func TestNoScheduledProbeIsSkippedAfterAMassStart(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
 		pings := make([]int, 15) // in each period
 		for _, view := range views(n) {
@@ -79,7 +79,7 @@ func TestNoTurnIsLostAfterAMassStart(t *testing.T) {
 }
 
 // All releases share the schedule, so it must not change. docs/wire-v2.md specifies it.
-func TestTheScheduleIsFrozen(t *testing.T) {
+func TestTheScheduleIsTheSameInAllReleases(t *testing.T) {
 	var got []string
 	for period := range int64(7) {
 		m, at := targetOf(views(8)[0], 1_800_000_000+period, time.Second)
@@ -145,7 +145,7 @@ func TestOnlyAnOutstandingPingCanBeAcked(t *testing.T) {
 }
 
 // Lifeguard §IV-A: each row of the table in health.go, and the timeout that follows from the score.
-func TestWhenTheHealthScoreMoves(t *testing.T) {
+func TestHealthScoreChanges(t *testing.T) {
 	view := views(8)[0]
 	p := New(Config{Rules: member.Lifeguard, ProbeTimeout: 500 * time.Millisecond, IndirectProbes: 3}, rand.New(rand.NewPCG(1, 2)))
 	p.cfg.ProbeInterval = time.Second // after New, so that there are no probes in turn
@@ -256,7 +256,7 @@ func TestSequenceNumbersAreUnpredictable(t *testing.T) {
 }
 
 // In a mass start, all nodes know the same few members, and would overload them as relays.
-func TestNoRelayIsAskedAboutACrowdOfCandidates(t *testing.T) {
+func TestAMassStartUsesNoIndirectProbes(t *testing.T) {
 	view, p := views(4)[0], newProber(3)
 	for i := range 2 * crowdAbove {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(i)}), 7946)

@@ -38,11 +38,26 @@ const (
 
 // detectsFailure reports whether the target becomes suspect if the probe fails.
 func (r Reason) detectsFailure() bool {
-	return r == Turn || r == Doubt || r == Beside || r == StreamEnded || r == Dispute
+	switch r {
+	case Turn, Doubt, Beside, StreamEnded, Dispute:
+		return true
+	}
+	return false
 }
 
 // IsStranger reports whether the probe is for admission: the target is added to the list if it responds.
 func (r Reason) IsStranger() bool { return r == Meet || r == Learn || r == Join }
+
+// hasPurposeOf reports whether one probe can serve both reasons.
+func (r Reason) hasPurposeOf(other Reason) bool {
+	switch {
+	case r.detectsFailure():
+		return other.detectsFailure()
+	case r.IsStranger():
+		return other.IsStranger()
+	}
+	return r == other
+}
 
 // affectsMembership reports whether the result can change the list, so that the probe always has an indirect stage.
 func (r Reason) affectsMembership() bool { return r.detectsFailure() || r.IsStranger() }
@@ -55,7 +70,9 @@ func (p *Prober) isPlain(q *probe) bool {
 func (q *probe) reflectsOnHealth() bool { return q.why.detectsFailure() && !q.refusal.refused }
 
 func (p *Prober) reportsSuccess(v *Verdict) bool {
-	return v.Moved || !v.Why.detectsFailure() || p.cfg.TellAll && v.Took > 0
+	callerAwaitsResult := v.Moved || !v.Why.detectsFailure()
+	callerWantsRoundTrip := p.cfg.TellAll && v.Took > 0
+	return callerAwaitsResult || callerWantsRoundTrip
 }
 
 // Ask probes a member out of turn.
@@ -78,12 +95,15 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 	return out
 }
 
+// targets reports whether a probe is for the same instance of a member, at the same address.
+func (q *probe) targets(c *member.Claim) bool {
+	isSameInstance := q.target.Name == c.Name && q.target.Stamp.Life == c.Stamp.Life
+	return isSameInstance && q.target.Addr == c.Addr
+}
+
 // maybeMerge updates the target of an equivalent probe in progress, and reports whether there is one.
 func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
-	i := slices.IndexFunc(p.probes, func(q *probe) bool {
-		samePurpose := q.why == why || q.why.detectsFailure() && why.detectsFailure() || q.why.IsStranger() && why.IsStranger()
-		return samePurpose && q.target.Name == target.Name && q.target.Addr == target.Addr && q.target.Stamp.Life == target.Stamp.Life
-	})
+	i := slices.IndexFunc(p.probes, func(q *probe) bool { return q.why.hasPurposeOf(why) && q.targets(&target) })
 	if i < 0 {
 		return false
 	}
@@ -97,7 +117,11 @@ func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
 
 // probeRelay probes a relay too. That detects simultaneous failures sooner, and shows whether this node is isolated.
 func (p *Prober) probeRelay(now time.Duration, q *probe, relay member.Claim) {
-	if q.why.detectsFailure() && q.why != Beside && q.why != Dispute && !p.isPlain(q) {
+	if p.isPlain(q) {
+		return
+	}
+	switch q.why {
+	case Turn, Doubt, StreamEnded:
 		p.startProbe(now, relay, Beside)
 	}
 }

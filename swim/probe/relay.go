@@ -32,13 +32,15 @@ const maxRelays = 1024
 func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view member.View) {
 	target := view.Get(req.Name)
 	r := &relay{prober: from, request: req}
-	if target.Says() != req.Addr || target.State == member.Left || len(p.relays) >= maxRelays {
+	isListedThere := target.Says() == req.Addr && target.State != member.Left
+	if !isListedThere || len(p.relays) >= maxRelays {
 		p.nack(r)
 		return
 	}
 	// The nack is sent after 80 % of the prober's wait, so that it arrives in time (Lifeguard §IV-A). memberlist does not send its wait.
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
-	r.seq, r.next = p.rng.Uint32(), now+wait*4/5
+	r.seq = p.rng.Uint32()
+	r.next = now + wait*4/5
 	p.relays = append(p.relays, r)
 	p.out.send(Peer{target.Name, target.Addr}, Message{Kind: Ping, Seq: r.seq, Name: target.Name, Life: req.Life})
 	p.dialAsRelay(r, &target)
@@ -47,12 +49,15 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 
 // forwardAck passes the target's ack on to the prober.
 func (p *Prober) forwardAck(seq uint32) {
-	if i := slices.IndexFunc(p.relays, func(r *relay) bool { return r.seq == seq }); i >= 0 {
-		r := p.relays[i]
-		p.relays = slices.Delete(p.relays, i, i+1)
-		p.out.Answered = true
-		p.out.send(r.prober, r.addrs.addTo(Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name, Life: r.request.Life}))
+	i := slices.IndexFunc(p.relays, func(r *relay) bool { return r.seq == seq })
+	if i < 0 {
+		return
 	}
+	r := p.relays[i]
+	p.relays = slices.Delete(p.relays, i, i+1)
+	p.out.Answered = true
+	ack := Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name, Life: r.request.Life}
+	p.out.send(r.prober, r.addrs.addTo(ack))
 }
 
 // expireRelays sends the nacks that are due. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A).
@@ -61,7 +66,8 @@ func (p *Prober) expireRelays(now time.Duration) {
 	for _, r := range p.relays {
 		if r.next <= now {
 			p.nack(r)
-			r.nacked, r.next = true, now+p.cfg.ProbeTimeout
+			r.nacked = true
+			r.next = now + p.cfg.ProbeTimeout
 		}
 	}
 }

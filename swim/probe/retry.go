@@ -50,10 +50,11 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 	if p.cfg.DialSoon || q.why.IsStranger() {
 		p.dial(now, q)
 	}
+	expectsNoAck := q.refusal.refused || q.next >= q.deadline
 	switch {
-	case !q.why.affectsMembership() && (q.refusal.refused || q.next >= q.deadline):
+	case !q.why.affectsMembership() && expectsNoAck:
 		p.fail(q)
-	case q.retry.count < maxRetries && now < q.deadline && !q.why.IsStranger() && !q.refusal.afterFIN && !q.refusal.refused:
+	case q.shouldRetry(now):
 		q.retry.count++
 		q.next = p.ackOverdueAt(now, q)
 		p.ping(q, q.seq+1)
@@ -61,6 +62,15 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 		return false
 	}
 	return true
+}
+
+// shouldRetry reports whether an overdue ping is repeated.
+func (q *probe) shouldRetry(now time.Duration) bool {
+	looksCrashed := q.refusal.afterFIN || q.refusal.refused
+	if looksCrashed || q.why.IsStranger() {
+		return false
+	}
+	return q.retry.count < maxRetries && now < q.deadline
 }
 
 // prepareIndirectStage sends the TCP ping if that is still to do, and leaves the relays enough time, however long the retries took.
@@ -73,7 +83,8 @@ func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
 
 func (p *Prober) dial(now time.Duration, q *probe) {
 	if !q.retry.dialed {
-		q.retry.dialed, q.retry.dialedAt = true, now
+		q.retry.dialed = true
+		q.retry.dialedAt = now
 		p.out.Dials = append(p.out.Dials, Dial{q.peer(), q.life, q.seq})
 	}
 }

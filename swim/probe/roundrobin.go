@@ -27,7 +27,8 @@ func (p *Prober) probeRoundRobin(now time.Duration, view member.View) {
 	r.due = now + p.health.stretch(p.cfg.ProbeInterval) // Lifeguard §IV-A
 	target, position := r.following(view)
 	if target.Name == "" {
-		r.seed, r.position = p.rng.Uint64(), 0
+		r.seed = p.rng.Uint64()
+		r.position = 0
 		target, position = r.following(view)
 	}
 	r.position = position
@@ -38,10 +39,17 @@ func (p *Prober) probeRoundRobin(now time.Duration, view member.View) {
 
 // following returns the next target of this pass, and its position. At the end of the pass, the target has no name.
 func (r *roundRobin) following(view member.View) (target member.Claim, position uint64) {
-	self, position := view.Self().Name, uint64(math.MaxUint64)
+	self := view.Self().Name
+	position = math.MaxUint64
 	for m := range view.All() {
-		if at := member.Hash(m.Name, r.seed); m.State.Live() && m.Name != self && r.position < at && at < position {
-			target, position = m.Claim, at
+		if !m.State.Live() || m.Name == self {
+			continue
+		}
+		at := member.Hash(m.Name, r.seed)
+		isUnvisited := at > r.position
+		if isUnvisited && at < position {
+			target = m.Claim
+			position = at
 		}
 	}
 	return target, position

@@ -34,7 +34,8 @@ type timedPing struct {
 type roundTrip struct{ smoothed, variation float32 }
 
 func (t *timing) sample(name string, took time.Duration) {
-	key, rtt := member.Hash(name), float32(took)
+	key := member.Hash(name)
+	rtt := float32(took)
 	r := t.byHash[key]
 	if r.smoothed == 0 {
 		r = roundTrip{rtt, rtt / 2}
@@ -64,7 +65,12 @@ func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
 
 // startTiming times a scheduled probe, unless the ack of another one may still arrive.
 func (p *Prober) startTiming(now time.Duration, q *probe) {
-	if t := &p.timing; q.why == Turn && !p.isPlain(q) && (t.timed.name == "" || now-t.timed.sent > 4*p.cfg.ProbeTimeout) {
+	if q.why != Turn || p.isPlain(q) {
+		return
+	}
+	t := &p.timing
+	awaitsAck := t.timed.name != "" && now-t.timed.sent <= 4*p.cfg.ProbeTimeout
+	if !awaitsAck {
 		t.timed = timedPing{q.target.Name, q.seq, now}
 	}
 }
@@ -72,7 +78,8 @@ func (p *Prober) startTiming(now time.Duration, q *probe) {
 // measureAck takes the round-trip time of an ack, and adds it to v. q is nil if the probe has ended.
 func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message, v *Verdict) {
 	t := &p.timing
-	timed := from.Name != "" && from.Name == t.timed.name && ack.Seq == t.timed.seq
+	isTimedMember := from.Name != "" && from.Name == t.timed.name
+	timed := isTimedMember && ack.Seq == t.timed.seq
 	if timed {
 		took := now - t.timed.sent
 		t.timed = timedPing{}
@@ -81,14 +88,19 @@ func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message
 			t.sample(from.Name, took)
 		}
 	}
-	if q != nil {
-		p.paceByAck(now, q, from, ack)
-	}
-	if q == nil || ack.Kind != Ack || q.stage != direct || q.retry.count > 0 || q.refusal.afterFIN {
+	if q == nil {
 		return
 	}
-	v.Took, v.Payload = now-q.start, bytes.Clone(ack.Payload)
-	t.acks, t.total = t.acks+1, t.total+v.Took
+	p.paceByAck(now, q, from, ack)
+	sentOnePing := q.stage == direct && q.retry.count == 0
+	isMeasurable := sentOnePing && !q.refusal.afterFIN
+	if ack.Kind != Ack || !isMeasurable {
+		return
+	}
+	v.Took = now - q.start
+	v.Payload = bytes.Clone(ack.Payload)
+	t.acks++
+	t.total += v.Took
 	t.histogram[Bucket(v.Took)]++
 	if q.why.affectsMembership() && !timed {
 		t.sample(q.target.Name, v.Took)

@@ -85,9 +85,11 @@ func (t *turn) plan(now, wall, interval time.Duration, ring func(newSince time.D
 		period = t.period + 1 // otherwise the clock has jumped, and the schedule follows it
 	}
 	for range 2 { // the time in the current period may have passed
-		t.period, t.newSince = period, now-wall+time.Duration(period-newcomerPeriods)*interval
+		t.period = period
+		t.newSince = now - wall + time.Duration(period-newcomerPeriods)*interval
 		m, at := targetOf(ring(t.newSince), period, interval)
-		t.target, t.due = m.Name, now+at-wall
+		t.target = m.Name
+		t.due = now + at - wall
 		if at > wall {
 			return
 		}

@@ -8,7 +8,9 @@ func (p *Prober) Forgive(now, stall time.Duration) {
 	p.admission.window.resize(-maxProbing) // this node is short of CPU, and the acks that follow would look timely
 	for _, q := range p.probes {
 		if q.start+stall <= now {
-			q.start, q.deadline, q.next = q.start+stall, q.deadline+stall, q.next+stall
+			q.start += stall
+			q.deadline += stall
+			q.next += stall
 		}
 	}
 }

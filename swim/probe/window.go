@@ -68,7 +68,9 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 	if ack.Seq != q.seq || q.isRelayed(from) {
 		return
 	}
-	w, sent, timeout := &p.admission.window, q.start, p.cfg.ProbeTimeout
+	w := &p.admission.window
+	sent := q.start
+	timeout := p.cfg.ProbeTimeout
 	if ack.Kind != Ack {
 		sent = q.retry.dialedAt
 	}
@@ -76,11 +78,13 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 	if w.fastest == 0 || took < w.fastest {
 		w.fastest = took
 	}
-	timely, counts := took <= min(w.fastest+timeout/3, timeout), q.inWindow && ack.Kind == Ack
+	timely := took <= min(w.fastest+timeout/3, timeout)
+	counts := q.inWindow && ack.Kind == Ack
+	isCongested := sent >= w.lastTimely || took > timeout // otherwise a late ack is due to distance
 	switch {
 	case counts && timely:
 		w.resize(1)
-	case counts && (sent >= w.lastTimely || took > timeout):
+	case counts && isCongested:
 		w.resize(-0.5)
 	}
 	w.lastAcked = max(w.lastAcked, sent)
@@ -95,11 +99,13 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 // sampleAdmission lets the typical round trip follow the acks of a series of admissions. A busy host delays them very unevenly, so it
 // rises at once and falls slowly. That also protects the probes of a node whose own queue is empty.
 func (p *Prober) sampleAdmission(now, took time.Duration) {
-	t, timeout := &p.timing, p.cfg.ProbeTimeout
+	t := &p.timing
+	timeout := p.cfg.ProbeTimeout
 	if now > t.lastAdmission+crowdTimeouts*timeout {
 		t.admissions = 0
 	}
-	t.admissions, t.lastAdmission = t.admissions+1, now
+	t.admissions++
+	t.lastAdmission = now
 	switch excess := min(took, 2*timeout) - t.typical; {
 	case t.admissions <= initialWindow && !p.IsCrowded():
 	case excess > 0:
@@ -111,13 +117,15 @@ func (p *Prober) sampleAdmission(now, took time.Duration) {
 
 // maybeWaitForQueue postpones the retries of an overdue probe if its ack may still arrive, and reports whether it did.
 func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
-	w, timeout := &p.admission.window, p.cfg.ProbeTimeout
+	w := &p.admission.window
+	timeout := p.cfg.ProbeTimeout
+	ackMayBeQueued := w.lastAcked <= q.start && now < q.start+crowdTimeouts*timeout
 	switch overdue := q.start + p.timing.shortestStage(); {
 	case !q.why.affectsMembership() || q.refusal != refusal{}:
 	case now < overdue: // other acks have become slower since the ping
 		q.next = overdue
 		return true
-	case p.IsCrowded() && w.lastAcked <= q.start && now < q.start+crowdTimeouts*timeout:
+	case p.IsCrowded() && ackMayBeQueued:
 		if now >= q.start+timeout && !slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed }) {
 			p.dial(now, q) // one connection shows whether only UDP is blocked
 		}

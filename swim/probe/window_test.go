@@ -10,7 +10,7 @@ import (
 )
 
 // A joining prober learns of 1,000 candidates at once. Each row says when the ack to the i-th ping arrives.
-func TestTheWindowFollowsTheAcks(t *testing.T) {
+func TestTheProbeWindowAdaptsToAckLatency(t *testing.T) {
 	const ms, candidates = time.Millisecond, 1000
 	regions := func(times ...time.Duration) func(int, time.Duration) time.Duration {
 		return func(i int, now time.Duration) time.Duration { return now + times[i%len(times)] }

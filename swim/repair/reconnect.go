@@ -54,11 +54,16 @@ func (r *Repairer) Seeds(now time.Duration, seeds []netip.AddrPort) {
 	var queue []seed
 	for _, addr := range seeds {
 		if added[addr] {
-			queue, added[addr] = append(queue, seed{addr, true}), false
+			queue = append(queue, seed{addr, true})
+			added[addr] = false
 		}
 	}
-	rand.New(rand.NewPCG(c.shuffle, 0)).Shuffle(len(queue), func(i, j int) { queue[i], queue[j] = queue[j], queue[i] })
-	c.seeds, c.queue, c.next, c.backoff = seeds, append(queue, kept...), now, minBackoff
+	rng := rand.New(rand.NewPCG(c.shuffle, 0))
+	rng.Shuffle(len(queue), func(i, j int) { queue[i], queue[j] = queue[j], queue[i] })
+	c.seeds = seeds
+	c.queue = append(queue, kept...)
+	c.next = now
+	c.backoff = minBackoff
 }
 
 // IsSeed reports whether an address is one of the seeds.
@@ -67,30 +72,35 @@ func (r *Repairer) IsSeed(addr netip.AddrPort) bool { return slices.Contains(r.r
 // Seek returns the addresses to reconnect to, if it is this node's turn. The live members take turns by the wall clock, one per
 // HealInterval. A node that is alone or isolated does not wait for its turn, which is also how it joins.
 func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (places []netip.AddrPort) {
-	c, interval := &r.reconnect, r.cfg.HealInterval
+	c := &r.reconnect
+	interval := r.cfg.HealInterval
 	if now < c.next {
 		return nil
 	}
 	alone = alone || view.Live() == 1
 	justJoined := c.backoff > minBackoff // most of its seeds may be members that it has yet to admit
 	if alone {
-		c.next, c.backoff = now+c.backoff, min(2*c.backoff, maxBackoff)
+		c.next = now + c.backoff
+		c.backoff = min(2*c.backoff, maxBackoff)
 	} else {
 		clock := wall + time.Duration(view.Fingerprint()%uint64(interval)) // so that the sides of a partition do not try at the same time
-		c.next, c.backoff = now+interval-clock%interval, minBackoff
+		c.next = now + interval - clock%interval
+		c.backoff = minBackoff
 		if int(clock/interval)%view.Live() != view.Position() {
 			return nil
 		}
 	}
 	taken, dead := occupancy(view)
-	seeds, draws := c.seedsDue(taken), 1
+	seeds := c.seedsDue(taken)
+	draws := 1
 	switch {
 	case alone && len(dead) == 0:
 		seeds = attemptsAlone
 	case alone && seeds == 0:
 		draws = attemptsAlone / 2
 	case alone:
-		seeds, draws = attemptsAlone/3, attemptsAlone/3
+		seeds = attemptsAlone / 3
+		draws = attemptsAlone / 3
 	case justJoined:
 		seeds = 1
 	}
@@ -105,7 +115,8 @@ func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (
 
 // seedsDue returns how many seeds to try in a turn: the new ones, or else a share of those without a live member.
 func (c *reconnect) seedsDue(taken map[netip.AddrPort]bool) int {
-	vacant, untried := 0, 0
+	vacant := 0
+	untried := 0
 	for _, s := range c.queue {
 		if !taken[s.addr] {
 			vacant++
@@ -125,7 +136,8 @@ func (c *reconnect) takeSeeds(taken map[netip.AddrPort]bool, count int) (places 
 		case taken[s.addr]:
 			occupied = append(occupied, seed{addr: s.addr})
 		case len(places) < count:
-			places, tried = append(places, s.addr), append(tried, seed{addr: s.addr})
+			places = append(places, s.addr)
+			tried = append(tried, seed{addr: s.addr})
 		default:
 			waiting = append(waiting, s)
 		}

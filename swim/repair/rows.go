@@ -70,11 +70,13 @@ func Apart(view member.View, buckets []uint8, rows []Row) (names []string) {
 		return nil
 	}
 	for _, r := range rows {
-		if r.Name == self.Name && r.State.Live() && r.Stamp.Life == self.Stamp.Life {
-			return nil
-		} else if r.State.Live() {
-			names = append(names, r.Name)
+		if !r.State.Live() {
+			continue
 		}
+		if r.Name == self.Name && r.Stamp.Life == self.Stamp.Life {
+			return nil
+		}
+		names = append(names, r.Name)
 	}
 	for m := range view.All() {
 		if m.State.Live() && !slices.Contains(buckets, uint8(m.Bucket())) {
@@ -89,5 +91,8 @@ func isNewer(a, b member.Claim) bool {
 	if order := a.Stamp.Life.Compare(b.Stamp.Life); order != 0 {
 		return order > 0
 	}
-	return a.Stamp.Incarnation > b.Stamp.Incarnation || a.Stamp.Incarnation == b.Stamp.Incarnation && a.State > b.State
+	if a.Stamp.Incarnation != b.Stamp.Incarnation {
+		return a.Stamp.Incarnation > b.Stamp.Incarnation
+	}
+	return a.State > b.State
 }
