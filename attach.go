@@ -22,6 +22,7 @@ func (n *Node) initAttachments() {
 		Go:            n.spawnIfRunning,
 		Set:           n.set,
 		Delete:        n.delete,
+		SharedSlots:   internalShared,
 		SingleProcess: n.config.SingleProcess,
 		MayVoteFor:    n.mayVoteFor,
 	})

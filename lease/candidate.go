@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,57 +19,28 @@ type candidate struct {
 	token    int64
 	began    moment          // when it sent the requests that its quorum of grants answered
 	latency  time.Duration   // how long a quorum took to answer its poll; zero if none has
+	hasBegun bool            // it has begun round 1, so it may have grants
+	load     atomic.Int64    // its part of totalLoad
 	freeze   *freezeDetector // nil until it has a token
 }
 
 func newID() string { return fmt.Sprintf("%016x", rand.Uint64()) }
-
-// acquire retries until a quorum of voters grants the lease.
-func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*candidate, error) {
-	var stall stall
-	var err error
-	for {
-		c := &candidate{Leases: l, name: name, id: newID(), ttl: ttl}
-		err = c.try(ctx, isHeld(err))
-		if err == nil {
-			return c, nil
-		}
-		if closed := l.node.CloseCause(); closed != nil || errors.Is(err, errNoVoters) {
-			return nil, cmp.Or(closed, err)
-		}
-		if ctx.Err() == nil && stall.note(l.clock().steady, err) {
-			l.warnOfStall(name, err)
-		}
-		select {
-		case <-time.After(c.backoff()):
-		case <-ctx.Done():
-			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
-				err = join(err, cause)
-			}
-			return nil, join(err, ctx.Err())
-		}
-	}
-}
-
-// backoff returns the pause after a failed attempt. The jitter separates competing candidates. One that got past its poll has probably
-// collided with another, and on a slow network needs more jitter to get out of its way.
-func (c *candidate) backoff() time.Duration {
-	return c.ttl/20 + rand.N(c.ttl/10+min(4*c.latency, c.ttl))
-}
 
 var errNoVoters = fmt.Errorf("%w: the node has no voters: set Config.Voters", ErrConfig)
 
 // usable is how long a holder relies on a grant. The rest of the TTL covers clock drift, and the time that the application needs to stop.
 func (c *candidate) usable() time.Duration { return c.ttl - c.ttl/10 }
 
+func (c *candidate) renewalInterval() time.Duration { return c.ttl / 4 }
+
 // left returns for how much longer the candidate can rely on its grants.
 func (c *candidate) left() time.Duration { return c.usable() - c.clock().since(c.began) }
 
 func (c *candidate) expired() bool { return c.left() <= 0 }
 
-// try makes one attempt. If it fails, it releases the grants that it may have collected. wasHeld says that the previous attempt found
-// the lease held.
-func (c *candidate) try(ctx context.Context, wasHeld bool) error {
+// try makes one attempt. If it fails, it releases the grants that it may have collected. holder is the node that held the lease at the
+// previous attempt, or "".
+func (c *candidate) try(ctx context.Context, holder string) error {
 	voters := c.node.VoterList()
 	if len(voters.Names) == 0 {
 		return errNoVoters
@@ -76,19 +48,38 @@ func (c *candidate) try(ctx context.Context, wasHeld bool) error {
 	if err := cmp.Or(c.checkHealth(), c.checkQuorum(voters)); err != nil {
 		return err
 	}
-	if wasHeld {
-		if err := c.pollOne(ctx, voters.Names); isHeld(err) {
+	if holder != "" {
+		err := c.pollOne(ctx, voters.Names)
+		if heldBy(err) == holder { // after a change of the holder, all voters have to list this node again
 			return err
 		}
 	}
-	if err := c.pollAll(ctx, voters.Names); err != nil {
-		return err
-	}
-	err := c.runRounds(ctx, voters.Names)
-	if err != nil {
+	err := c.compete(ctx, voters.Names)
+	if err != nil && c.hasBegun {
 		c.release()
 	}
 	return err
+}
+
+// compete polls the voters and runs both rounds, once the node has capacity for that.
+func (c *candidate) compete(ctx context.Context, voters []string) error {
+	err := c.attempts.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.attempts.release()
+	if err := c.checkLoad(voters); err != nil {
+		return err
+	}
+	if err := c.pollAll(ctx, voters); err != nil {
+		return err
+	}
+	if err := c.checkLoad(voters); err != nil { // other attempts have added to it meanwhile
+		return err
+	}
+	c.hasBegun = true
+	c.setLoad(c.latency)
+	return c.runRounds(ctx, voters)
 }
 
 // tokenPause is how long a candidate waits before it uses its token. A token is one more than a clock reading in milliseconds, or than
@@ -121,15 +112,6 @@ func (c *candidate) runRound(ctx context.Context, voters []string) (highest int6
 	ctx, cancel := context.WithTimeout(ctx, c.ttl/5+4*c.latency)
 	defer cancel()
 	return c.collect(ctx, c.request(voters, c.ttl), voters, c.ttl/100+c.latency)
-}
-
-// release tells the voters that the lease is free. A voter that misses it keeps its grant until the TTL has passed.
-func (c *candidate) release() {
-	ctx, cancel := context.WithTimeout(context.Background(), c.ttl/10)
-	defer cancel()
-	voters := c.node.VoterList().Names
-	for range c.ask(ctx, c.request(voters, 0), voters) {
-	}
 }
 
 // join appends an error to another one, which may be nil, on one line.

@@ -34,6 +34,8 @@
 // candidate, voter or not, takes over within 1.5 TTL of the holder's crash or last renewal. A candidate asks for grants only when a quorum
 // has said that it would grant them, so one that reaches too few voters does not delay the others.
 //
+// A holder that releases its lease wakes a waiting node, which takes over within a few round trips.
+//
 // For [MaxTerm] after its start or a change of its voter list, a voter only renews existing grants. So the first election of a new
 // cluster takes that long. Restart or replace voters one at a time, 15 seconds apart, or the lease has no holder for some seconds.
 // Growing from a single voter always causes such a gap.

@@ -70,7 +70,7 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 			go func() { defer group.Done(); c.renewOnce(ctx, stop, voters.Names, renewals) }()
 		}
 		select {
-		case <-time.After(c.ttl / 4):
+		case <-time.After(c.renewalInterval()):
 		case <-ctx.Done():
 		}
 	}
@@ -79,12 +79,17 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc, voters []string, renewals chan<- renewal) {
 	r := c.request(voters, c.ttl)
 	r.Renewal = true
+	granted := 0
 	for v := range c.ask(ctx, r, voters) {
 		if err := c.freeze.judge(c.clock(), voters, v); err != nil {
 			stop(err)
 		}
 		if v.err != nil {
 			continue
+		}
+		granted++
+		if granted == len(voters)/2+1 {
+			c.setLoad(c.clock().steady - v.sent.steady)
 		}
 		select {
 		case renewals <- renewal{voters, v.voter, v.sent, v.quietFor}:

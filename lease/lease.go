@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -37,8 +38,18 @@ type Leases struct {
 type shared struct {
 	pace logs.Pace
 
-	mu     sync.Mutex // guards what follows
-	lender *lender
+	// As a candidate:
+	queues       queues
+	attempts     semaphore // see capacity.go
+	waitingPolls semaphore
+	totalLoad    atomic.Int64 // of all renewals: see oneSlot
+	olderPeer    sighting     // in a voter's response
+
+	// As a voter:
+	olderCandidate sighting   // in a request
+	mu             sync.Mutex // guards what follows
+	lender         *lender
+	waitlists      waitlists
 }
 
 // New enables leases on a node. Every voter must call it, even one that never holds a lease. Call it right after [nekton.Start],
@@ -51,7 +62,14 @@ func New(node *nekton.Node) *Leases {
 
 // newLeases starts without grants, and takes over the node's lease requests.
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
-	l := &Leases{node: node, clock: clock, shared: &shared{lender: newLender(clock())}}
+	l := &Leases{node: node, clock: clock}
+	l.shared = &shared{
+		queues:       queues{byLease: map[string]*queue{}},
+		attempts:     make(semaphore, maxAttempts),
+		waitingPolls: make(semaphore, maxWaitingPolls),
+		lender:       newLender(clock()),
+		waitlists:    waitlists{byLease: map[leaseKey]*waitlist{}},
+	}
 	if attach.IsSingleProcess(node.AttachPoint()) {
 		l.lender.skipQuietPeriod()
 	} else if len(node.VoterList().Names) > 0 {
@@ -59,6 +77,7 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 			"quiet_period", MaxTerm)
 	}
 	node.Handle(topic, l.handle)
+	node.Handle(wakeTopic, l.queues.handleWake)
 	return l
 }
 
@@ -75,12 +94,20 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 	l.mu.Lock()
 	now := l.clock()
 	answer, err := l.lender.answer(now, voters, m.From, r)
+	_, isHeld := err.(heldError)
+	waiting := l.waitlists.note(now.steady, m.From, r, isHeld)
 	l.mu.Unlock()
+	if !r.Wakes {
+		l.olderCandidate.note(now)
+	}
 	if err != nil {
 		return nil, err
 	}
 	l.warnOfLead(now, answer.Number)
-	return json.Marshal(answer.withClock(now))
+	response := answer.withClock(now)
+	response.Wakes = !l.olderCandidate.isRecent(now)
+	response.Waiting = waiting
+	return json.Marshal(response)
 }
 
 // Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
@@ -97,7 +124,8 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 // The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the TTL to stop before another node can
 // acquire it. When ctx has ended, the lease is renewed until f returns. To replace a holder that hangs, see [Leases.WhileHealthy].
 //
-// Candidates are not served in order. A node that calls Hold again at once may win every time, so pause first to give others a turn.
+// A release wakes the waiting nodes in turn, and the calls on one node wait in order. That is no strict queue: a new call on another node
+// can overtake them. Hold also waits while this node already has as many leases as it can renew in time.
 //
 // If Hold keeps failing for any reason other than another holder, the node logs the reason once a minute. If ctx ends while Hold waits,
 // the error says why the last attempt failed.

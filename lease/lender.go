@@ -69,8 +69,8 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 	if max(len(r.Lease), len(r.Exact), len(r.To)) > maxName {
 		return reply{}, fmt.Errorf("the name of the lease has %d bytes, the limit is %d", max(len(r.Lease), len(r.Exact), len(r.To)), maxName)
 	}
-	key := leaseKey{r.Lease, string(r.Exact)}
-	if r.Term == 0 {
+	key := r.key()
+	if r.isRelease() {
 		l.release(key, r.To)
 		return reply{}, nil
 	}
@@ -103,7 +103,7 @@ func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r req
 	case voters.Conflict != nil:
 		return conflictError(voters)
 	case isTaken:
-		return errors.New(heldPrefix + other.node)
+		return heldError(other.node)
 	case slices.Contains(l.released, r.To):
 		return errors.New("the candidate has already released the lease")
 	case quiet > 0 && !(r.Renewal && now.steady < l.readyAt) && !l.current(now, key).hasToken:

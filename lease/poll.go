@@ -5,8 +5,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"time"
-
-	"github.com/nekton-go/nekton"
 )
 
 // pollAll returns nil if a quorum would grant the lease, like the pre-vote of Raft. So a candidate that cannot win takes no grants away
@@ -25,6 +23,11 @@ func (c *candidate) pollAll(ctx context.Context, voters []string) error {
 // pollOne asks a single voter, which keeps waiting cheap while the lease is held. Only a prompt refusal of a held lease ends the attempt,
 // so a failed voter delays it little.
 func (c *candidate) pollOne(ctx context.Context, voters []string) error {
+	err := c.waitingPolls.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.waitingPolls.release()
 	ctx, cancel := context.WithTimeout(ctx, c.ttl/10)
 	defer cancel()
 	return c.poll(ctx, voters, []string{c.voterToPoll(voters)})
@@ -54,8 +57,5 @@ func (c *candidate) voterToPoll(voters []string) string {
 	}
 	first := turn % uint64(len(voters))
 	order := slices.Concat(voters[first:], voters[:first])
-	return order[max(0, slices.IndexFunc(order, func(name string) bool {
-		m, ok := c.node.Member(name)
-		return ok && m.State == nekton.Alive
-	}))]
+	return order[max(0, slices.IndexFunc(order, c.isAlive))]
 }

@@ -23,7 +23,12 @@ type request struct {
 	Voters []string      // the sender's voter list
 
 	Renewal bool `json:",omitempty"` // the sender holds the lease, and understands [reply.QuietFor]. Earlier releases do not send it
+	Wakes   bool `json:",omitempty"` // the sender can be woken: see release.go. Releases up to 0.4 do not send it
 }
+
+func (r request) key() leaseKey { return leaseKey{r.Lease, string(r.Exact)} }
+
+func (r request) isRelease() bool { return r.Term == 0 }
 
 // pollTerm is the TTL of a poll, which asks whether a voter would grant a lease. Voters of all releases judge it like any request, and
 // their grant is too short to block a candidate.
@@ -44,11 +49,16 @@ type response struct {
 	// Clock is the voter's wall clock in milliseconds, if Number is a token that is ahead of it. Any lease can bring such a token to all
 	// voters at once, and the holders of other leases must not take that for a jump of the time. Earlier releases do not send it.
 	Clock int64 `json:",omitempty"`
+
+	// Wakes says that the voter, and all nodes that have asked it lately, can be woken. Releases up to 0.4 do not send it.
+	Wakes bool `json:",omitempty"`
+	// Waiting answers a holder's release with the nodes that wait for the lease.
+	Waiting []string `json:",omitempty"`
 }
 
 func (r reply) withClock(now moment) response {
 	if clock := now.wall.Milliseconds(); clock < r.Number {
-		return response{r, clock}
+		return response{reply: r, Clock: clock}
 	}
 	return response{reply: r}
 }
@@ -79,8 +89,18 @@ func isAmbiguous(name string) bool { return strings.ContainsRune(name, utf8.Rune
 // heldPrefix begins the refusal of a voter that has granted the lease to another candidate. It is the same in all releases.
 const heldPrefix = "lent to "
 
-// isHeld reports whether err is such a refusal.
-func isHeld(err error) bool {
+// A heldError is that refusal at the voter. It is the name of the other candidate's node.
+type heldError string
+
+func (e heldError) Error() string { return heldPrefix + string(e) }
+
+// heldBy returns the node that such a refusal names, or "" for any other error of a request.
+func heldBy(err error) string {
 	var refusal *nekton.AnswerError
-	return errors.As(err, &refusal) && strings.HasPrefix(refusal.Text, heldPrefix)
+	if !errors.As(err, &refusal) || !strings.HasPrefix(refusal.Text, heldPrefix) {
+		return ""
+	}
+	return strings.TrimPrefix(refusal.Text, heldPrefix)
 }
+
+func isHeld(err error) bool { return heldBy(err) != "" }

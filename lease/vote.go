@@ -19,11 +19,12 @@ type vote struct {
 	err   error
 
 	quietFor time.Duration // see reply
+	waiting  []string      // see response
 }
 
 // request returns the candidate's request for a grant with that TTL.
 func (c *candidate) request(voters []string, ttl time.Duration) request {
-	r := request{To: c.id, Term: ttl, Number: c.token, Voters: voters}
+	r := request{To: c.id, Term: ttl, Number: c.token, Voters: voters, Wakes: true}
 	r.Lease, r.Exact = encodeName(c.name)
 	return r
 }
@@ -69,7 +70,13 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 	if err == nil {
 		err = json.Unmarshal(body, &answer)
 	}
-	return vote{voter, sent, answer.Number, answer.wall(), err, answer.QuietFor}
+	if err != nil {
+		return vote{voter: voter, sent: sent, err: err}
+	}
+	if !answer.Wakes {
+		c.olderPeer.note(c.clock())
+	}
+	return vote{voter: voter, sent: sent, token: answer.Number, wall: answer.wall(), quietFor: answer.QuietFor, waiting: answer.Waiting}
 }
 
 // collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.

@@ -1,0 +1,75 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+)
+
+// acquire retries until a quorum of voters grants the lease.
+func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*candidate, error) {
+	waiter, leave := l.queues.join(name)
+	defer leave()
+	var (
+		stall      stall
+		err        error  // of the latest attempt
+		holder     string // that the latest attempt found, if any
+		collisions int    // in a row
+	)
+	for {
+		queued := waiter.awaitTurn(ctx)
+		if queued != nil {
+			return nil, withEnd(ctx, cmp.Or(l.checkHealth(), err, queued))
+		}
+		c := &candidate{Leases: l, name: name, id: newID(), ttl: ttl}
+		err = c.try(ctx, holder)
+		if err == nil {
+			return c, nil
+		}
+		if closed := l.node.CloseCause(); closed != nil || errors.Is(err, errNoVoters) {
+			return nil, cmp.Or(closed, err)
+		}
+		isStalled := stall.note(l.clock().steady, err)
+		if isStalled && ctx.Err() == nil {
+			l.warnOfStall(name, err)
+		}
+		holder = heldBy(err)
+		expectsWake := holder != "" && !l.olderPeer.isRecent(l.clock())
+		if !expectsWake {
+			waiter.passTurn() // another call may succeed, with another TTL or at another moment
+		}
+		collisions++
+		if holder == "" || !c.hasBegun {
+			collisions = 0
+		}
+		select {
+		case <-time.After(c.backoff(collisions)):
+		case <-waiter.woken():
+			holder = ""
+		case <-ctx.Done():
+			return nil, withEnd(ctx, err)
+		}
+	}
+}
+
+// backoff returns the pause after a failed attempt. The jitter separates competing candidates, and has to be longer on a slow network.
+//
+// In a collision, another candidate takes grants between the poll and the rounds. All of them may have lost, and then no holder will wake
+// them, so the first collision costs only a few round trips.
+func (c *candidate) backoff(collisions int) time.Duration {
+	jitter := min(4*c.latency, c.ttl)
+	if collisions == 1 {
+		return rand.N(c.ttl/1000 + jitter)
+	}
+	return c.ttl/20 + rand.N(c.ttl/10+jitter)
+}
+
+// withEnd adds to err why ctx has ended.
+func withEnd(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
+		err = join(err, cause)
+	}
+	return join(err, ctx.Err())
+}
