@@ -71,7 +71,8 @@ func (c *candidate) compete(ctx context.Context, voters []string) error {
 	if err := c.checkLoad(voters); err != nil {
 		return err
 	}
-	if err := c.pollAll(ctx, voters); err != nil {
+	err = c.pollAll(ctx, voters)
+	if err != nil {
 		return err
 	}
 	if err := c.checkLoad(voters); err != nil { // other attempts have added to it meanwhile
@@ -86,7 +87,8 @@ func (c *candidate) compete(ctx context.Context, voters []string) error {
 // an earlier token, so the pause keeps tokens from running ahead of the fastest voter's clock. The extra tenth covers clock drift.
 const tokenPause = 1100 * time.Microsecond
 
-// runRounds acquires the lease in two rounds. The first learns the highest token, and the second records the next one with a quorum.
+// runRounds acquires the lease in two rounds. The first learns the highest token, and the second records the next one with a quorum:
+// rules C1 and C2 of docs/leases.md.
 func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	c.began = c.clock()
 	highest, err := c.runRound(ctx, voters)
@@ -97,7 +99,8 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	c.freeze = newFreezeDetector(c.ttl, voters, c.began, c.token)
 	time.Sleep(tokenPause)
 	second := c.clock()
-	if _, err = c.runRound(ctx, voters); err != nil {
+	_, err = c.runRound(ctx, voters)
+	if err != nil {
 		return err
 	}
 	if c.expired() { // another candidate may have held the lease between the rounds, with a higher token

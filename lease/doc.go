@@ -23,14 +23,15 @@
 // candidates use different TTLs.
 //
 // A paused or suspended holder can resume after its lease has expired. It notices within a hundredth of the TTL if the monotonic or the
-// wall clock has kept running, but it may write in that time, and its earlier writes may still arrive. So send the fencing token with every
-// write, and have the storage system reject any token lower than the highest it has seen. Each holder of a lease has a higher token than
-// the one before. Tokens are close to the Unix time in milliseconds, so one lease can be acquired at most about 900 times a second.
+// wall clock has kept running, but it may write in that time, and its earlier writes may still arrive. So store the fencing token before
+// the first read, send it with every write, and have the storage system reject any token lower than the highest it has seen. Each holder
+// of a lease has a higher token than the one before. Tokens are close to the Unix time in milliseconds, so one lease can be acquired at
+// most about 900 times a second.
 //
 // # Liveness
 //
 // The holder renews with every voter four times per TTL. It steps down when it has had no quorum of renewals for nine tenths of the
-// TTL. It does not renew while [nekton.Node.InMajority] is false, so a holder that nobody can reach steps down too. On a LAN, another
+// TTL. It does not renew while [nekton.Node.InMajority] is false, so a holder that no peer can reach steps down too. On a LAN, another
 // candidate, voter or not, takes over within 1.5 TTL of the holder's crash or last renewal. A candidate asks for grants only when a quorum
 // has said that it would grant them, so one that reaches too few voters does not delay the others.
 //
@@ -67,4 +68,7 @@
 // The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no ballots: a vote is a grant, and a candidate that
 // misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/leases.md has the safety
 // argument and describes the exhaustive check.
+//
+// To read the code beside it, begin with lender.go (a voter), candidate.go (an election), holder.go and restart.go (renewals). Polling,
+// wake-ups and the limits on capacity affect only liveness.
 package lease

@@ -51,10 +51,13 @@ func (d *freezeDetector) judge(now moment, voters []string, v vote) error {
 		w = &witness{}
 		d.witnesses[v.voter] = w
 	}
-	if v.err != nil && !isHeld(v.err) || v.sent.steady < w.asked.steady {
+	isConclusive := v.err == nil || isHeld(v.err)
+	isOvertaken := v.sent.steady < w.asked.steady
+	if !isConclusive || isOvertaken {
 		return nil
 	}
-	w.asked, w.isHeld = v.sent, v.err != nil
+	w.asked = v.sent
+	w.isHeld = isHeld(v.err)
 	if w.isHeld {
 		if d.isQuorum(voters, func(o *witness) bool { return o.isHeld }) {
 			return fmt.Errorf("%w: a quorum has granted it to another candidate, so this machine's clocks may have stood still", ErrLost)
@@ -67,9 +70,11 @@ func (d *freezeDetector) judge(now moment, voters []string, v vote) error {
 	if gain < d.ttl/2 {
 		return nil
 	}
-	w.hasLead, w.ledAt = true, now
+	w.hasLead = true
+	w.ledAt = now
 	// A freeze shows on all voters over the same period. Clocks that were stepped one after the other do not add up.
-	if d.isQuorum(voters, func(o *witness) bool { return o.hasLead && o.ledAt.steady >= previous.sent.steady }) {
+	gainedMeanwhile := func(o *witness) bool { return o.hasLead && o.ledAt.steady >= previous.sent.steady }
+	if d.isQuorum(voters, gainedMeanwhile) {
 		return fmt.Errorf("%w: the voters' clocks have advanced %v more than this machine's, which may have been paused", ErrLost,
 			gain.Round(time.Second/10))
 	}
@@ -82,7 +87,8 @@ func (r reading) gain(now moment, wall time.Duration) time.Duration {
 		return 0
 	}
 	elapsed := now.since(r.sent)
-	return wall - r.wall - elapsed - elapsed/50
+	drift := elapsed / 50
+	return wall - r.wall - elapsed - drift
 }
 
 func (d *freezeDetector) isQuorum(voters []string, says func(*witness) bool) bool {
@@ -92,5 +98,5 @@ func (d *freezeDetector) isQuorum(voters []string, says func(*witness) bool) boo
 			count++
 		}
 	}
-	return count > len(voters)/2
+	return count >= quorumOf(voters)
 }

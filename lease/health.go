@@ -46,7 +46,7 @@ type illness struct {
 // note records the result of checkHealth, and returns for how long it has been an error.
 func (i *illness) note(now time.Duration, err error) time.Duration {
 	if err == nil || !i.isIll {
-		*i = illness{err != nil, now}
+		*i = illness{isIll: err != nil, since: now}
 	}
 	return now - i.since
 }

@@ -12,22 +12,21 @@ import (
 
 // hold calls f, and renews the lease until f returns. If the lease ends first, lost says why.
 func (c *candidate) hold(ctx context.Context, f func(context.Context, int64) error) (err, lost error) {
-	ctx, end := context.WithCancelCause(ctx)
-	keep, stop := context.WithCancelCause(context.Background())
-	renewals, watched := make(chan renewal), make(chan error, 1)
+	ctx, endCall := context.WithCancelCause(ctx)
+	renewing, stop := context.WithCancelCause(context.Background())
+	renewals := make(chan renewal)
+	watched := make(chan error, 1)
 	announced := make(chan func(lost error), 1)
 	var group sync.WaitGroup
-	group.Add(2)
-	go func() { defer group.Done(); c.renew(keep, stop, renewals) }()
-	go func() {
-		defer group.Done()
-		lost := c.watch(keep, renewals)
-		end(lost)
+	spawn(&group, func() { c.renew(renewing, stop, renewals) })
+	spawn(&group, func() {
+		lost := c.watch(renewing, renewals)
+		endCall(lost)
 		stop(nil)
 		withdraw := <-announced // only now: an announcement waits for the node's lock, and must not delay the end of ctx
 		withdraw(lost)
 		watched <- lost
-	}()
+	})
 	announced <- c.announce()
 	defer func() { // also if f panics
 		stop(nil)
@@ -49,13 +48,14 @@ type renewal struct {
 // renew asks all voters four times per TTL, without waiting for slow ones, until ctx ends. It calls stop if the holder has to step
 // down at once.
 //
-// A holder without quorum skips its renewals. If it can open connections but nobody can reach it, the voters would grant them forever.
+// A holder without quorum skips its renewals. If it can open connections but no peer can reach it, the voters would grant them forever.
 func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, renewals chan<- renewal) {
 	var group sync.WaitGroup
 	defer group.Wait()
 	var illness illness
 	for ctx.Err() == nil {
-		voters, unhealthy := c.node.VoterList(), c.checkHealth()
+		voters := c.node.VoterList()
+		unhealthy := c.checkHealth()
 		illFor := illness.note(c.clock().steady, unhealthy)
 		switch {
 		case c.node.CloseCause() != nil:
@@ -66,8 +66,7 @@ func (c *candidate) renew(ctx context.Context, stop context.CancelCauseFunc, ren
 			stop(fmt.Errorf("%w: %w", ErrLost, unhealthy))
 			c.warnOfStall(c.name, unhealthy)
 		case c.node.InMajority():
-			group.Add(1)
-			go func() { defer group.Done(); c.renewOnce(ctx, stop, voters.Names, renewals) }()
+			spawn(&group, func() { c.renewOnce(ctx, stop, voters.Names, renewals) })
 		}
 		select {
 		case <-time.After(c.renewalInterval()):
@@ -81,14 +80,15 @@ func (c *candidate) renewOnce(ctx context.Context, stop context.CancelCauseFunc,
 	r.Renewal = true
 	granted := 0
 	for v := range c.ask(ctx, r, voters) {
-		if err := c.freeze.judge(c.clock(), voters, v); err != nil {
-			stop(err)
+		lost := c.freeze.judge(c.clock(), voters, v)
+		if lost != nil {
+			stop(lost)
 		}
 		if v.err != nil {
 			continue
 		}
 		granted++
-		if granted == len(voters)/2+1 {
+		if granted == quorumOf(voters) {
 			c.setLoad(c.clock().steady - v.sent.steady)
 		}
 		select {
@@ -127,8 +127,26 @@ func (c *candidate) watch(ctx context.Context, renewals <-chan renewal) error {
 			clear(renewed)
 		}
 		renewed[r.voter] = r.began.latest(renewed[r.voter])
-		if all := slices.SortedFunc(maps.Values(renewed), byTime); len(all) > len(voters)/2 {
-			c.began = c.began.latest(all[len(all)-1-len(voters)/2]) // a quorum has renewed since then
+		if since, ok := quorumSince(renewed, voters); ok {
+			c.began = c.began.latest(since) // C3
 		}
 	}
+}
+
+// quorumSince returns the latest moment since which a quorum of the voters has renewed.
+func quorumSince(renewed map[string]moment, voters []string) (since moment, ok bool) {
+	all := slices.SortedFunc(maps.Values(renewed), byTime)
+	if len(all) < quorumOf(voters) {
+		return moment{}, false
+	}
+	return all[len(all)-quorumOf(voters)], true
+}
+
+// spawn runs f in a goroutine of a group.
+func spawn(group *sync.WaitGroup, f func()) {
+	group.Add(1)
+	go func() {
+		defer group.Done()
+		f()
+	}()
 }

@@ -6,7 +6,11 @@ import "time"
 // With a larger one, only the voters' memory keeps the next token from being lower.
 func (l *Leases) warnOfLead(now moment, token int64) {
 	lead := token - now.wall.Milliseconds()
-	if lead > MaxTerm.Milliseconds() && l.pace.Due("lead") {
+	if lead <= MaxTerm.Milliseconds() {
+		return
+	}
+	isDue := l.pace.Due("lead")
+	if isDue {
 		l.node.Logger().Warn("nekton: fencing tokens are ahead of this voter's clock, and would fall if all voters restarted; "+
 			"check the clocks of all voters", "token", token, "ahead", (time.Duration(lead) * time.Millisecond).Round(time.Second))
 	}

@@ -118,8 +118,8 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 // candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down when it has had no quorum of renewals
 // for nine tenths of the TTL.
 //
-// The token passed to f is a fencing token. Send it with every write, and have the storage system reject any token lower than the
-// highest it has seen.
+// The token passed to f is a fencing token. Store it before the first read, send it with every write, and have the storage system
+// reject any token lower than the highest it has seen.
 //
 // The context of f ends with the lease, or with ctx. When the lease has ended, f has a tenth of the TTL to stop before another node can
 // acquire it. When ctx has ended, the lease is renewed until f returns. To replace a holder that hangs, see [Leases.WhileHealthy].
@@ -142,7 +142,8 @@ func (l *Leases) Hold(ctx context.Context, name string, ttl time.Duration, f fun
 //   - an argument is invalid or the node has no voters. The error wraps [ErrConfig].
 func (l *Leases) Campaign(ctx context.Context, name string, ttl time.Duration, f func(ctx context.Context, token int64) error) error {
 	for {
-		if isLost, err := l.holdOnce(ctx, name, ttl, f); !isLost {
+		isLost, err := l.holdOnce(ctx, name, ttl, f)
+		if !isLost {
 			return err
 		}
 	}

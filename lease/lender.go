@@ -45,9 +45,10 @@ type leaseKey struct{ name, exact string }
 
 // A grant reserves a lease for one candidate.
 type grant struct {
-	to, node string
+	to       string // the candidate's ID
+	node     string // where it runs
 	until    time.Duration
-	hasToken bool
+	hasToken bool // the candidate has sent its fencing token
 }
 
 const (
@@ -66,8 +67,8 @@ func newLender(now moment) *lender {
 
 // answer handles a request of a node. The error is the refusal.
 func (l *lender) answer(now moment, voters nekton.VoterList, node string, r request) (reply, error) {
-	if max(len(r.Lease), len(r.Exact), len(r.To)) > maxName {
-		return reply{}, fmt.Errorf("the name of the lease has %d bytes, the limit is %d", max(len(r.Lease), len(r.Exact), len(r.To)), maxName)
+	if size := max(len(r.Lease), len(r.Exact), len(r.To)); size > maxName {
+		return reply{}, fmt.Errorf("the name of the lease has %d bytes, the limit is %d", size, maxName)
 	}
 	key := r.key()
 	if r.isRelease() {
@@ -81,37 +82,51 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 	if err := l.refuse(now, voters, key, r); err != nil {
 		return reply{}, err
 	}
-	if r.Term != pollTerm { // a coarse clock would keep even that grant alive
-		l.grants[key] = grant{r.To, node, now.steady + r.Term, r.Number != 0 || l.current(now, key).hasToken}
+	if r.Term != pollTerm { // a poll is not recorded: with a coarse clock, even its nanosecond would block others
+		hasToken := r.Number != 0 || l.current(now, key).hasToken
+		l.grants[key] = grant{to: r.To, node: node, until: now.steady + r.Term, hasToken: hasToken}
 	}
 	l.token = max(l.token, r.Number)
-	return reply{max(l.token, now.wall.Milliseconds()), max(0, l.readyAt-now.steady)}, nil
+	return reply{
+		Number:   max(l.token, now.wall.Milliseconds()), // V3
+		QuietFor: max(0, l.readyAt-now.steady),
+	}, nil
 }
 
-// refuse returns the reason to refuse a grant or a renewal, or nil. The texts go over the wire.
+// refuse returns the reason to refuse a grant or a renewal, or nil. The texts go over the wire, where only heldPrefix is matched.
+// V1 to V3 are the rules of docs/leases.md.
 func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r request) error {
 	other, isTaken := l.grantedToOther(now, key, r.To)
 	_, isListed := l.grants[key]
 	quiet := l.quietFor(now, voters)
 	switch {
 	case r.Term < 0 || r.Term > MaxTerm:
-		return fmt.Errorf("a term of %v is not between 0 and %v", r.Term, MaxTerm)
+		return fmt.Errorf("a TTL of %v is not between 0 and %v", r.Term, MaxTerm)
 	case r.Number < 0 || r.Number > now.wall.Milliseconds()+maxTokenLead.Milliseconds():
 		return fmt.Errorf("fencing token %d is out of range", r.Number)
-	case !slices.Equal(r.Voters, voters.Names):
-		return fmt.Errorf("its voters are %q, and not %q", voters.Names, r.Voters)
+	case !slices.Equal(r.Voters, voters.Names): // V1
+		return fmt.Errorf("this voter has the voter list %q, but the candidate has %q", voters.Names, r.Voters)
 	case voters.Conflict != nil:
 		return conflictError(voters)
-	case isTaken:
+	case isTaken: // V1
 		return heldError(other.node)
 	case slices.Contains(l.released, r.To):
 		return errors.New("the candidate has already released the lease")
-	case quiet > 0 && !(r.Renewal && now.steady < l.readyAt) && !l.current(now, key).hasToken:
-		return fmt.Errorf("started or got other voters a moment ago, and lends again in %v", quiet.Round(time.Second/10))
+	case quiet > 0 && !l.mayRenewWhileQuiet(now, r): // V2
+		return fmt.Errorf("in the quiet period after its start or a voter change; it grants leases in %v", quiet.Round(time.Second/10))
 	case !isListed && len(l.grants) >= maxGrants:
-		return fmt.Errorf("has lent %d leases, which is the limit", maxGrants)
+		return fmt.Errorf("this voter has granted %d leases, which is the limit", maxGrants)
 	}
 	return nil
+}
+
+// mayRenewWhileQuiet reports whether a request is exempt from the quiet period, because it cannot elect a new holder.
+func (l *lender) mayRenewWhileQuiet(now moment, r request) bool {
+	hasJustStarted := now.steady < l.readyAt
+	if r.Renewal && hasJustStarted {
+		return true // the holder decides whether that counts: see restart.go
+	}
+	return l.current(now, r.key()).hasToken
 }
 
 func conflictError(voters nekton.VoterList) error {

@@ -33,12 +33,12 @@ func TestLender(t *testing.T) {
 		changed time.Duration // when they last changed
 		want    string        // the refusal; "" for a grant
 	}{
-		{1 * s, "x", 5 * s, 0, abc, abc, 0, "lends again in 9s"}, // an earlier process may have granted the lease
+		{1 * s, "x", 5 * s, 0, abc, abc, 0, "grants leases in 9s"}, // an earlier process may have granted the lease
 		{10 * s, "x", 11 * s, 0, abc, abc, 0, "not between 0 and 10s"},
 		{10 * s, "x", -s, 0, abc, abc, 0, "not between"},
 		{10 * s, "x", 5 * s, -1, abc, abc, 0, "out of range"},
 		{10 * s, "x", 5 * s, math.MaxInt64, abc, abc, 0, "out of range"},
-		{10 * s, "x", 5 * s, 0, abcd, abc, 0, "its voters are"},
+		{10 * s, "x", 5 * s, 0, abcd, abc, 0, "has the voter list"},
 		{10 * s, "w", pollTerm, 0, abc, abc, 0, ""}, // a poll reserves nothing
 		{10 * s, "x", 5 * s, 0, abc, abc, 0, ""},
 		{11 * s, "y", 5 * s, 0, abc, abc, 0, "lent to node of x"},
@@ -48,14 +48,14 @@ func TestLender(t *testing.T) {
 		{18 * s, "x", 0, 1, abc, abc, 0, ""},
 		{18 * s, "x", 5 * s, 1, abc, abc, 0, "already released"}, // a renewal that the release has overtaken
 		{18 * s, "y", 5 * s, 2, abc, abc, 0, ""},
-		{19 * s, "y", 5 * s, 0, abc, abc, 0, ""},                         // its first round, delayed
-		{20 * s, "y", 5 * s, 2, abcd, abcd, 20 * s, ""},                  // the voters change, and the holder stays
-		{25 * s, "z", 5 * s, 0, abcd, abcd, 20 * s, "lends again in 5s"}, // the previous voters may have granted the lease
-		{25 * s, "y", 5 * s, 2, abcd, abcd, 20 * s, "lends again in 5s"}, // its grant has expired
+		{19 * s, "y", 5 * s, 0, abc, abc, 0, ""},                           // its first round, delayed
+		{20 * s, "y", 5 * s, 2, abcd, abcd, 20 * s, ""},                    // the voters change, and the holder stays
+		{25 * s, "z", 5 * s, 0, abcd, abcd, 20 * s, "grants leases in 5s"}, // the previous voters may have granted the lease
+		{25 * s, "y", 5 * s, 2, abcd, abcd, 20 * s, "grants leases in 5s"}, // its grant has expired
 		{30 * s, "z", 5 * s, 0, abcd, abcd, 20 * s, ""},
 		{35*s - 1, "y", 5 * s, 0, abcd, abcd, 20 * s, "lent to node of z"}, // to the last moment
 		{35 * s, "y", 5 * s, 0, abcd, abcd, 20 * s, ""},                    // and no longer
-		{37 * s, "y", 5 * s, 3, abcd, abcd, 36 * s, "lends again in 9s"},   // the list changed and changed back between the rounds
+		{37 * s, "y", 5 * s, 3, abcd, abcd, 36 * s, "grants leases in 9s"}, // the list changed and changed back between the rounds
 		{90 * s, "z", 5 * s, 0, abc, abc, 50 * s, ""},                      // the first request, long after a change
 	} {
 		voters := nekton.VoterList{Names: step.voters, StableFor: step.at - step.changed}

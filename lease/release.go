@@ -51,7 +51,7 @@ func (c *candidate) handOver(ctx context.Context) {
 		}
 		released++
 		waiting = append(waiting, v.waiting...)
-		if released <= len(voters)/2 || c.olderPeer.isRecent(c.clock()) {
+		if released < quorumOf(voters) || c.olderPeer.isRecent(c.clock()) {
 			continue
 		}
 		for _, node := range inTurnAfter(c.node.Name(), waiting) {

@@ -77,7 +77,8 @@ func encodeName(name string) (lease string, exact []byte) {
 	if !isAmbiguous(name) {
 		return name, nil
 	}
-	if lease = string([]rune(name)); len(lease) > maxName {
+	lease = string([]rune(name))
+	if len(lease) > maxName {
 		lease = string(utf8.RuneError) // older releases cannot hold this lease
 	}
 	return lease, []byte(name)

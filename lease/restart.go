@@ -15,5 +15,6 @@ func (c *candidate) counts(r renewal, renewed map[string]moment) bool {
 	previous, ok := renewed[r.voter]
 	uptime := MaxTerm - r.quietFor
 	uptime -= uptime / 50 // clock drift
-	return ok && c.clock().since(previous)-uptime < c.usable()
+	grantAgeAtStart := c.clock().since(previous) - uptime
+	return ok && grantAgeAtStart < c.usable() // C5
 }

@@ -22,7 +22,8 @@ func (s *stall) note(now time.Duration, err error) bool {
 		return false
 	}
 	if !s.failing {
-		s.failing, s.first = true, now
+		s.failing = true
+		s.first = now
 	}
 	s.last = now
 	return now-s.first >= stallAfter
@@ -30,8 +31,9 @@ func (s *stall) note(now time.Duration, err error) bool {
 
 // warnOfStall logs why a lease cannot be acquired, once a minute for all leases together.
 func (l *Leases) warnOfStall(name string, err error) {
+	isDue := l.pace.Due("stall")
 	switch {
-	case !l.pace.Due("stall"):
+	case !isDue:
 	case errors.Is(err, ErrUnhealthy):
 		l.node.Logger().Warn("nekton: not standing for a lease until this node's Check passes", "lease", name, "error", err)
 	default:

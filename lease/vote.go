@@ -22,6 +22,9 @@ type vote struct {
 	waiting  []string      // see response
 }
 
+// quorumOf returns the smallest majority of some voters.
+func quorumOf(voters []string) int { return len(voters)/2 + 1 }
+
 // request returns the candidate's request for a grant with that TTL.
 func (c *candidate) request(voters []string, ttl time.Duration) request {
 	r := request{To: c.id, Term: ttl, Number: c.token, Voters: voters, Wakes: true}
@@ -38,8 +41,7 @@ func (c *candidate) ask(ctx context.Context, r request, asked []string) iter.Seq
 		defer cancel()
 		votes := make(chan vote, len(asked))
 		for _, voter := range asked {
-			group.Add(1)
-			go func() { defer group.Done(); votes <- c.askVoter(ctx, r, voter) }()
+			spawn(&group, func() { votes <- c.askVoter(ctx, r, voter) })
 		}
 		for range asked {
 			if !yield(<-votes) {
@@ -57,7 +59,8 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 	if _, ok := c.node.Member(voter); !ok {
 		return vote{voter: voter, err: fmt.Errorf("voter %q is not a live member", voter)}
 	}
-	if isFirstRound := r.Term == c.ttl && r.Number == 0; isFirstRound && voter == c.node.Name() {
+	isFirstRound := r.Term == c.ttl && r.Number == 0
+	if isFirstRound && voter == c.node.Name() {
 		select {
 		case <-time.After(c.latency / 2):
 		case <-ctx.Done():
@@ -88,7 +91,8 @@ func (c *candidate) collect(ctx context.Context, r request, asked []string, grac
 	defer cancel()
 	cutoff := time.AfterFunc(c.ttl, cancel)
 	defer cutoff.Stop()
-	began, granted, refused := time.Now(), 0, 0
+	began := time.Now()
+	var granted, refused int
 	var held error
 	for v := range c.ask(ctx, r, asked) {
 		if v.err == nil {
@@ -102,10 +106,11 @@ func (c *candidate) collect(ctx context.Context, r request, asked []string, grac
 			held = v.err
 			cutoff.Reset(max(grace, time.Since(began)))
 		}
-		if granted > len(asked)/2 {
+		if granted >= quorumOf(asked) {
 			return highest, nil
 		}
-		if refused >= (len(asked)+1)/2 {
+		canStillWin := len(asked)-refused >= quorumOf(asked)
+		if !canStillWin {
 			break
 		}
 	}

@@ -5,7 +5,7 @@ var leaseMutants = []mutant{
 	{"candidates always poll the same voter", "lease.TestAStaleGrantOfOneVoter", "lease/poll.go",
 		"; !isAnnounced {", "; false && isAnnounced {"},
 	{"a candidate that cannot win takes grants", "lease.TestCandidatesThatCannotWin", "lease/candidate.go",
-		"if err := c.pollAll(ctx, voters); err != nil {", "if err := ctx.Err(); err != nil {"},
+		"c.pollAll(ctx, voters)", "ctx.Err()"},
 	{"a round waits as long as its grants last", "lease.TestACandidateThatLosesItsQuorum", "lease/candidate.go",
 		"c.ttl/5+4*c.latency", "c.ttl"},
 	{"a voter gets its own vote first", "lease.TestOfTwoVotersThatCampaignTogether", "lease/vote.go",
@@ -27,9 +27,9 @@ var leaseMutants = []mutant{
 		"seen []string\n}\nfunc (l *lender) quietFor(now moment, voters nekton.VoterList) time.Duration {\n" +
 			"if !slices.Equal(l.seen, voters.Names) { l.seen, l.readyAt = voters.Names, now.steady+MaxTerm }\nvoters.StableFor = MaxTerm\n"},
 	{"the second round ignores the quiet period", "lease.TestLender", "lease/lender.go",
-		"!l.current(now, key).hasToken:", "l.current(now, key).to == \"\":"},
+		"r.key()).hasToken", "r.key()).to != \"\""},
 	{"a lease needs half of the voters", "lease.TestOneHolderThroughRandomFaults", "lease/vote.go",
-		"granted > len(asked)/2", "granted >= len(asked)/2"},
+		"granted >= quorumOf(asked)", "granted >= len(asked)/2"},
 	{"a holder uses the whole TTL", "lease.TestAHolderThatWakesTooLateHasLostTheLease", "lease/candidate.go",
 		"return c.ttl - c.ttl/10", "return c.ttl"},
 	{"a voter forgets the fencing token", "lease.TestExhaustivelyOneHolder", "lease/lender.go",
@@ -60,7 +60,7 @@ var leaseMutants = []mutant{
 	{"a suspect is named as the holder", "lease.TestAHintEndsSoonAfterTheLease", "follow.go",
 		"shown.State == Alive &&", "living(shown) &&"},
 	{"Campaign retries on the ErrLost of another lease", "lease.TestCampaignStandsAgainOnlyAfterALoss", "lease/lease.go",
-		"ttl, f); !isLost {", "ttl, f); !isLost && !errors.Is(err, ErrLost) {"},
+		"if !isLost {", "if !isLost && !errors.Is(err, ErrLost) {"},
 }
 
 // adversary is the randomized safety test of the real candidate.
@@ -73,7 +73,7 @@ var candidateMutants = []mutant{
 	{"candidate: a term counts from the end of round 2", adversary, "lease/candidate.go",
 		"c.began = second", "c.began = second.latest(c.clock())"},
 	{"candidate: a renewal counts from its answer", adversary, "lease/holder.go", "v.voter, v.sent,", "v.voter, c.clock(),"},
-	{"candidate: the latest renewal counts for the quorum", adversary, "lease/holder.go", "all[len(all)-1-len(voters)/2]", "all[len(all)-1]"},
+	{"candidate: the latest renewal counts for the quorum", adversary, "lease/holder.go", "len(all)-quorumOf(voters)", "len(all)-1"},
 	{"candidate: an error counts as a renewal", adversary, "lease/holder.go", "if v.err != nil {", "if isHeld(v.err) {"},
 	{"candidate: the token follows the last answer", adversary, "lease/vote.go", "highest = max(highest, v.token)", "highest = v.token"},
 	{"candidate: the token is not incremented", adversary, "lease/candidate.go", "c.token = highest + 1", "c.token = highest"},
