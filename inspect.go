@@ -14,6 +14,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/codec"
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
@@ -157,7 +158,20 @@ func (n *Node) report(q report.Question) report.Answer {
 		inspect.AddValues(&a, n.encodedValues)
 	}
 	n.addLeases(&a)
+	for _, group := range groups.Of(n.attached).All() {
+		a.Shards = append(a.Shards, group.Describe(q))
+	}
 	return a
+}
+
+// overdueShards returns Stats.OverdueShards.
+func (n *Node) overdueShards() map[string]time.Duration {
+	waits := map[string]time.Duration{}
+	for _, group := range groups.Of(n.attached).All() {
+		name, wait := group.Overdue()
+		waits[name] = wait
+	}
+	return waits
 }
 
 // encodedValues returns the values of a live member, to be decoded on demand.

@@ -61,6 +61,10 @@ type Stats struct {
 	LeasesHeld int
 	// LeasesAcquired counts this node's acquisitions, and LeasesLost those that ended before the application released them.
 	LeasesAcquired, LeasesLost uint64
+
+	// OverdueShards has each group of package shard that this node has joined, with the time for which some of its keys have not run.
+	// That is zero until it is longer than a deployment or a failover explains.
+	OverdueShards map[string]time.Duration
 }
 
 // Stats returns the current values of the node's counters and gauges.
@@ -88,6 +92,7 @@ func (n *Node) Stats() Stats {
 	s.RequestsSkipped = n.skipped.Load()
 	s.Leases = n.LeaseHints()
 	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.Counts()
+	s.OverdueShards = n.overdueShards()
 	return s
 }
 

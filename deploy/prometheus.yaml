@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "a member of {{ $labels.job }} keeps failing and coming back; a crash loop or a flapping link"
 
+      # Shard groups. A node exports 0 until a wait is longer than a deployment or a failover explains.
+      - alert: NektonKeysNotRunning
+        expr: max by (job, group) (nekton_shard_overdue_seconds) > 0
+        for: 2m
+        annotations:
+          summary: 'keys of the shard group "{{ $labels.group }}" in {{ $labels.job }} do not run; nekton shards says why'
+
       # increase() stays above zero for the length of its range after the last event. So each range below is much shorter than the time
       # that the rule waits, or a problem that is over would alert. Two minutes hold two samples at a scrape interval of up to a minute.
       - alert: NektonSlow

@@ -340,3 +340,23 @@ tests:
       - {series: 'nekton_refused_total{job="j",node="b",reason="key mismatch"}', values: _x10 5x81}
       - {series: 'nekton_messages_lost_total{job="j",node="b"}', values: _x10 5x81}
     promql_expr_test: *silent
+
+  - name: keys of one group do not run, and the node that reports it is replaced meanwhile
+    interval: 1m
+    input_series:
+      - {series: 'nekton_shard_overdue_seconds{job="j",node="a",group="queues"}', values: 0x9 50 110 stale}
+      - {series: 'nekton_shard_overdue_seconds{job="j",node="b",group="queues"}', values: _x12 50+60x8 0x10}
+      - {series: 'nekton_shard_overdue_seconds{job="j",node="b",group="tenants"}', values: 0x30}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: NektonKeysNotRunning
+        exp_alerts:
+          - exp_labels: {job: j, group: queues}
+            exp_annotations: {summary: keys of the shard group "queues" in j do not run; nekton shards says why}
+      - {eval_time: 21m, alertname: NektonKeysNotRunning, exp_alerts: []}
+
+  - name: keys are overdue for a minute
+    interval: 1m
+    input_series:
+      - {series: 'nekton_shard_overdue_seconds{job="j",node="a",group="queues"}', values: 0x9 40 100 0x80}
+    promql_expr_test: *silent

@@ -37,6 +37,7 @@ func text(t *testing.T, s nekton.Stats) string {
 func labeled() nekton.Stats {
 	return nekton.Stats{
 		Refused: map[string]uint64{"malformed": 1}, KeyFingerprint: "f00d", Leases: []nekton.LeaseHint{{Lease: "job", Holder: "b", Token: 1}},
+		OverdueShards: map[string]time.Duration{"job": time.Minute},
 	}
 }
 

@@ -1,8 +1,6 @@
 package metrics
 
 import (
-	"strings"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/nekton-go/nekton"
@@ -12,7 +10,7 @@ import (
 // NewShard returns a collector for one group of package shard on a node. Its metrics correspond to the fields of [shard.Stats], and have
 // the labels node and group.
 func NewShard(node *nekton.Node, group *shard.Group) prometheus.Collector {
-	labels := prometheus.Labels{"node": node.Name(), "group": strings.ToValidUTF8(group.Stats().Name, "\uFFFD")}
+	labels := prometheus.Labels{"node": node.Name(), "group": labelValue(group.Stats().Name)}
 	c := &shardCollector{stats: group.Stats}
 	for _, m := range shardMetrics(shard.Stats{}) {
 		c.descs = append(c.descs, prometheus.NewDesc("nekton_"+m.name, m.help, nil, labels))

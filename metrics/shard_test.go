@@ -61,6 +61,7 @@ func TestShardMetricsShowAFailover(t *testing.T) {
 		moves := before["key_moves_total"] + 26 - before["keys_owned"]
 		want := map[string]float64{
 			"members": 4, "members_excluded": 2, "keys_owned": 26, "keys_running": 26, "key_moves_total": moves, "key_failures_total": 0,
+			"overdue_seconds": 0,
 		}
 		if got := scrape(); moves == 0 || !maps.Equal(got, want) {
 			t.Errorf("got %v after %v, want %v", got, before, want)

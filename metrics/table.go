@@ -39,6 +39,7 @@ func allMetrics() []metric {
 		{"leases_held", "", "Leases that this node holds.", func(s *stats) value { return single(s.LeasesHeld) }},
 		{"leases_acquired_total", "", "Leases that this node has acquired.", func(s *stats) value { return single(s.LeasesAcquired) }},
 		{"leases_lost_total", "", "Leases that this node lost before it released them.", func(s *stats) value { return single(s.LeasesLost) }},
+		{"shard_overdue_seconds", "group", "For how long keys of a shard group have not run, once that is too long; otherwise 0.", overdueShards},
 
 		{"asks_total", "result", "The application's finished calls of Ask, by result.", func(s *stats) value {
 			a := &s.Asks
@@ -93,6 +94,14 @@ func leaseHolders(s *nekton.Stats) value {
 		holders[[2]string{labelValue(hint.Lease), labelValue(hint.Holder)}] = 1
 	}
 	return holders
+}
+
+func overdueShards(s *nekton.Stats) value {
+	waits := samples{}
+	for group, wait := range s.OverdueShards {
+		waits[[2]string{labelValue(group)}] = uint64(wait.Seconds())
+	}
+	return waits
 }
 
 // labelValue quotes a name that is not UTF-8, which Prometheus rejects, or has unprintable characters, which the text format would pass

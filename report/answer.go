@@ -19,6 +19,8 @@ type Question struct {
 	Stranger bool `json:"stranger,omitempty"`
 	// Of names a member to which the queried node forwards the query, so that a client needs to reach only one node.
 	Of string `json:"of,omitempty"`
+	// Key is a key of package shard, in UTF-8. The node reports its state in [ShardView.Key], except to a stranger. Since 0.5.
+	Key string `json:"key,omitempty"`
 	// Referred tells the [Source] that the address comes from another node's answer and not from the user. The Source then refuses
 	// addresses that it has no reason to dial, with [ErrNotDialed]. It is not sent.
 	Referred bool `json:"-"`
@@ -49,6 +51,8 @@ type Answer struct {
 	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Since 0.3. A summary has only the node's
 	// own leases, and an answer to a stranger has none.
 	Leases []Lease `json:"leases,omitempty"`
+	// Shards has the groups of package shard that the node has joined. Since 0.5.
+	Shards []ShardView `json:"shards,omitempty"`
 
 	Joined  bool          `json:"joined"`            // the node has joined the cluster, or has no seeds to join
 	Health  int           `json:"health"`            // the local health score: 0 is healthy, 7 the worst

@@ -18,6 +18,8 @@
 //		fmt.Println(f.What, f.Do)
 //	}
 //
+// [Cluster.Shards] shows the groups of package shard, and [AskShards] finds out why a key does not run.
+//
 // In the sentences that this package produces, text from peers is quoted if it contains unprintable characters, so they are safe to
 // print on a terminal. The fields of an Answer hold that text unmodified.
 //

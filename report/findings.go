@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -16,7 +15,8 @@ type Finding struct {
 	Do      string   `json:"do,omitempty"`   // the remedy
 	Note    bool     `json:"note,omitempty"` // informational: nothing is broken
 
-	// Kind is a stable identifier for programs, such as [QuorumLost], [Partition] or "process exited". docs/doctor.md lists them all.
+	// Kind is a stable identifier for programs, such as [QuorumLost], [Partition] or "process exited".
+	// docs/troubleshooting.md lists them all.
 	Kind string `json:"kind,omitempty"`
 }
 
@@ -36,6 +36,7 @@ type diagnosis struct {
 	kind          string
 	before, after string
 	detail, do    string
+	isGone        bool // there is no sign of the member's process
 }
 
 // A class orders findings, the most severe first.
@@ -53,6 +54,7 @@ const (
 	differs
 	isRefused
 	isSilent // from here on, these are notes
+	isReplaced
 )
 
 // Findings diagnoses the cluster and returns the findings, the most severe first.
@@ -61,7 +63,7 @@ const (
 // filters out members that are starting or briefly busy.
 //
 // If there are voters, lost quorum comes first, followed by a partition. Both describe c alone, whatever before says: a node without
-// quorum is not serving, however briefly.
+// quorum is not serving, however briefly. So do the findings about leases and shard groups, because nodes report only what has lasted.
 func (c *Cluster) Findings(before *Cluster) []Finding {
 	s := c.survey()
 	var earlier *survey
@@ -70,7 +72,11 @@ func (c *Cluster) Findings(before *Cluster) []Finding {
 	}
 	problems, notes := s.quorumFindings(earlier)
 	members := s.memberFindings(earlier)
-	return slices.Concat(problems, members, s.flappingFindings(members), notes)
+	firstNote := slices.IndexFunc(members, func(f Finding) bool { return f.Note })
+	if firstNote < 0 {
+		firstNote = len(members)
+	}
+	return slices.Concat(problems, members[:firstNote], s.workFindings(), members[firstNote:], s.flappingFindings(members), notes)
 }
 
 // memberFindings merges the signs that are present in both surveys into findings about individual members.
@@ -90,7 +96,8 @@ func (s *survey) memberFindings(earlier *survey) (list []Finding) {
 	var order []diagnosis
 	groups := map[diagnosis][]sign{}
 	for _, sign := range signs {
-		if earlier != nil && !seen[identity{sign.class, sign.who, sign.other}] {
+		isConfirmed := earlier == nil || seen[identity{sign.class, sign.who, sign.other}]
+		if !isConfirmed && sign.class != isReplaced {
 			continue
 		}
 		if groups[sign.diagnosis] == nil {
@@ -116,7 +123,7 @@ func (s *survey) finding(signs []sign) Finding {
 	if class := signs[0].class; class == isUnmet || class == hasRival || class == isRefused { // no single address is the member's
 		members = commaList(f.Members)
 	}
-	f.What = strings.ToUpper(d.kind[:1]) + d.kind[1:] + ": " + d.before + members + d.after
+	f.What = capitalize(d.kind) + ": " + d.before + members + d.after
 	switch {
 	case first == 0:
 	case latest == 0:
@@ -138,6 +145,7 @@ type noter func(c class, who, other string, d diagnosis)
 // signs returns everything that looks wrong.
 func (s *survey) signs() (all []sign) {
 	note := func(c class, who, other string, d diagnosis) { all = append(all, sign{c, who, other, d, 0}) }
+	lifetimes := s.lifetimes()
 	down := map[string]bool{} // or isolated, which explains all of its broken paths
 	for i := range s.Nodes {
 		r := &s.Nodes[i]
@@ -146,7 +154,7 @@ func (s *survey) signs() (all []sign) {
 		}
 		if d, failed := s.whyDown(r); d.kind != "" {
 			down[r.Name] = true
-			all = append(all, sign{isDown, r.Name, "", d, failed})
+			all = append(all, lifetimes.downSign(r.Name, d, failed))
 		} else if errors.Is(r.Err, ErrSilent) {
 			note(isSilent, r.Name, "", diagnosis{kind: "not checked", detail: "That version of nekton does not support queries"})
 		} else if errors.Is(r.Err, ErrWire) {

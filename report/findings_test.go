@@ -112,12 +112,13 @@ func TestLargeIntegersSurviveJSON(t *testing.T) {
 }
 
 func TestEveryKindOfFindingIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/doctor.md")
+	page, err := os.ReadFile("../docs/troubleshooting.md")
 	files, globErr := filepath.Glob("*.go")
 	if err != nil || globErr != nil {
 		t.Fatal(err, globErr)
 	}
-	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise}
+	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
+		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
@@ -128,10 +129,10 @@ func TestEveryKindOfFindingIsDocumented(t *testing.T) {
 		}
 	}
 	var documented []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllSubmatch(page, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w -]+)` \\|").FindAllSubmatch(page, -1) {
 		documented = add(documented, string(row[1]))
 	}
 	if !slices.Equal(documented, kinds) {
-		t.Errorf("docs/doctor.md lists\n%q, want\n%q", documented, kinds)
+		t.Errorf("docs/troubleshooting.md lists\n%q, want\n%q", documented, kinds)
 	}
 }

@@ -24,6 +24,8 @@ func FuzzSentences(f *testing.F) {
 	f.Add(`{"name":"\u0007","late":9000000000,"unmet":[{"name":"\n"}],"members":[{"name":"\u0007","check":"\r"},{"path":"no long"}]}`, `{}`)
 	f.Add(`{"name":"a","voters":["a","b"],"conflictingVoters":["\r"],"members":[{"name":"b","state":"failed"}]}`,
 		`{"name":"b","voters":["b"],"majority":true,"missingVoters":["\n"],"members":[{"name":"a","state":"failed"}]}`)
+	f.Add(`{"name":"a","shards":[{"group":"\r","placed":["\n"],"absentVoters":["b"],"key":{"owner":"\n"},"waits":[{"cause":"\r"},
+		{"cause":"failing key","member":"\n","examples":["\u001b"],"detail":"\u001b","overdue":true}]}]}`, `{"name":"b"}`)
 	f.Fuzz(func(t *testing.T, a, b string) {
 		c := &Cluster{Nodes: make([]Reply, 2)}
 		if json.Unmarshal([]byte(a), &c.Nodes[0].Answer) != nil || json.Unmarshal([]byte(b), &c.Nodes[1].Answer) != nil {
@@ -34,6 +36,12 @@ func FuzzSentences(f *testing.F) {
 			lines = append(lines, found.String(), found.Do)
 			if len(found.Members) == 0 {
 				t.Errorf("no members in %+v", found)
+			}
+		}
+		for _, g := range c.Shards() {
+			lines = append(lines, g.String(), g.ExplainKey(a))
+			for _, w := range g.Waits {
+				lines = append(lines, w.String())
 			}
 		}
 		for _, r := range c.Nodes {

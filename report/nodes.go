@@ -61,6 +61,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	case errors.Is(r.Err, ErrEnded) || paths[Refusing] > 0:
 		d.kind, d.detail = "process exited", "The host is up but refuses connections on that port"
 		d.do = restart
+		d.isGone = true
 	case paths[Rejecting] > 0:
 		d.kind, d.detail = "key or cluster mismatch", "The process at that address has different encryption keys or a different cluster name"
 		d.do = "give it the same keys and Config.Cluster as the other nodes"
@@ -72,11 +73,13 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	case paths[Good] == 0 && (paths[Nothing] > 0 || failed > 0 && errors.Is(r.Err, ErrNoHost)):
 		d.kind, d.detail = "host unreachable", "No response over UDP or TCP"
 		d.do = "check that the host is up, then check its network and firewall"
+		d.isGone = true
 		if s.hasExited(r) {
 			d.detail, d.do = "The process exited, and its address has gone since, as that of a stopped container does", restart
 		}
 	default:
 		d.kind, d.detail, d.do = "query failed", "Error: "+logs.Sentence(Explain(r.Err)), "check the host and its network"
+		d.isGone = true // if it has failed: its address may have been reused
 	}
 	return d, failed
 }

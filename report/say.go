@@ -127,3 +127,5 @@ func add(names []string, name string) []string {
 	}
 	return names
 }
+
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -45,6 +45,18 @@ func (g *Group) findCall(key string) *call {
 	return r.calls[key]
 }
 
+func (r *runner) stoppingCalls() map[string]*call {
+	r.callsMu.RLock()
+	defer r.callsMu.RUnlock()
+	calls := map[string]*call{}
+	for key, c := range r.calls {
+		if p, _ := c.state(); p == stopping {
+			calls[key] = c
+		}
+	}
+	return calls
+}
+
 // A call is one run of a key on this node: the application's function, and the requests under it. docs/shard-safety.md rests on rule M3.
 type call struct {
 	token  int64
@@ -80,6 +92,12 @@ func (c *call) state() (p phase, failure error) {
 		return stopping, c.failure
 	}
 	return ended, c.failure
+}
+
+func (c *call) hasRequests() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.requests > 0
 }
 
 func (c *call) beginRequest() bool {

@@ -82,6 +82,9 @@ type Group struct {
 	view     atomic.Pointer[view]
 	runner   atomic.Pointer[runner] // of the current Serve or Run, or nil; it changes under mu
 
+	failures  failureLog
+	failedRun atomic.Pointer[failedRun] // until the next Serve or Run begins
+
 	isAutomatic bool // Vote has joined the group, and not the application
 
 	mu      sync.Mutex // guards what follows, and orders changes of view and of the metadata
@@ -133,6 +136,7 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	spawn(&g.tasks, g.follow)
 	spawn(&g.tasks, g.refreshViews)
 	spawn(&g.tasks, g.serveAsVoter)
+	spawn(&g.tasks, g.monitorKeys)
 	return g, nil
 }
 

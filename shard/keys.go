@@ -3,6 +3,8 @@ package shard
 import (
 	"fmt"
 	"slices"
+
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 // MaxKeys is the highest number of keys in a call of [Group.SetKeys] or [Group.Run].
@@ -11,13 +13,19 @@ const MaxKeys = 100_000
 // A keyList is the keys that a member offers to run. It is immutable.
 type keyList struct {
 	sorted []string
+	hash   uint64 // never zero. Members compare it, so it is the same in all releases
 }
 
 func newKeyList(keys []string) (*keyList, error) {
 	if len(keys) > MaxKeys {
 		return nil, fmt.Errorf("%w: there are %d keys, the limit is %d", ErrConfig, len(keys), MaxKeys)
 	}
-	return &keyList{sorted: slices.Compact(slices.Sorted(slices.Values(keys)))}, nil
+	sorted := slices.Compact(slices.Sorted(slices.Values(keys)))
+	var hash uint64
+	for _, key := range sorted {
+		hash = member.Extend(hash, member.Hash(key))
+	}
+	return &keyList{sorted: sorted, hash: hash | 1}, nil
 }
 
 func (l *keyList) has(key string) bool {

@@ -39,6 +39,6 @@ func (g *Group) reportFailure(key string, err error) {
 	g.stats.Failures++
 	g.mu.Unlock()
 	if g.pace.Due(fmt.Sprint("key ", member.Hash(key)%errorsPerMinute)) {
-		g.log.Warn("nekton: shard key failed, and will be retried", "key", logs.Cut(key, 200), "error", err)
+		g.log.Warn("nekton: shard key failed, and will be retried", "key", logs.Cut(key, maxShown), "error", err)
 	}
 }

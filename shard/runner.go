@@ -70,6 +70,7 @@ func (g *Group) begin(r *runner) error {
 		r.wantedKeys.Store(g.keys)
 	}
 	g.own.Serves = r.serves
+	g.failedRun.Store(nil)
 	g.runner.Store(r)
 	return nil
 }
@@ -78,6 +79,7 @@ func (g *Group) end(r *runner) {
 	g.publish(func(own *status) {
 		own.Term = term{}
 		own.Busy = nil
+		own.List = 0
 		if own.Leaving { // unlike a Drain, that ends with the session
 			own.Leaving = false
 			own.Draining = false
@@ -140,6 +142,7 @@ func (r *runner) acknowledge(v *view, busy []uint32) {
 		own.Term = r.term
 		own.Seen = v.Number
 		own.Busy = busy
+		own.List = r.keys.hash
 		r.stats.Owned = len(r.owned)
 		r.stats.Running = len(r.calls) - len(busy)
 	})
@@ -280,6 +283,7 @@ func (r *runner) start(key string, token int64, t *tenure) {
 		if err := r.f(ctx, key, token); err != nil && ctx.Err() == nil {
 			failure = err
 			c.abort(err)
+			r.noteFailure(key, c, err)
 			r.onError(key, err)
 		}
 	}()

@@ -1,6 +1,6 @@
 // Package status serves a live dashboard of a cluster, and liveness and readiness endpoints for Kubernetes. The dashboard shows
-// quorum, lease holders, the findings of nekton doctor and a table of members, followed by each node's view of the others, recent
-// events and metadata. It queries all members, so only one of them needs to serve it:
+// quorum, lease holders, the findings of nekton doctor, shard groups and a table of members, followed by each node's view of the others,
+// recent events and metadata. It queries all members, so only one of them needs to serve it:
 //
 //	node, err := nekton.Start(nekton.Config{Join: []string{"10.0.0.7"}})
 //	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"github.com/nekton-go/nekton/internal/drawing"
 	"github.com/nekton-go/nekton/internal/logs"
@@ -79,6 +80,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "member.json":
 		m, err := h.member(r.Context(), r.FormValue("name"))
 		reply(w, m, err)
+	case "key.json":
+		h.key(w, r)
 	case "", ".":
 		http.ServeFileFS(w, r, files{}, "index.html")
 	default:
@@ -126,6 +129,16 @@ func (h *handler) member(ctx context.Context, name string) (m member, err error)
 		maps.Copy(m.Values, self.Values)
 	}
 	return m, nil
+}
+
+func (h *handler) key(w http.ResponseWriter, r *http.Request) {
+	key := r.FormValue("key")
+	if key == "" || !utf8.ValidString(key) {
+		http.Error(w, "the key is empty, or is not valid UTF-8", http.StatusBadRequest)
+		return
+	}
+	sentences, err := h.all.explainKey(r.Context(), key)
+	reply(w, sentences, err)
 }
 
 func (h *handler) live(w http.ResponseWriter, r *http.Request) {

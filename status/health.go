@@ -44,10 +44,12 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{checking, "Checking …", ""}
 	case findKind(confirmed, report.Flapping) != nil:
 		return verdict{warning, "Unstable membership", ""}
-	case len(confirmed) > 0 && findKind(confirmed, report.QuorumAtRisk) == nil:
-		return verdict{warning, "Some members cannot be checked", ""}
-	case len(confirmed) > 0:
+	case findKind(confirmed, report.QuorumAtRisk) != nil:
 		return verdict{warning, "One more failure loses quorum", ""}
+	case findKind(confirmed, report.Replaced) != nil:
+		return verdict{warning, "A failed member was replaced", ""}
+	case len(confirmed) > 0:
+		return verdict{warning, "Some members cannot be checked", ""}
 	case v.Voters != nil && v.Voters.Available < v.Voters.Total:
 		return verdict{warning, "A voter is missing", ""}
 	}

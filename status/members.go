@@ -68,6 +68,13 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 			}
 		}
 	}
+	if replaced := findKind(findings, report.Replaced); replaced != nil {
+		for _, name := range replaced.Members {
+			if r := rows[name]; r != nil {
+				r.Unreachable = false // it is no sign of a partition
+			}
+		}
+	}
 	table := make([]row, 0, len(rows))
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		table = append(table, *rows[name])

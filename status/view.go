@@ -17,6 +17,7 @@ type view struct {
 	Voters    *tally         `json:"voters"`    // null without voters
 	Members   []row          `json:"members"`   // sorted by name
 	Leases    []report.Lease `json:"leases"`
+	Shards    []shardGroup   `json:"shards"`
 
 	Pause    int64     `json:"pause"`    // milliseconds until the next request
 	Cluster  string    `json:"cluster"`  // its Config.Cluster
@@ -28,7 +29,7 @@ type view struct {
 	Events   []event   `json:"events"`   // the latest first
 	Zone     string    `json:"zone"`     // of all times
 
-	from report.Source // the source of this round
+	from *via // the source of this round
 	all  *report.Cluster
 	at   time.Time
 	mute int // how many members did not respond
@@ -82,9 +83,9 @@ func look(all *report.Cluster, before *view) *view {
 	}
 	v.draw()
 	latest := all.Findings(nil)
-	// Lost quorum and a partition are what nodes report about themselves, so they need no second round.
+	// Lost quorum and a partition are what nodes report about themselves, so they need no second round. Nor does a replacement.
 	confirmed := slices.DeleteFunc(slices.Clone(latest), func(f report.Finding) bool {
-		return f.Kind != report.QuorumLost && f.Kind != report.Partition
+		return f.Kind != report.QuorumLost && f.Kind != report.Partition && f.Kind != report.Replaced
 	})
 	if before != nil {
 		v.Pause += int64(len(all.Nodes)) * pausePerMember.Milliseconds()
@@ -95,6 +96,7 @@ func look(all *report.Cluster, before *view) *view {
 	}
 	v.Source, v.Responded = all.Nodes[0].Name, len(all.Nodes)-v.mute
 	v.Voters, v.Members, v.Leases = countVoters(all), memberRows(all, v.Names, confirmed), leaseHolders(all)
+	v.Shards = shardGroups(all)
 	v.verdict = v.judge(latest, confirmed)
 	history := all.History("")
 	for _, m := range slices.Backward(history[max(0, len(history)-mostEvents):]) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	today "github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/shard"
 	released "released.invalid/nekton"
 	releasedlease "released.invalid/nekton/lease"
@@ -257,6 +259,27 @@ func (f *fleet) settle(after string) {
 		f.Errorf("the group had settled after %s, but keys have started again", after)
 	}
 	f.coordinators[f.coordinator().release] = true
+	f.expectNoShardFinding(after)
+}
+
+// expectNoShardFinding queries a settled group through a member of either release.
+func (f *fleet) expectNoShardFinding(after string) {
+	f.Helper()
+	client := today.Config{Network: f.network.Host("operator"), Join: []string{f.names()[0]}}
+	cluster, err := report.AskAll(f.Context(), client)
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, finding := range cluster.Findings(nil) {
+		if strings.Contains(finding.What, "shard group") {
+			f.Errorf("after %s: %s", after, finding.What)
+		}
+	}
+	for _, group := range cluster.Shards() {
+		if len(group.Waits) > 0 {
+			f.Errorf("after %s, keys wait: %v", after, group.Waits)
+		}
+	}
 }
 
 // All members are replaced by the other release, one at a time, and then again.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,8 +24,14 @@ HOST:PORT is the cluster address of any member; the port defaults to 7946. If th
 encrypted, pass -keys with its key file or with read-only keys from nekton keys.
 `
 
-// asking reads the command line of a command that asks a running cluster: an address, and so many more words.
-func (c *command) asking(ctx context.Context, help string, more int) (from *source, words []string, err error) {
+// operands describes the words that a command takes after the address.
+type operands struct {
+	fewest, most int
+	want         string // names the address and them, if there are any
+}
+
+// asking reads the command line of a command that asks a running cluster: an address, and its operands.
+func (c *command) asking(ctx context.Context, help string, more operands) (from *source, words []string, err error) {
 	keys := c.String("keys", "", "`file` with the cluster's keys, or with read-only keys")
 	from = new(source)
 	c.Func("label", "the cluster's `label`; says that it uses memberlist's wire protocol, even if empty", func(label string) error {
@@ -35,8 +42,8 @@ func (c *command) asking(ctx context.Context, help string, more int) (from *sour
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(words) != 1+more {
-		wants := []string{"HOST:PORT of a member", "HOST:PORT of any member and the NAME of the member to explain"}[more]
+	if len(words) < 1+more.fewest || len(words) > 1+more.most {
+		wants := cmp.Or(more.want, "HOST:PORT of a member")
 		return nil, nil, usageError{fmt.Errorf("want %s; see nekton %s -help", wants, c.Name())}
 	}
 	if words[0] == "" {

@@ -27,7 +27,7 @@ const askAgain = 4 * time.Second
 // doctor is nekton doctor.
 func doctor(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the diagnosis as JSON")
-	from, _, err := c.asking(ctx, doctorHelp, 0)
+	from, _, err := c.asking(ctx, doctorHelp, operands{})
 	if err != nil {
 		return err
 	}
@@ -107,6 +107,9 @@ func printDiagnosis(w io.Writer, cluster *report.Cluster, found []report.Finding
 	summary := summarize(cluster, found)
 	if quorum := cluster.Quorum(); quorum != "" && urgent == 0 {
 		summary += quorum + ".\n"
+	}
+	for _, group := range cluster.Shards() {
+		summary += group.String() + ".\n"
 	}
 	fmt.Fprint(w, strings.Join(slices.Insert(paragraphs, urgent, summary), "\n"))
 }

@@ -4,6 +4,7 @@
 //	nekton members  list the members of a running cluster
 //	nekton doctor   diagnose a running cluster
 //	nekton why      explain the state and history of one member
+//	nekton shards   show the shard groups, or why a key does not run
 //	nekton page     serve a live dashboard of a running cluster
 //	nekton keygen   create a key file
 //	nekton rotate   rotate the key in a key file
@@ -68,6 +69,7 @@ Inspect a running cluster through any of its members:
   nekton members HOST:PORT     list the members
   nekton doctor HOST:PORT      diagnose problems and suggest remedies
   nekton why HOST:PORT NAME    explain the state and history of one member
+  nekton shards HOST:PORT      show the shard groups; with a KEY, why it does not run
   nekton page HOST:PORT        serve a live dashboard
   nekton keys FILE             derive read-only keys for an encrypted cluster
 
@@ -78,7 +80,7 @@ Run nekton COMMAND -help for details.
 func commands() map[string]func(context.Context, *command) error {
 	return map[string]func(context.Context, *command) error{
 		"demo": demo, "agent": agent, "sim": simulate, "lab": showLab, "members": members, "why": why,
-		"doctor": doctor, "page": showPage, "keygen": keygen, "rotate": rotate, "keys": readerKeys,
+		"shards": shards, "doctor": doctor, "page": showPage, "keygen": keygen, "rotate": rotate, "keys": readerKeys,
 	}
 }
 

@@ -26,7 +26,7 @@ const membersHelp = `Lists the members of a running cluster and the holders of i
 // members is nekton members.
 func members(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the node's whole report as JSON")
-	from, _, err := c.asking(ctx, membersHelp, 0)
+	from, _, err := c.asking(ctx, membersHelp, operands{})
 	if err != nil {
 		return err
 	}

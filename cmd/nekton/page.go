@@ -18,7 +18,7 @@ The dashboard listens on loopback only. To serve it from your application, use p
 // showPage is nekton page.
 func showPage(ctx context.Context, c *command) error {
 	listen := c.String("listen", "127.0.0.1:7900", "loopback `address` to serve on; port 0 picks a free port")
-	from, _, err := c.asking(ctx, pageHelp, 0)
+	from, _, err := c.asking(ctx, pageHelp, operands{})
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,8 @@ views and histories. An unknown name is not an error; with -json, the field "kno
 // why is nekton why.
 func why(ctx context.Context, c *command) error {
 	asJSON := c.Bool("json", false, "print the result as JSON")
-	from, words, err := c.asking(ctx, whyHelp, 1)
+	name := operands{fewest: 1, most: 1, want: "HOST:PORT of any member and the NAME of the member to explain"}
+	from, words, err := c.asking(ctx, whyHelp, name)
 	if err != nil {
 		return err
 	}

@@ -115,6 +115,9 @@ func (in *Inspector) answerState(ctx context.Context, q report.Question, local b
 		in.testPaths(ctx)
 	}
 	q.NoValues = q.NoValues || q.Stranger
+	if q.Key != "" && !q.Stranger { // no other query could reuse the answer
+		return in.encodeAnswer(q)
+	}
 	c := in.cacheEntry(answerKind{q.Summary, q.NoValues, q.Stranger, local})
 	c.mu.Lock()
 	defer c.mu.Unlock()

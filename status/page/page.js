@@ -7,6 +7,7 @@ import {states} from './states.js'
 import {$, compare, setText, setProse, fill, make} from './text.js'
 import {showOverview, showVerdict} from './overview.js'
 import {showMembers} from './members.js'
+import {showShards, explainKey} from './shards.js'
 
 const grace = 8000 // how long an update may be overdue before the data counts as stale, in milliseconds
 const giveUp = 60000 // how long a request may take
@@ -67,6 +68,7 @@ function keepDigits(_, value, context) {
 function show() {
   $('#data').hidden = false
   showOverview(view, select)
+  showShards(view.shards, select)
   const alive = Object.fromEntries(view.nodes.map(n => [n.name, 'alive']))
   const complete = holds => {
     const all = Object.assign(Object.create(null), alive)
@@ -125,6 +127,7 @@ function follow() {
 }
 
 $('#filter').oninput = draw
+$('#key').onkeydown = e => { if (e.key === 'Enter') explainKey(get) }
 $('#close').onclick = () => select('')
 addEventListener('keydown', e => e.key === 'Escape' && select(''))
 addEventListener('hashchange', follow)

@@ -50,6 +50,11 @@ const (
 	lateMessage   cause = "reason=for another process"
 	falsePositive cause = "false positive"
 	suspected     cause = "suspected while running"
+
+	stuckCall  cause = "stuck call"
+	failingKey cause = "failing key"
+	otherList  cause = "key lists differ"
+	idleVoter  cause = "voter not serving"
 )
 
 // causes has what may be named while a fault is the only one. A fault that looks like another from some node may be named as that too:
@@ -92,6 +97,7 @@ func symptoms() []cause {
 		"quorum lost", "one more failure loses quorum", "flapping:", "not joined", "query failed", "cannot reach any other member",
 		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time", "requests time out",
 		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
+		"key owner unavailable", "keys without owner", "key starts blocked",
 	}
 }
 
@@ -99,7 +105,7 @@ func symptoms() []cause {
 func isAllowed(features featureList, text string) bool {
 	isNamed := func(c cause) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(string(c))) }
 	var allowed []cause
-	others := []cause{"advertise"}
+	others := []cause{"advertise", stuckCall, failingKey, otherList, idleVoter} // no fault of a host or the network leads to these
 	for f, list := range causes() {
 		if others = append(others, list...); slices.Contains(features, f) {
 			allowed = append(allowed, list...)

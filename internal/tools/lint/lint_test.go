@@ -34,6 +34,7 @@ var below = map[string][]string{
 	"swim":             {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
 	"internal/attach":  {},
 	"internal/hints":   {"types", "store", "internal/attach", "internal/codec", "internal/logs"},
+	"internal/groups":  {"internal/attach", "report"},
 	"internal/codec":   {},
 	"internal/fields":  {},
 	"internal/inbox":   {"internal/triage"},
@@ -71,10 +72,10 @@ var below = map[string][]string{
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},
 	"lease":                   {"", "internal/attach", "internal/logs"},
-	"shard":                   {"", "lease", "swim/member", "internal/attach", "internal/logs"},
+	"shard":                   {"", "lease", "report", "internal/groups", "swim/member", "internal/attach", "internal/logs"},
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
-		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach", "internal/hints",
+		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach", "internal/hints", "internal/groups",
 		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http/httptest"
 	"net/netip"
@@ -12,7 +13,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/shard"
 	"github.com/nekton-go/nekton/status"
 )
 
@@ -91,4 +94,48 @@ func TestThePageShows200Members(t *testing.T) {
 		r.sees("[data-name$='150']", "suspect according to 66 of 198")
 		r.sees("#card h2", "payments-7d9f8b6c5-007")
 	})
+}
+
+func TestThePageTellsWhyAKeyDoesNotRun(t *testing.T) {
+	node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", SingleProcess: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Kill()
+	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "queues"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = group.SetKeys([]string{"mail", evil})
+	go group.Serve(t.Context(), func(_ context.Context, key string, _ int64) error {
+		if key == evil {
+			return errors.New(evil)
+		}
+		return nil
+	})
+	server := httptest.NewServer(status.Handler(impatient{node}))
+	defer server.Close()
+	read(t, server.URL, func(r *reader) {
+		r.do(screen{phone: true}.use(), chromedp.Navigate(r.url))
+		r.sees("h1", "Failing key")
+		r.sees("#groups h3", "Shard group queues: 1 of 2 keys run")
+		r.sees("#groups tbody tr", "a"+"2"+"1"+"owner")
+		r.sees("#groups .overdue", "calls on a fail: "+evil)
+		r.do(chromedp.SendKeys(chromedp.CSS("#key"), evil+"\r"))
+		r.sees("#key-state", "belongs to a, but has not run")
+		r.holds(`!document.querySelector('img') && document.documentElement.scrollWidth <= document.documentElement.clientWidth`)
+	})
+}
+
+// An impatient source reports every wait as overdue, which saves a test the time until then.
+type impatient struct{ report.Source }
+
+func (s impatient) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	a, err := s.Source.Inspect(ctx, address, q)
+	for _, group := range a.Shards {
+		for i := range group.Waits {
+			group.Waits[i].Overdue = true
+		}
+	}
+	return a, err
 }

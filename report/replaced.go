@@ -1,0 +1,103 @@
+package report
+
+import (
+	"slices"
+	"time"
+)
+
+// Replaced is the kind of the note about a member that has failed, is no voter, and has a successor under another name.
+const Replaced = "member replaced"
+
+// surgeTime is how long before a member's end its replacement may start. Kubernetes starts one when it asks a pod to stop, and by default
+// kills the pod 30 s later.
+const surgeTime = time.Minute
+
+// A lifetime is the time for which the name of a non-voter was in use.
+type lifetime struct {
+	began time.Time // zero if the member has restarted, which makes it nobody's replacement
+	ended time.Time // zero while it is live
+}
+
+// lifetimes are by member.
+type lifetimes map[string]lifetime
+
+func (s *survey) lifetimes() lifetimes {
+	all := lifetimes{}
+	for name, views := range s.views {
+		all[name] = lifetimeOf(views)
+	}
+	for name, r := range s.replies {
+		if r.Err == nil {
+			all[name] = lifetime{began: r.Began}
+		}
+	}
+	for _, r := range s.replies {
+		for _, c := range r.Changes {
+			l, isKnown := all[c.Member]
+			isBack := c.What == Restarted || c.What == Returned
+			if isKnown && isBack {
+				all[c.Member] = lifetime{ended: l.ended}
+			}
+		}
+		for _, voter := range r.Voters {
+			delete(all, voter)
+		}
+	}
+	return all
+}
+
+// lifetimeOf returns the lifetime of a member that has not responded. It ends when a peer last heard from the member.
+func lifetimeOf(views []view) (l lifetime) {
+	first := slices.MinFunc(views, func(a, b view) int { return a.Since.Compare(b.Since) })
+	l.began = time.UnixMilli(int64(first.Instance >> 8)) // the high bits of an instance ID are the wall clock at the start
+	if slices.ContainsFunc(views, view.isLive) {
+		return l
+	}
+	for _, v := range views {
+		if v.Heard.After(l.ended) && !v.Heard.After(first.Since) {
+			l.ended = v.Heard
+		}
+	}
+	if !l.ended.After(l.began) {
+		l.ended = first.Since
+	}
+	return l
+}
+
+// downSign returns the sign for a member that is down: its diagnosis, or a note if its process is gone and has been replaced.
+func (all lifetimes) downSign(name string, d diagnosis, failed time.Duration) sign {
+	mayBeRunning := failed == 0 || !d.isGone
+	if mayBeRunning || !all.isReplaced(name) {
+		return sign{isDown, name, "", d, failed}
+	}
+	d = diagnosis{kind: Replaced, detail: "No voter is affected, and as many members have joined as have gone"}
+	return sign{isReplaced, name, "", d, failed}
+}
+
+// isReplaced reports whether a member is a non-voter that has gone, and there are as many non-voters again as before that.
+func (all lifetimes) isReplaced(name string) bool {
+	l := all[name]
+	if l.ended.IsZero() {
+		return false
+	}
+	if all.growthSince(l.ended) >= 0 {
+		return true
+	}
+	isEstablished := l.ended.Sub(l.began) > 2*surgeTime && !l.began.IsZero() // members that started with it do not replace it
+	return isEstablished && all.growthSince(l.ended.Add(-surgeTime)) >= 0
+}
+
+// growthSince returns the number of members that have come since t, less those that have gone.
+func (all lifetimes) growthSince(t time.Time) (growth int) {
+	for _, l := range all {
+		isLive := l.ended.IsZero()
+		isNew := l.began.After(t)
+		switch {
+		case isLive && isNew:
+			growth++
+		case !isLive && !l.ended.Before(t) && !isNew:
+			growth--
+		}
+	}
+	return growth
+}

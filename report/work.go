@@ -1,0 +1,85 @@
+package report
+
+// This file diagnoses work that does not run: keys that wait, and voters that do not serve. The nodes report only what has lasted, so
+// these findings need no second survey.
+
+import (
+	"fmt"
+	"strings"
+)
+
+const (
+	idleVoter = "voter not serving"
+	maxWaits  = 3 // that one finding describes
+)
+
+func (s *survey) workFindings() []Finding {
+	var list []Finding
+	for _, views := range s.groupViews() {
+		list = append(list, s.groupVoterFindings(views)...)
+		list = append(list, views.waitFindings()...)
+	}
+	return list
+}
+
+func (s *survey) groupVoterFindings(views groupViews) []Finding {
+	var voters []string
+	for _, v := range views {
+		for _, name := range v.AbsentVoters {
+			_, hasJoined := views.of(name)
+			hasResponded := s.replies[name] != nil && s.replies[name].Err == nil
+			if hasResponded && !hasJoined {
+				voters = add(voters, name)
+			}
+		}
+	}
+	const remedy = "call shard.Join or shard.Vote on every voter; nekton agent serves groups from release 0.5 on"
+	return s.idleVoterFindings(voters, "the "+groupTitle(views[0].Group), remedy)
+}
+
+func (s *survey) idleVoterFindings(voters []string, service, remedy string) []Finding {
+	if len(voters) == 0 {
+		return nil
+	}
+	what := fmt.Sprintf("Voter not serving: %s %s not serve %s, which other members use. For them, such a voter counts as down",
+		s.withAddresses(voters), verb(voters, "does", "do"), service)
+	return []Finding{{Kind: idleVoter, Members: voters, What: what, Do: remedy}}
+}
+
+// waitFindings returns a finding for each cause of overdue waits.
+func (views groupViews) waitFindings() (list []Finding) {
+	waits := views.waits()
+	for _, cause := range []string{NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer} {
+		var members, texts []string
+		for _, w := range waits {
+			if w.Cause == cause && w.Overdue {
+				members = append(members, w.Member)
+				texts = append(texts, w.String())
+			}
+		}
+		if len(texts) == 0 {
+			continue
+		}
+		if len(texts) > maxWaits {
+			texts = append(texts[:maxWaits], "and others because of "+commaList(members[maxWaits:]))
+		}
+		if cause == NoOwner {
+			members = views.candidates()
+		}
+		_, remedy := explainCause(cause)
+		what := fmt.Sprintf("%s in the %s. Not running: %s", capitalize(cause), groupTitle(views[0].Group), strings.Join(texts, "; "))
+		list = append(list, Finding{Kind: cause, Members: members, What: what, Do: remedy})
+	}
+	return list
+}
+
+// candidates returns the members that should own keys, or a reporting node if none is known any more.
+func (views groupViews) candidates() (names []string) {
+	for _, m := range views.merge().Members {
+		names = append(names, m.Name)
+	}
+	if len(names) == 0 {
+		return []string{views[0].by.Name}
+	}
+	return names
+}
