@@ -61,14 +61,14 @@ export class Beliefs {
       g.fillText(label, left / 2, top + at, left - 4)
       g.save()
       g.translate(left + at, top / 2)
-      if (top > 34) g.rotate(-Math.PI / 2) // long names stand upright
+      if (top > 34) g.rotate(-Math.PI / 2) // long names are written vertically
       g.fillText(label, 0, 0)
       g.restore()
     })
     g.font = `${Math.round(size * 0.66)}px system-ui, sans-serif`
   }
 
-  // excuse writes why a row is empty.
+  // excuse writes the reason into the empty row of a node whose view is unavailable.
   excuse(text, row) {
     const {g} = this
     g.font = '12px system-ui, sans-serif'
@@ -77,7 +77,7 @@ export class Beliefs {
     g.fillText(text, this.left + 6, this.top + (row + 0.5) * this.size)
   }
 
-  // cellOf draws a cell, over what it has shown before.
+  // cellOf draws a cell, and erases its previous content.
   cellOf(row, column, state, before) {
     const {g, size, inks} = this, x = this.left + column * size, y = this.top + row * size
     if (before) {
@@ -92,6 +92,6 @@ export class Beliefs {
   }
 }
 
-// Where a mark would be too small, the share of a cell that is filled tells the states apart.
+// In cells that are too small for a symbol, the size of a filled square shows the state.
 const part = share => (g, x, y, size) => g.fillRect(x + size * (1 - share) / 2, y + size * (1 - share) / 2, size * share, size * share)
 const small = {alive: part(0.35), suspect: part(0.75), dead: part(1), left: part(0.55), unknown() {}}

@@ -8,7 +8,7 @@ export class Happened {
     this.onPick = onPick
   }
 
-  // draw shows entries: {key, time, text, kind}. One of them is chosen.
+  // draw shows entries of the form {key, time, text, kind}, and highlights the one whose key is `chosen`.
   draw(entries, chosen) {
     const shown = entries.slice(0, this.most), key = shown.map(e => e.key).join() + '/' + chosen
     if (key === this.key) return

@@ -1,6 +1,6 @@
 import {colour, sharp} from './states.js'
 
-// Moving draws what is on its way between nodes. Each kind has a shape, so that nobody has to tell colours apart.
+// Moving draws the messages in transit. Each kind has its own shape, so the display does not depend on color alone.
 export class Moving {
   constructor(canvas) {
     this.canvas = canvas
@@ -8,7 +8,7 @@ export class Moving {
     canvas.setAttribute('aria-hidden', 'true')
   }
 
-  // draw shows things on their way: see Ring. at says where the nodes stand, and size how large they are.
+  // draw renders messages in the format of Ring.draw. `at` maps node names to positions, and size is the diameter of a node.
   draw(moving, at, size) {
     const g = sharp(this.canvas), few = moving.length <= 8
     g.font = '600 12.5px system-ui, sans-serif'
@@ -33,7 +33,7 @@ export class Moving {
     }
   }
 
-  // label writes beside the way, where neither a node nor another label is.
+  // label writes a text beside a message's path, and moves it down to avoid other labels.
   label(g, words, from, to, share) {
     const wide = g.measureText(words).width, x = from.x + (to.x - from.x) * share + 12
     const left = Math.max(4, Math.min(this.canvas.clientWidth - wide - 4, x))
@@ -48,14 +48,14 @@ export class Moving {
     g.fillText(words, left, y + 4)
   }
 
-  // near is what moves close to a point.
+  // near returns the message closest to a point, if it is within clicking distance.
   near(x, y) {
     const [best] = this.drawn.map(d => [Math.hypot(d.x - x, d.y - y), d.m]).sort((a, b) => a[0] - b[0])
     return best && best[0] < 22 ? best[1] : undefined
   }
 }
 
-// way is the line between the edges of two nodes.
+// way returns the line segment between the edges of two nodes.
 function way(a, b, edge) {
   const long = Math.hypot(b.x - a.x, b.y - a.y), dx = (b.x - a.x) / long * edge, dy = (b.y - a.y) / long * edge
   return [{x: a.x + dx, y: a.y + dy}, {x: b.x - dx, y: b.y - dy}]

@@ -1,5 +1,5 @@
-// shorten makes names fit into so many letters. It leaves out what all of them end with, such as ".eu.example.com", then what all begin
-// with, such as "payments-7d9f8b6c5-", and cuts what is still too long.
+// shorten abbreviates names to `most` characters. It removes a common suffix such as ".eu.example.com", then a common prefix such as
+// "payments-7d9f8b6c5-", and finally elides the middle of names that are still too long.
 export function shorten(names, most) {
   const fit = names => names.every(name => name.length <= most), end = common(names.map(backwards)).length
   if (fit(names)) return names
@@ -9,7 +9,7 @@ export function shorten(names, most) {
     name.length <= most ? name : `${name.slice(0, most - most / 2)}…${name.slice(1 - most / 2)}`)
 }
 
-// common is what all names begin with, up to a dash, dot or underscore.
+// common returns the longest common prefix of the names that ends in a dash, dot or underscore.
 function common(names) {
   const first = names.reduce((a, b) => a < b ? a : b, '\uffff'), last = names.reduce((a, b) => a > b ? a : b, '')
   let i = 0

@@ -23,7 +23,7 @@ export class Node {
     for (const [name, value] of Object.entries({...place, '--band': band(count, others)})) this.button.style.setProperty(name, value)
     this.button.classList.toggle('ended', !node.runs)
     this.button.setAttribute('aria-pressed', selected)
-    this.button.tabIndex = selected ? 0 : -1 // a page with 200 nodes has a list of them for the keyboard
+    this.button.tabIndex = selected ? 0 : -1 // keyboard users select from a list instead of tabbing through 200 nodes
     const most = Object.keys(count).reduce((a, b) => count[b] > count[a] ? b : a)
     this.mark.textContent = doubts.includes(most) ? states[most].mark : ''
     this.button.classList.toggle('doubted', doubts.some(state => count[state]))
@@ -34,14 +34,14 @@ export class Node {
 
   pulse() {
     this.button.classList.remove('changed')
-    void this.button.offsetWidth // so that the animation begins anew
+    void this.button.offsetWidth // forces a reflow, which restarts the animation
     this.button.classList.add('changed')
   }
 }
 
 const doubts = ['suspect', 'dead', 'left']
 
-// band has a part for each state, as large as the share of peers that report it.
+// band returns a gradient with one segment per state, proportional to the number of peers that report it.
 function band(count, others) {
   let from = 0
   const parts = Object.keys(count).filter(state => count[state]).map(state => {
@@ -52,7 +52,7 @@ function band(count, others) {
   return parts.length ? `conic-gradient(${parts})` : 'var(--unknown)'
 }
 
-// words say the same as the band.
+// words returns the text alternative of the band.
 function words(count, others) {
   if (!others) return 'alone'
   if (count.unknown === others) return 'unknown to all peers'

@@ -18,8 +18,8 @@ export class Ring {
     })
   }
 
-  // draw shows a cluster, and what moves: {from, to, share, shape, words, fails}. share says how much of the way is done, from 0 to 1.
-  // shape is ask, answer, help, news or stream. What fails stops on its way, and gets a cross.
+  // draw shows a cluster and its messages in transit: {from, to, share, shape, words, fails}. share is the progress from 0 to 1, and shape
+  // is ask, answer, help, news or stream. A message that fails stops halfway, and is marked with a cross.
   draw(cluster, moving = [], selected = '') {
     const key = [cluster.version, selected, this.element.clientWidth, this.element.clientHeight].join()
     if (key !== this.key) {
@@ -36,19 +36,19 @@ export class Ring {
   // pulse draws attention to a node.
   pulse(name) { this.nodes.get(name)?.pulse() }
 
-  // widest is how wide the widest of some names is beside the ring, in pixels.
+  // widest returns the width of the widest label, in pixels.
   widest(names) {
     const g = document.createElement('canvas').getContext('2d')
     g.font = `bold 14px ${getComputedStyle(this.element).fontFamily}` // as in cluster.css
     return Math.max(...names.map(name => g.measureText(name).width))
   }
 
-  // place decides where each node stands. Many nodes stand on several rings, so that each stays large enough for a finger.
+  // place computes the node positions. A large cluster uses concentric rings, so that each node stays large enough to tap.
   place(nodes) {
     const w = this.element.clientWidth, h = this.element.clientHeight, n = nodes.length
     const names = nodes.map(node => node.name), outside = names.some(name => name.length > 4), named = n <= (outside ? 24 : 60)
     this.labels = shorten(names, w < 600 ? 9 : named ? 16 : 28)
-    const [beside, above] = outside && named ? [this.widest([...this.labels, 'no answer']) + 8, 32] : [0, 0] // notes stand there, too
+    const [beside, above] = outside && named ? [this.widest([...this.labels, 'no answer']) + 8, 32] : [0, 0] // margins for labels and notes
     const least = 17, radius = Math.min(w / 2 - beside, h / 2 - above) - (named ? 42 : 26)
     let rings = 1
     while (rings < 6 && n * least > 2 * Math.PI * (radius - (rings - 1) * least * 0.6) * rings * 0.92) rings++
@@ -56,12 +56,12 @@ export class Ring {
     this.at = new Map(nodes.map((node, i) => {
       const angle = 2 * Math.PI * i / n - Math.PI / 2, r = radius - i % rings * (this.size + 3)
       const cos = Math.cos(angle), sin = Math.sin(angle)
-      const inner = r - radius + (rings - 1) * (this.size + 3) + this.size / 2 + 8 // from here to the room within all rings
+      const inner = r - radius + (rings - 1) * (this.size + 3) + this.size / 2 + 8 // distance to the inside of the innermost ring
       return [node.name, {x: w / 2 + r * cos, y: h / 2 + r * sin, cos, sin, inner}]
     }))
     this.element.classList.toggle('close', outside || this.size < 40) // names do not fit into the buttons
-    this.element.classList.toggle('long', outside && named) // but there is room for them and for notes
-    this.element.classList.toggle('crowded', !named || rings > 1) // nor beside them
+    this.element.classList.toggle('long', outside && named) // names and notes fit beside the buttons
+    this.element.classList.toggle('crowded', !named || rings > 1) // names do not fit beside the buttons either
     for (const [name, node] of this.nodes) {
       if (this.at.has(name)) continue
       node.button.remove()

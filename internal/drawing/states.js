@@ -10,7 +10,7 @@ export const states = {
 // tells reports whether a node's view is available.
 export const tells = node => node.runs && !!node.holds
 
-// believed counts in which states its peers see a member.
+// believed counts the peers that see a member in each state.
 export function believed(cluster, name) {
   const count = {alive: 0, suspect: 0, dead: 0, left: 0, unknown: 0}
   let others = 0
@@ -22,10 +22,10 @@ export function believed(cluster, name) {
   return {count, others}
 }
 
-// colour is what the style sheet says for a name.
+// colour returns the value of a color variable in the style sheet.
 export const colour = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim()
 
-// sharp gives a canvas as many pixels as the screen has for it, and returns what to draw with.
+// sharp clears a canvas, scales it to the device pixel ratio, and returns its drawing context.
 export function sharp(canvas) {
   const d = devicePixelRatio || 1, w = canvas.clientWidth, h = canvas.clientHeight
   if (canvas.width !== Math.round(w * d) || canvas.height !== Math.round(h * d)) {
