@@ -223,7 +223,7 @@ func (g *gossiper) admit(c *member.Claim) error {
 	meta, err := g.decodeMeta(c.Meta)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is no member of libopenstorage/gossip: %w", c.Name, err)
+		return fmt.Errorf("%s has no valid libopenstorage/gossip metadata: %w", c.Name, err)
 	case meta.GossipVersion != g.meta.GossipVersion:
 		return fmt.Errorf("%s has gossip version %q, and %s has %q", c.Name, meta.GossipVersion, g.meta.Id, g.meta.GossipVersion)
 	case meta.ClusterId != g.meta.ClusterId:

@@ -144,7 +144,7 @@ func (m *Memberlist) unite(table []member.Claim) error {
 	for i := range table {
 		c := &table[i]
 		if c.State == member.Alive && !(understand(ours, c.Versions) && understand(c.Versions, ours)) {
-			return fmt.Errorf("%s speaks versions %v, and %s speaks %v", c.Name, c.Versions, m.config.Name, ours)
+			return fmt.Errorf("incompatible protocol versions: %s has %v, and %s has %v", c.Name, c.Versions, m.config.Name, ours)
 		}
 		nodes[i] = nodeOf(c)
 		nodes[i].State = stateOf(c.State)

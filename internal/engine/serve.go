@@ -81,7 +81,7 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 		}
 		if seal.RightsOf(framing) == seal.Reads {
 			e.reject(reasonReadOnly, s.Peer())
-			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: "a key for readers can only ask what a node knows"}
+			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: "a read-only key permits only diagnostic queries"}
 			return e.WriteFrame(framing, &refusal)
 		}
 		s.Prove() // not for queries: when connections run out, theirs are closed before those of members

@@ -41,7 +41,7 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 	m := in.member(name)
 	switch m.State {
 	case member.Unknown:
-		return nil, errors.New("it knows no member of that name")
+		return nil, errors.New("the queried node knows no member of that name")
 	case member.Left:
 		return nil, errors.New("that member has left")
 	}

@@ -46,7 +46,7 @@ type cachedAnswer struct {
 // maxAnswerTime is how long a client may take to read an answer.
 const maxAnswerTime = 3 * time.Second
 
-var errBusy = errors.New("too many questions at once; ask from the host of a member, where there are places for you")
+var errBusy = errors.New("too many concurrent queries; retry, or query from a member's host, which has reserved capacity")
 
 // classOf returns the class of the client of a connection.
 func (in *Inspector) classOf(s *transport.Stream, framing seal.Framing) clientClass {
