@@ -184,6 +184,7 @@ func TestZonesAreRolledOutNodeByNode(t *testing.T) {
 			c.startIn("")
 		}
 		c.settle()
+		c.broadcast(c.nodes[0], noRepair)
 		for i, zone := range []string{"a", "b", "c"} {
 			c.broadcast(c.nodes[0], 2*time.Second)
 			c.change(c.nodes[0], time.Second)

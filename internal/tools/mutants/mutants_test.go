@@ -17,7 +17,7 @@ import (
 type mutant struct{ does, by, file, old, bug string }
 
 var mutants = slices.Concat(
-	swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants, shardMutants,
+	swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants, shardMutants, zoneMutants,
 )
 
 // With NEKTON_MUTANTS=1 each bug is planted, and its test has to notice. Otherwise the test only checks that
