@@ -158,6 +158,7 @@ func (n *Node) report(q report.Question) report.Answer {
 		inspect.AddValues(&a, n.encodedValues)
 	}
 	n.addLeases(&a)
+	a.RefusesLeases = n.unserved.hasLasted()
 	for _, group := range groups.Of(n.attached).All() {
 		a.Shards = append(a.Shards, group.Describe(q))
 	}

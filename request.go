@@ -75,7 +75,9 @@ func (n *Node) awaitHandler(ctx context.Context, m Message, due time.Time) (repl
 	m.ctx = ctx
 	c := &call{message: m, answer: make(chan reply, 1)}
 	calls := n.capacityFor(m.Topic).calls
-	switch calls.AddRequest(m.Topic, c, max(len(m.Body), requestCost), due) {
+	err := calls.AddRequest(m.Topic, c, max(len(m.Body), requestCost), due)
+	n.unserved.noteRequest(m.Topic, err != inbox.ErrNoReader)
+	switch err {
 	case inbox.ErrNoReader:
 		c.refuse(noHandler(m.Topic))
 	case inbox.ErrFull:

@@ -51,6 +51,8 @@ type Answer struct {
 	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Since 0.3. A summary has only the node's
 	// own leases, and an answer to a stranger has none.
 	Leases []Lease `json:"leases,omitempty"`
+	// RefusesLeases reports that the node keeps being asked for leases, but has not called lease.New. Since 0.5.
+	RefusesLeases bool `json:"refusesLeases,omitempty"`
 	// Shards has the groups of package shard that the node has joined. Since 0.5.
 	Shards []ShardView `json:"shards,omitempty"`
 

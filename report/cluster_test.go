@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 )
@@ -32,6 +33,17 @@ func (w *world) start(name string, change func(*nekton.Config)) {
 		w.t.Fatal(err)
 	}
 	w.nodes[name] = n
+}
+
+// campaign enables leases on some voters, and has e stand for one.
+func (w *world) campaign(voters ...string) {
+	for _, name := range voters {
+		lease.New(w.nodes[name])
+	}
+	go lease.New(w.nodes["e"]).Campaign(w.t.Context(), "job", 5*time.Second, func(ctx context.Context, _ int64) error {
+		<-ctx.Done()
+		return nil
+	})
 }
 
 // Whatever is wrong with e, the doctor names it and the cause, and accuses nobody else.
@@ -76,6 +88,14 @@ func TestTheDoctorNamesTheCause(t *testing.T) {
 			time.Sleep(time.Second)
 			w.start("f", nil)
 		}, "Process exited: c ("},
+		{"a voter without leases", func(w *world) { w.campaign("a", "b") }, "Voter not serving: c (10.0.0.3:7946) does not serve leases"},
+		{"no voter with leases", func(w *world) { w.campaign() }, "c (10.0.0.3:7946) do not serve leases"},
+		{"leases that are not used", func(w *world) { lease.New(w.nodes["a"]) }, ""},
+		{"a voter that enables leases late", func(w *world) {
+			w.campaign("a", "b")
+			time.Sleep(20 * time.Second)
+			lease.New(w.nodes["c"])
+		}, ""},
 		{"left", func(w *world) { _ = w.nodes["e"].Close() }, ""},
 		{"stands still", func(w *world) { w.Pause("e") }, "Process unresponsive: e (10.0.0.5:7946)"},
 		{"cut off", func(w *world) { w.Split([]string{"e"}) }, "Host unreachable: e (10.0.0.5:7946)"},

@@ -5,6 +5,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -14,12 +15,23 @@ const (
 )
 
 func (s *survey) workFindings() []Finding {
-	var list []Finding
+	list := s.leaseVoterFindings()
 	for _, views := range s.groupViews() {
 		list = append(list, s.groupVoterFindings(views)...)
 		list = append(list, views.waitFindings()...)
 	}
 	return list
+}
+
+func (s *survey) leaseVoterFindings() []Finding {
+	var voters []string
+	for i := range s.Nodes {
+		r := &s.Nodes[i]
+		if r.RefusesLeases && slices.Contains(r.Voters, r.Name) {
+			voters = add(voters, r.Name)
+		}
+	}
+	return s.idleVoterFindings(voters, "leases", "call lease.New on every voter, right after Start")
 }
 
 func (s *survey) groupVoterFindings(views groupViews) []Finding {
