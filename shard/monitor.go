@@ -14,8 +14,8 @@ import (
 // sampleEvery is how often a monitor looks at the keys.
 const sampleEvery = time.Second
 
-// A monitor finds the keys that do not run, for the node's log, metrics and reports. It only reads the state of the group, and sends
-// nothing.
+// A monitor finds the keys that do not run, for the node's log, metrics and reports. It affects no key, and gossips only whether a
+// wait is overdue.
 type monitor struct {
 	group   *Group
 	overdue atomic.Int64 // the longest overdue wait, as a time.Duration
@@ -31,13 +31,12 @@ func (g *Group) monitorKeys() {
 	list.Add(m)
 	defer list.Remove(m)
 	for pause(g.ctx, sampleEvery) {
-		var longest report.Wait
-		for _, w := range m.sample().waits {
-			if w.Overdue && w.For > longest.For {
-				longest = w
-			}
+		s := m.sample()
+		longest := s.longestOverdue()
+		m.overdue.Store(int64(max(longest.For, s.overdueElsewhere)))
+		if longest.Overdue != s.own.Overdue {
+			g.publish(func(own *status) { own.Overdue = longest.Overdue })
 		}
-		m.overdue.Store(int64(longest.For))
 		if longest.Overdue && g.pace.Due("waiting") {
 			g.log.Warn("nekton: shard keys do not run", "cause", longest.Cause, "member", longest.Member, "waiting", longest.String())
 		}

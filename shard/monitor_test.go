@@ -51,12 +51,14 @@ func (w *world) expectKey(key, want string) {
 	}
 }
 
-// expectAlarm checks that a node has warned, and exports an overdue wait.
+// expectAlarm checks that a node has warned, and that all export an overdue wait.
 func (w *world) expectAlarm(node, cause string) {
 	w.t.Helper()
 	w.expectLog(overdueWarning, "node="+node, cause)
-	if wait := w.Running()[node].Stats().OverdueShards[""]; wait < overdueAfter {
-		w.t.Errorf("%s exports a wait of %v", node, wait)
+	for name, a := range w.Running() {
+		if wait := a.Stats().OverdueShards[""]; wait < overdueAfter {
+			w.t.Errorf("%s exports a wait of %v", name, wait)
+		}
 	}
 }
 
@@ -102,6 +104,9 @@ func TestAStuckCallIsReported(t *testing.T) {
 		w.expectAlarm(w.group("d").Placement().owner(key).Name, key)
 		time.Sleep(20 * time.Second)
 		w.expectFindings()
+		if wait := w.Running()["a"].Stats().OverdueShards[""]; wait != 0 {
+			w.t.Errorf("the call has returned, but a exports a wait of %v", wait)
+		}
 	})
 }
 

@@ -51,6 +51,7 @@ type status struct {
 	Leaving   bool          `msgpack:",omitempty"` // it is draining because Serve ends, and can keep its keys until there is a successor
 	Automatic bool          `msgpack:",omitempty"` // it has joined through Vote, so it does not keep the group in use
 	List      uint64        `msgpack:",omitempty"` // the hash of its list of keys, for diagnosis only
+	Overdue   bool          `msgpack:",omitempty"` // it has an overdue wait, likewise
 }
 
 func (s status) policy() policy { return policy{Serves: s.Serves, Grace: s.Grace} }

@@ -25,6 +25,7 @@ type sample struct {
 	at    time.Time
 	view  *view
 	own   status
+	stats Stats // as of own
 
 	runner    *runner             // nil outside Serve and Run
 	failedRun *failedRun          // nil unless the latest Run has ended with a key's error
@@ -37,9 +38,10 @@ type sample struct {
 
 	since, earlier map[condition]time.Time // when the conditions of this sample, and of the previous one, began
 
-	running      int
-	waits        []report.Wait
-	absentVoters []string
+	running          int
+	waits            []report.Wait
+	absentVoters     []string
+	overdueElsewhere time.Duration // a lower bound of the longest overdue wait of another member, or zero
 }
 
 // A condition is something that is timed across samples.
@@ -60,6 +62,7 @@ func (g *Group) takeSample(previous *sample) *sample {
 	s.checkFailedRuns()
 	s.checkLists()
 	s.checkVoters()
+	s.checkPeers()
 	return s
 }
 
@@ -70,6 +73,7 @@ func (s *sample) readGroup() {
 	defer g.mu.Unlock()
 	s.view = g.view.Load()
 	s.own = g.own
+	s.stats = g.stats
 	s.runner = g.runner.Load()
 	s.failedRun = g.failedRun.Load()
 	switch {
@@ -128,6 +132,16 @@ func (s *sample) keys() []string {
 		return nil
 	}
 	return s.list.sorted
+}
+
+// longestOverdue returns the zero Wait if none is overdue.
+func (s *sample) longestOverdue() (longest report.Wait) {
+	for _, w := range s.waits {
+		if w.Overdue && w.For > longest.For {
+			longest = w
+		}
+	}
+	return longest
 }
 
 // age returns for how long a condition has held without interruption, given that it holds now.

@@ -94,6 +94,10 @@ func (s *sample) whyUnavailable(name string) string {
 }
 
 func (s *sample) checkOwnKeys() {
+	if s.hasStartedAll() && len(s.failures) == 0 { // the usual case takes no time per key
+		s.running = s.stats.Running
+		return
+	}
 	for _, key := range s.shares[s.self] {
 		state := s.ownKeyState(key)
 		if state.State == report.KeyRunning {
@@ -105,6 +109,11 @@ func (s *sample) checkOwnKeys() {
 			s.add(*state.Wait, key)
 		}
 	}
+}
+
+func (s *sample) hasStartedAll() bool {
+	isUpToDate := s.list != nil && s.own.List == s.list.hash && s.own.Seen == s.view.Number
+	return isUpToDate && s.stats.Running == s.stats.Owned
 }
 
 // ownKeyState returns the state of a key that this node owns, while it is available.
@@ -226,6 +235,17 @@ func (s *sample) checkVoters() {
 		s.hold(c)
 		if s.age(c) >= overdueAfter {
 			s.absentVoters = append(s.absentVoters, name)
+		}
+	}
+}
+
+// checkPeers times the overdue waits of other members, so that the alert works even if only the agents export metrics.
+func (s *sample) checkPeers() {
+	for name, p := range s.view.peers {
+		if p.Overdue && name != s.self {
+			c := condition{kind: "peer", name: name}
+			s.hold(c)
+			s.overdueElsewhere = max(s.overdueElsewhere, overdueAfter+s.age(c))
 		}
 	}
 }
