@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"math/bits"
 	"net/netip"
 	"slices"
 	"sort"
@@ -17,13 +16,10 @@ import (
 //	a ◀─ ack and ping ────── b     a lists b
 //	a ── ack ──────────────▶ b     b lists a
 //
-// Candidates wait in a queue, which the acks pace (window.go). However fast those are, a node of a mass start sends at most 500 packets
-// per second, with which 1,000 nodes converge within five seconds.
+// Candidates wait in a queue, which the acks pace (window.go).
 type admission struct {
-	queue    []*candidate  // in ring order
-	probing  int           // admission probes in progress
-	booked   time.Duration // the time up to which the packet budget is spent
-	resumeAt time.Duration // when the queue continues
+	queue    []*candidate // in ring order
+	probing  int          // admission probes in progress
 	window   window
 	burst    burst
 	disputed []string // members that wait for a probe with the reason Dispute
@@ -35,20 +31,10 @@ type candidate struct {
 	why    Reason
 }
 
-// startedWith reports whether a candidate has started at about the same time as this node. Only those count toward the packet budget.
-func (c *candidate) startedWith(view member.View) bool {
-	return c.target.Stamp.Life.Near(view.Self().Stamp.Life)
-}
-
 const (
 	maxProbing = 256     // admission probes in progress
 	maxQueued  = 1 << 14 // candidates; beyond that, half of them are dropped
 	maxJoining = 1024    // candidates that are passed on to a joining node
-
-	// Candidates that have started together with this node get a burst of 115 packets, and then one per packetCost.
-	packetCost   = 2950 * time.Microsecond
-	packetBurst  = 115 * packetCost
-	pacingPeriod = 15 * packetCost
 )
 
 // search returns the index of the first candidate at or after a place.
@@ -87,10 +73,6 @@ func (a *admission) dequeue(i int) {
 	}
 }
 
-func (a *admission) book(now time.Duration, packets int) {
-	a.booked = max(a.booked, now) + time.Duration(packets)*packetCost
-}
-
 // nextQueued returns when Meet has work to do.
 func (p *Prober) nextQueued() time.Duration {
 	switch a := &p.admission; {
@@ -101,7 +83,7 @@ func (p *Prober) nextQueued() time.Duration {
 	case a.probing >= maxProbing:
 		return member.Never
 	default:
-		return max(a.resumeAt, a.burst.next())
+		return a.burst.next()
 	}
 }
 
@@ -114,23 +96,14 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 			p.probeDisputed(now, view)
 			continue
 		}
-		self := view.Self()
-		i := a.search(self.Place) % len(a.queue)
+		i := a.search(view.Self().Place) % len(a.queue)
 		c := a.queue[i]
-		switch m, paced := view.Get(c.target.Name), c.startedWith(view); {
-		case m.State == member.Alive && m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life:
-			a.dequeue(i) // admitted in the meantime
-			continue
-		case paced && a.booked >= now+packetBurst:
-			offset, _ := bits.Mul64(self.Place, uint64(pacingPeriod)) // so that the nodes do not all resume at once
-			a.resumeAt = now + pacingPeriod - (now+time.Duration(offset))%pacingPeriod
-			return out
-		case paced && c.why == Join:
-			a.book(now, 1) // it already lists this node
-		case paced:
-			a.book(now, 2) // the ping, and the ack to its ping
-		}
 		a.dequeue(i)
+		m := view.Get(c.target.Name)
+		isAdmitted := m.State == member.Alive && m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
+		if isAdmitted {
+			continue
+		}
 		a.burst.add(now)
 		p.startProbe(now, c.target, c.why)
 	}
@@ -189,9 +162,6 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 	ack.Life = c.target.Stamp.Life
 	if ping.Greets {
 		p.admission.dequeue(i)
-		if c.startedWith(view) {
-			p.admission.book(now, 1)
-		}
 		q := p.open(now, c.target, c.why)
 		if q != nil {
 			ack.Ask = q.seq

@@ -48,21 +48,3 @@ func TestARefutingSuspectSkipsTheQueue(t *testing.T) {
 		t.Errorf("sent %v, want one ping to b", sends)
 	}
 }
-
-// In a rolling restart, all members greet the new process, and one of them has only just restarted itself.
-func TestGreetingsOfOldMembersDoNotUseUpTheBudgetOfAMassStart(t *testing.T) {
-	startedAt := func(second uint64) member.Stamp { return member.Stamp{Life: member.Life{Boot: second * 1000 << 8}} }
-	addr, p := views(1)[0].Self().Addr, newProber(0)
-	view := member.New(member.Config{}, member.Claim{Name: "self", Addr: addr, Stamp: startedAt(100)}).View()
-	for i := range 1000 {
-		old := member.Claim{Name: fmt.Sprint("x", i), Addr: addr, Stamp: startedAt(1)}
-		p.Ask(0, member.Member{Claim: old}, Learn)
-		greeting := Message{Kind: Ping, Seq: 1, Name: "self", Life: view.Self().Stamp.Life, Greets: true}
-		ack := p.Receive(0, Peer{old.Name, addr}, greeting, view).Sends[0].Msg
-		p.Receive(0, Peer{old.Name, addr}, Message{Kind: Ack, Seq: ack.Ask}, view)
-	}
-	p.Ask(0, member.Member{Claim: member.Claim{Name: "restarted", Addr: addr, Stamp: startedAt(99)}}, Learn)
-	if sends := p.Meet(0, view).Sends; len(sends) != 1 || sends[0].To.Name != "restarted" {
-		t.Errorf("sent %v, want one ping to the restarted member", sends)
-	}
-}

@@ -10,24 +10,15 @@ import (
 // traffic counts the packets and the connections of nodes.
 type traffic struct {
 	packets, streams int
-	since            time.Duration  // the second that it counts
-	now              map[string]int // packets of each node in it
-	worst            int            // of one node in one second
 }
 
 func (r *traffic) watch(c *cluster) {
-	r.since = -1
 	c.sim.Passages(func(p sim.Passage) {
-		if at := c.now().Truncate(time.Second); at != r.since {
-			r.since, r.now = at, map[string]int{}
-		}
 		switch {
 		case p.What == "connect":
 			r.streams++
 		case !p.Stream:
 			r.packets++
-			r.now[p.From]++
-			r.worst = max(r.worst, r.now[p.From])
 		}
 	})
 }
@@ -56,12 +47,11 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 		nodes            int
 		late, took       time.Duration
 		packets, streams int // per node
-		worst            int // packets of one node in one second
 	}{
-		{64, 0, 500 * time.Millisecond, 180, 5, 250},
-		{64, 200 * time.Millisecond, 2 * time.Second, 180, 10, 250},
-		{300, 0, 2 * time.Second, 550, 5, 500},
-		{1000, 0, 5 * time.Second, 1700, 7, 500},
+		{64, 0, 500 * time.Millisecond, 180, 5},
+		{64, 200 * time.Millisecond, 2 * time.Second, 180, 10},
+		{300, 0, 500 * time.Millisecond, 550, 5},
+		{1000, 0, 500 * time.Millisecond, 1700, 7},
 	} {
 		if test.nodes > 300 && !long() {
 			continue
@@ -76,9 +66,8 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 			c.run(20 * time.Millisecond)
 		}
 		packets, streams := sent.packets/test.nodes, sent.streams/test.nodes
-		t.Logf("%d, answers late by up to %v: %v, %d packets and %d streams a node, %d packets a second",
-			test.nodes, test.late, c.now(), packets, streams, sent.worst)
-		if c.now() > test.took || packets > test.packets || streams > test.streams || sent.worst > test.worst {
+		t.Logf("%d, answers late by up to %v: %v, %d packets and %d streams a node", test.nodes, test.late, c.now(), packets, streams)
+		if c.now() > test.took || packets > test.packets || streams > test.streams {
 			t.Errorf("that is more than %+v", test)
 		}
 	}
