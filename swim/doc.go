@@ -77,6 +77,7 @@
 //	fingerprint.go   a hash of the list is piggybacked on pings and acks
 //	repair.go        lists that differ are reconciled by a push-pull (rows.go); under the papers' rules only after PushPullInterval
 //	churn.go         continuous metadata changes do not cause continuous push-pulls
+//	pace.go          frequent changes of large metadata share push-pulls
 //	reconnect.go     seeds and failed members are contacted, to join and to heal partitions
 //	frames.go        push-pulls and pings over TCP
 //	foreign.go       a process of another cluster at a member's address is rejected

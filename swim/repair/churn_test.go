@@ -17,7 +17,7 @@ func TestChurnAllowsOnePushPullPerInterval(t *testing.T) {
 	}{
 		{name: "steady churn", least: 4, most: 4},
 		{name: "no churn", quiet: true, least: 190, most: 250},
-		{name: "a known gap", gap: true, least: 1000, most: 1000},
+		{name: "a known gap", gap: true, least: 900, most: 900 + paceBurst},
 		{name: "push-pulls fail", unanswered: true, least: 90, most: 100},
 		{name: "members come and go", joins: true, least: 50, most: 110},
 	} {

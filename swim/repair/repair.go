@@ -41,6 +41,7 @@ type Repairer struct {
 	regularAt time.Duration // the next periodic push-pull
 
 	churn     churn
+	pace      pace
 	reconnect reconnect
 }
 
@@ -114,6 +115,9 @@ func (r *Repairer) Compared(now time.Duration, learned bool, next netip.AddrPort
 
 func (r *Repairer) backOff() { r.delay = min(2*r.delay, max(r.maxDelay, minDelay)) }
 
+// due returns when the scheduled push-pull may start.
+func (r *Repairer) due() time.Duration { return max(r.next, r.pace.next()) }
+
 // Regular reports whether a periodic push-pull is due.
 func (r *Repairer) Regular(now time.Duration) bool { return now >= r.regularAt }
 
@@ -122,7 +126,7 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 	switch {
 	case r.Regular(now): // less often above 32 members, as in memberlist
 		r.regularAt = now + r.cfg.PushPullInterval*time.Duration(1+max(0, bits.Len(uint(view.Live()-1))-5))
-	case now < r.next:
+	case now < r.due():
 		return peer
 	case view.Fingerprint() == r.theirs: // gossip has removed the difference
 		r.next, r.delay, r.peer = member.Never, minDelay, netip.AddrPort{}
@@ -136,6 +140,7 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 	default:
 		peer, r.peer, r.next = r.peer, netip.AddrPort{}, now+max(r.delay, unansweredDelay)
 		r.started, r.churn = now, churn{until: now + r.maxDelay}
+		r.pace.spend(now)
 	}
 	if !peer.IsValid() {
 		for _, m := range view.Pick(r.rng, 1, func(member.Member) bool { return true }) {
@@ -147,4 +152,4 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 }
 
 // Next returns when Partner or Seek has work to do.
-func (r *Repairer) Next() time.Duration { return min(r.next, r.reconnect.next, r.regularAt) }
+func (r *Repairer) Next() time.Duration { return min(r.due(), r.reconnect.next, r.regularAt) }

@@ -143,30 +143,40 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 	if !slices.ContainsFunc(rows, func(row repair.Row) bool { return row.Name == f.From.Name }) {
 		rows = append(slices.Clip(rows), f.From)
 	}
-	sizes, large, mayPull := parseSizes(f.State), 0, !r.pull.isBusy(now) && !r.pull.isBackingOff(now, dial.To)
+	sizes := parseSizes(f.State)
+	var offers []offer
 	for i := range rows {
 		row := &rows[i]
 		if !row.State.Live() {
 			continue
 		}
-		id, size := types.NodeId(row.Name), sizes[row.Name]
+		id := types.NodeId(row.Name)
 		switch order, err := r.store.Compare(id, row.Values); {
 		case err != nil || order < 0 && (row.Name == r.self || r.early.hasDelta(row.Name, row.Stamp.Life)):
-		case order < 0 && (size == 0 || mayPull && large < r.pull.batch && r.store.Newest(id, row.Values)):
-			answer.State = entries.AppendWant(answer.State, row.Name, r.store.AppendDigest(nil, id))
+		case order < 0 && sizes[row.Name] > 0:
+			offers = append(offers, offer{owner: row.Name, size: sizes[row.Name]})
+		case order < 0:
+			r.request(answer, row.Name)
 			requested = true
-			if size > 0 {
-				large, r.pull.lastOwner = large+size, member.Hash(row.Name)
-			}
 		case order > 0:
 			r.addDelta(answer, id, row.Values)
 		}
 	}
-	if large > 0 {
-		r.pull.begin(now, dial)
-		r.out.PullUntil = r.pull.next
+	batch := r.pull.nextBatch(now, dial.To, offers)
+	if len(batch) == 0 {
+		return requested
 	}
-	return requested
+	for _, owner := range batch {
+		r.request(answer, owner)
+	}
+	r.pull.begin(now, dial)
+	r.out.PullUntil = r.pull.next
+	return true
+}
+
+// request asks the peer for what this node lacks of a member's metadata.
+func (r *Replicator) request(answer *swim.Frame, owner string) {
+	answer.State = entries.AppendWant(answer.State, owner, r.store.AppendDigest(nil, types.NodeId(owner)))
 }
 
 // offerUnlisted adds the metadata of the members in the answer for which the peer has sent no row.

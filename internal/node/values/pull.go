@@ -1,6 +1,7 @@
 package values
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -29,6 +30,13 @@ type backoff struct {
 	ends time.Duration
 }
 
+// An offer is large metadata of which a peer has a newer version than this node. It need not be the newest that this node has heard of:
+// notices travel faster than values, so under steady change hardly any peer has that one.
+type offer struct {
+	owner string
+	size  int // bytes
+}
+
 const (
 	largeValue    = 4 << 10          // bytes from which a member's metadata is fetched by a pull
 	minBatch      = 16 << 10         // bytes
@@ -52,6 +60,30 @@ func (p *pull) slowAt() time.Duration {
 // isBackingOff reports whether a peer must not be asked for large values yet.
 func (p *pull) isBackingOff(now time.Duration, peer netip.AddrPort) bool {
 	return slices.ContainsFunc(p.backoffs, func(b backoff) bool { return b.peer == peer && now < b.ends })
+}
+
+// turnOf orders owners by their place on the ring, starting after the one whose metadata was requested last.
+func (p *pull) turnOf(place uint64) uint64 { return place - p.lastOwner - 1 }
+
+// nextBatch returns the owners whose metadata to request from a peer now. They take turns, so that on a link that cannot carry all
+// changes, no value is left out for good.
+func (p *pull) nextBatch(now time.Duration, peer netip.AddrPort, offers []offer) (owners []string) {
+	if p.isBusy(now) || p.isBackingOff(now, peer) {
+		return nil
+	}
+	slices.SortFunc(offers, func(a, b offer) int {
+		return cmp.Compare(p.turnOf(member.Hash(a.owner)), p.turnOf(member.Hash(b.owner)))
+	})
+	room := p.batch
+	for _, o := range offers {
+		if room <= 0 {
+			break
+		}
+		room -= o.size
+		owners = append(owners, o.owner)
+		p.lastOwner = member.Hash(o.owner)
+	}
+	return owners
 }
 
 func (p *pull) begin(now time.Duration, dial *swim.Dial) {
@@ -92,7 +124,7 @@ func (r *Replicator) NextSource(now time.Duration, view member.View) netip.AddrP
 	nearest := uint64(math.MaxUint64)
 	for id := range r.store.Lacking() {
 		m := view.Get(string(id))
-		if distance := m.Place - r.pull.lastOwner - 1; m.State.Live() && distance <= nearest {
+		if distance := r.pull.turnOf(m.Place); m.State.Live() && distance <= nearest {
 			nearest, source = distance, m
 		}
 	}

@@ -3,6 +3,7 @@ package values
 import (
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,6 +24,23 @@ func TestAFailedPullEndsNoBackoffFromAnotherPeer(t *testing.T) {
 		if !p.isBackingOff(pullTimeout, peer) || p.isBackingOff(time.Minute, peer) {
 			t.Errorf("the backoff from %v does not begin at once, or does not end: %+v", peer, p.backoffs)
 		}
+	}
+}
+
+func TestOwnersTakeTurnsIfABatchCannotHoldAll(t *testing.T) {
+	p := pull{batch: minBatch}
+	owners := []string{"a", "b", "c", "d", "e", "f"}
+	var requested []string
+	for range len(owners) / 2 {
+		var offers []offer
+		for _, owner := range owners {
+			offers = append(offers, offer{owner: owner, size: minBatch / 2})
+		}
+		requested = append(requested, p.nextBatch(0, claimOf("a").Addr, offers)...)
+	}
+	slices.Sort(requested)
+	if !slices.Equal(requested, owners) {
+		t.Errorf("three batches request %v, want %v", requested, owners)
 	}
 }
 

@@ -1,9 +1,13 @@
 package perftest
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // Eight nodes publish a counter every second, and every 5 s a value that fits no packet. So a copy of that is
@@ -39,6 +43,67 @@ func TestLargeValuesStayFresh(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Every member rewrites a value that fits no packet, every second.
+func TestRewrittenValuesStayFreshOverFewConnections(t *testing.T) {
+	t.Parallel()
+	const members = 20
+	distant := func(c *cluster) { c.sim.Break(network.Fault{Latency: 75 * time.Millisecond}) }
+	for _, tt := range []struct {
+		name         string
+		size         int
+		fault        func(*cluster)
+		restarts     bool
+		span, oldest time.Duration
+	}{
+		{name: "on a LAN", size: 2000, fault: func(*cluster) {}, span: 10 * time.Second, oldest: 2 * time.Second},
+		{name: "across regions", size: 5000, fault: distant, span: 20 * time.Second, oldest: 8 * time.Second},
+		{name: "across regions, with restarts and a one-way cut", size: 5000, restarts: true, span: 20 * time.Second, oldest: 10 * time.Second,
+			fault: func(c *cluster) {
+				distant(c)
+				c.cut([]int{1}, []int{2})
+			}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			for seed := range seeds(1, 10) {
+				c := start(t, members+1, setting{seed: seed}) // the last node only restarts
+				tt.fault(c)
+				c.run(5 * time.Second)
+				var sent traffic
+				sent.watch(c)
+				var ages []time.Duration
+				for second := range int(tt.span.Seconds()) {
+					if tt.restarts && second%5 == 0 {
+						c.kill(members)
+						c.boot(members)
+					}
+					ages = append(ages, rewrite(c, members, tt.size, second))
+				}
+				rate := float64(sent.streams) / float64(len(c.nodes)) / tt.span.Seconds()
+				t.Logf("seed %d: the oldest copy: %v; %.1f connections per node and second", seed, slices.Max(ages), rate)
+				if slices.Max(ages) > tt.oldest || rate > 10 {
+					t.Errorf("the limits are %v and 10 connections", tt.oldest)
+				}
+				c.until(tt.oldest, "all have all values", c.fresh)
+			}
+		})
+	}
+}
+
+// rewrite lets the first nodes publish the number of this second in a large value, one after the other. It returns the age of the oldest
+// copy among them, looked at just before there is a new version.
+func rewrite(c *cluster, writers, size, second int) (oldest time.Duration) {
+	for of := range writers {
+		for at := range writers {
+			digits, _, _ := strings.Cut(c.read(at, of, "large"), " ")
+			written, _ := strconv.Atoi(digits) // zero if no version has arrived
+			oldest = max(oldest, time.Duration(second-written)*time.Second)
+		}
+		c.publish(of, "large", strconv.Itoa(second)+strings.Repeat(" ", size))
+		c.run(time.Second / time.Duration(writers))
+	}
+	return oldest
 }
 
 // fresh reports whether all nodes have all values of all others as they are.
