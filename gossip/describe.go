@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/nekton-go/nekton/internal/gobwire"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"
@@ -42,7 +43,7 @@ func (g *gossiper) reportedValues(name string) iter.Seq2[string, inspect.Value] 
 			}
 		default:
 			for key, b := range published.All() {
-				if key != needsMemberlist && !yield(string(key), g.lazyValue(id, key, encoded(b))) {
+				if key != needsMemberlist && !yield(string(key), g.lazyValue(id, key, &gobwire.Encoded{Bytes: b})) {
 					return
 				}
 			}
@@ -51,6 +52,9 @@ func (g *gossiper) reportedValues(name string) iter.Seq2[string, inspect.Value] 
 }
 
 func (g *gossiper) lazyValue(id types.NodeId, key types.StoreKey, value any) inspect.Value {
-	b, _ := value.(encoded)
-	return inspect.Value{Size: len(b), Decode: func() any { return g.decode(id, key, value) }}
+	size := 0
+	if encoded, ok := value.(*gobwire.Encoded); ok {
+		size = len(encoded.Bytes)
+	}
+	return inspect.Value{Size: size, Decode: func() any { return g.decode(id, key, value) }}
 }

@@ -22,10 +22,8 @@ type row struct {
 	said       time.Time // when the owner last changed its values, by the owner's clock
 	generation uint64
 	values     types.StoreMap // local, from memberlist's protocol, or from Update; if nil, use those from nekton's protocol
+	published  types.StoreMap // those from nekton's protocol, as last read, so that an unchanged value is not decoded again
 }
-
-// encoded is a value in a StoreMap that has not been decoded yet.
-type encoded []byte
 
 // row returns the row of a known node, creating it if needed. It is called with mu held.
 func (g *gossiper) row(id types.NodeId) *row {
@@ -45,7 +43,7 @@ func (g *gossiper) row(id types.NodeId) *row {
 	return r
 }
 
-// info returns the state of a node. Its values may still be encoded. It is called with mu held.
+// info returns the state of a node. Its values may still be of type *gobwire.Encoded. It is called with mu held.
 func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
 	q, known := g.node.Quorum.Node(id)
 	if !known {
@@ -65,23 +63,31 @@ func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
 	}, true
 }
 
-// published returns the values that a node publishes over nekton's protocol.
+// published returns the values that a node publishes over nekton's protocol. It is called with mu held.
 func (g *gossiper) published(id types.NodeId) types.StoreMap {
-	values := types.StoreMap{}
+	r := g.row(id)
+	values := make(types.StoreMap, len(r.published))
 	for key, b := range g.node.Values.Entries(id) {
-		if key != needsMemberlist {
-			values[key] = encoded(b)
+		if key == needsMemberlist {
+			continue
 		}
+		value, wasRead := r.published[key].(*gobwire.Encoded)
+		if !wasRead || !bytes.Equal(value.Bytes, b) {
+			value = &gobwire.Encoded{Bytes: b}
+		}
+		values[key] = value
 	}
-	return values
+	r.published = values
+	return maps.Clone(values)
 }
 
 // all returns the info of all known nodes.
 func (g *gossiper) all() []types.NodeInfo {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var infos []types.NodeInfo
-	for _, id := range g.node.Quorum.Nodes() {
+	ids := g.node.Quorum.Nodes()
+	infos := make([]types.NodeInfo, 0, len(ids))
+	for _, id := range ids {
 		info, _ := g.info(id)
 		infos = append(infos, info)
 	}
@@ -90,11 +96,11 @@ func (g *gossiper) all() []types.NodeInfo {
 
 // decode decodes a value if it is still encoded. It is called without locks.
 func (g *gossiper) decode(id types.NodeId, key types.StoreKey, value any) any {
-	b, ok := value.(encoded)
+	encoded, ok := value.(*gobwire.Encoded)
 	if !ok {
 		return value
 	}
-	value, err := gobwire.DecodeValue(b)
+	value, err := encoded.Decode()
 	if err != nil {
 		g.warn(string(id)+"/"+string(key), "cannot decode a peer's value; register its type with gob on all nodes",
 			"peer", id, "key", key, "error", err)
@@ -148,8 +154,9 @@ func equal(a, b []byte) bool {
 }
 
 func (g *gossiper) GetStoreKeyValue(key types.StoreKey) types.NodeValueMap {
-	values := types.NodeValueMap{}
-	for _, info := range g.all() {
+	infos := g.all()
+	values := make(types.NodeValueMap, len(infos))
+	for _, info := range infos {
 		value, has := info.Value[key]
 		if info.Status == types.NODE_STATUS_INVALID || info.Status == types.NODE_STATUS_NEVER_GOSSIPED || !has && len(info.Value) > 0 {
 			continue
@@ -203,7 +210,7 @@ func (g *gossiper) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 		values[id] = types.StoreMap{}
 		for key, value := range info.Value {
 			if b, err := gobwire.EncodeValue(value); err == nil {
-				value = encoded(b) // so that every reader gets a copy
+				value = &gobwire.Encoded{Bytes: b} // so that every reader gets a copy
 			}
 			values[id][key] = value
 		}

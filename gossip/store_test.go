@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/types"
@@ -211,6 +212,28 @@ func TestWhatIsReturnedBelongsToTheCaller(t *testing.T) {
 	if got := g.GetStoreKeyValue("list")["p"].Value; !reflect.DeepEqual(got, []string{"a", "b"}) {
 		t.Errorf("the value is %q", got)
 	}
+}
+
+func TestAValueIsDecodedOnceForEachChange(t *testing.T) {
+	play(t, func(w *world) {
+		w.start("1", "2")
+		for _, want := range []string{"first", "other"} {
+			w.nodes["1"].UpdateSelf("k", []string{want})
+			time.Sleep(10 * time.Second)
+			decodings := map[*byte]bool{} // copies share their strings
+			for range 3 {
+				got := w.nodes["2"].GetStoreKeyValue("k")["1"].Value.([]string)
+				if got[0] != want {
+					t.Errorf("read %q, want %q", got[0], want)
+				}
+				decodings[unsafe.StringData(got[0])] = true
+				got[0] = "changed by a reader"
+			}
+			if len(decodings) != 1 {
+				t.Errorf("%q was decoded %d times", want, len(decodings))
+			}
+		}
+	})
 }
 
 func TestANodeKnowsItself(t *testing.T) {
