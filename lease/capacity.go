@@ -51,8 +51,10 @@ const oneSlot = 1_000_000
 
 // setLoad records how long the candidate's requests take, or with zero that it sends no more. By Little's law, its renewals occupy that
 // time divided by their interval, in slots.
+//
+// No request counts for longer than the poll took. Renewals that are due together wait for each other, and use no slot meanwhile.
 func (c *candidate) setLoad(latency time.Duration) {
-	load := int64(oneSlot * min(latency, c.ttl) / c.renewalInterval())
+	load := int64(oneSlot * min(latency, c.latency) / c.renewalInterval())
 	previous := c.load.Swap(load)
 	c.totalLoad.Add(load - previous)
 }

@@ -79,15 +79,38 @@ func TestCallsForOneLeaseFollowEachOtherWithoutAGap(t *testing.T) {
 	})
 }
 
-// docs/limits.md promises about 3 × TTL / round trip.
+// The node levels off at 40 to 60 leases, which takes longer than this test runs.
 func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 	skipIfShort(t)
 	for _, node := range []string{"a", "w"} {
 		elect(t, "a b c", "a b c w", func(e *election) {
 			e.setRoundTrip(80 * time.Millisecond)
-			if got := (burst{node: node, calls: 120, leases: 120, hold: time.Hour, limit: 6 * time.Second}).run(e); got < 35 {
+			if got := (burst{node: node, calls: 120, leases: 120, hold: time.Hour, limit: 6 * time.Second}).run(e); got < 30 {
 				t.Errorf("%s holds only %d leases", node, got)
 			}
 		})
 	}
+}
+
+// After a pause of the process, all renewals are due together, and stay so. They queue behind each other, but leave most of the time free.
+func TestRenewalsThatComeInBurstsLeaveRoomForANewLease(t *testing.T) {
+	skipIfShort(t)
+	elect(t, "a b c", "a b c w", func(e *election) {
+		e.setRoundTrip(20 * time.Millisecond)
+		node := e.Running()["w"]
+		clock := node.clock
+		var resumeAt atomic.Int64
+		node.clock = func() moment {
+			time.Sleep(time.Duration(resumeAt.Load()) - clock().steady)
+			return clock()
+		}
+		for i := range 100 {
+			e.holds.Go(func() { _ = node.Hold(e.ctx, fmt.Sprint(i), time.Second, holdFor(time.Hour)) })
+			time.Sleep(10 * time.Millisecond)
+		}
+		resumeAt.Store(int64(clock().steady + 300*time.Millisecond))
+		time.Sleep(time.Second)
+		e.stand(time.Second, "w")
+		e.await(time.Second, "w")
+	})
 }
