@@ -3,6 +3,8 @@
 #   docker build -f deploy/Dockerfile -t nekton .
 #   docker run --rm nekton version
 #
+# With --target worker, the image contains examples/shards instead, which stands for your application.
+#
 # GO_IMAGE replaces the image of the build stage. It needs only the go command, and no shell. Without a registry, deploy/go-image.sh
 # makes one from the local Go installation.
 ARG GO_IMAGE=golang:1.26
@@ -11,7 +13,13 @@ ENV CGO_ENABLED=0
 WORKDIR /empty
 WORKDIR /src
 COPY . .
-RUN ["go", "build", "-trimpath", "-o", "/nekton", "./cmd/nekton"]
+RUN ["go", "build", "-trimpath", "-o", "/", "./cmd/nekton", "./examples/shards"]
+
+FROM scratch AS worker
+COPY --from=build /shards /shards
+COPY --from=build --chown=65532:65532 /empty /data
+USER 65532:65532
+ENTRYPOINT ["/shards"]
 
 FROM scratch
 COPY --from=build /nekton /nekton

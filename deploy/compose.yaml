@@ -1,10 +1,10 @@
-# An encrypted three-node cluster of nekton agent, with a quorum of two. In this directory:
+# An encrypted cluster of three agents, which vote, and three workers with random names, which own shards. In this directory:
 #
-#   docker compose up -d --build                the dashboard is at http://127.0.0.1:8081, and at :8082 and :8083 for the other nodes
+#   docker compose up -d --build                the dashboard is at http://127.0.0.1:8081, and at :8082 and :8083 for the other agents
 #   docker compose kill node-3                  watch the failure; "docker compose start node-3" ends it
-#   docker compose up -d --scale worker=5       add members that do not vote
+#   docker compose up -d --scale worker=5       add workers; "docker compose logs -f worker" shows the shards move
 #   docker compose exec node-1 /nekton doctor -keys /etc/nekton/keys localhost
-#   docker compose down -v                      remove the cluster and its key
+#   docker compose down -v                      remove the cluster, its key and its data
 #
 # To rotate the key while the cluster runs:
 #
@@ -20,8 +20,18 @@ x-nekton: &nekton
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-x-node: &node
+x-member: &member
   <<: *nekton
+  depends_on:
+    keygen: {condition: service_completed_successfully}
+  restart: unless-stopped
+  # Docker forwards the name of a stopped service to the host's name server, and a node would try to join whatever that returns.
+  # These two lines keep look-ups inside the network. Remove them from a service that needs other names.
+  dns: 127.0.0.1
+  dns_search: .
+
+x-voter: &voter
+  <<: *member
   command:
     - agent
     - -cluster=compose
@@ -31,13 +41,6 @@ x-node: &node
     - -metrics=:8080
     - -dashboard
   volumes: ["keys:/etc/nekton:ro"]
-  depends_on:
-    keygen: {condition: service_completed_successfully}
-  restart: unless-stopped
-  # Docker forwards the name of a stopped service to the host's name server, and a node would try to join whatever that returns.
-  # These two lines keep look-ups inside the network. Remove them from a service that needs other names.
-  dns: 127.0.0.1
-  dns_search: .
 
 services:
   # Creates the key at the first start, and keeps it afterward. No other service can write to the volume.
@@ -50,22 +53,34 @@ services:
   # A node's name is its host name, and voters need stable names. Members talk to each other on the Compose network; the cluster port is
   # published only for nekton doctor and the other queries. The dashboard has no authentication, so all ports stay on 127.0.0.1.
   node-1:
-    <<: *node
+    <<: *voter
     hostname: node-1
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:7946:7946"]
   node-2:
-    <<: *node
+    <<: *voter
     hostname: node-2
     ports: ["127.0.0.1:8082:8080"]
   node-3:
-    <<: *node
+    <<: *voter
     hostname: node-3
     ports: ["127.0.0.1:8083:8080"]
 
-  # Members that do not vote. Each is named after its container ID.
+  # examples/shards stands for your application, and the volume "data" for its database. Each replica is named after its container ID.
   worker:
-    <<: *node
-    scale: 0
+    <<: *member
+    build: {context: .., dockerfile: deploy/Dockerfile, target: worker}
+    command:
+      - -cluster=compose
+      - -voters=node-1,node-2,node-3
+      - -keys=/etc/nekton/keys
+      - -data=/data
+      - node-1 # the seeds
+      - node-2
+      - node-3
+    volumes: ["keys:/etc/nekton:ro", "data:/data"]
+    scale: 3
+    stop_grace_period: 30s # a handoff can take 20 s, and the default is 10 s
 
 volumes:
   keys:
+  data:

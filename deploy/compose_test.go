@@ -5,12 +5,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +21,8 @@ var (
 	voters     = []string{"node-1", "node-2", "node-3"}
 	observers  = voters[:2]
 	schedulers = []string{"a", "b", "c"}
+
+	memberCount = len(voters) + workerCount
 )
 
 // Each fault strikes victim and the leader among the schedulers together.
@@ -58,12 +58,13 @@ func TestCompose(t *testing.T) {
 	if dir == "" {
 		t.Skip("needs a Docker engine; run .ci/containers")
 	}
-	c := &cluster{project: project{T: t, dir: dir}}
+	c := &cluster{project: project{T: t, dir: dir, removed: map[string]string{}}}
 	defer c.report()
 	c.start()
+	started := time.Now()
 	// The steps that spare the schedulers follow those that restart one, and so fill its quiet period.
 	c.inject(fault{name: "`docker kill`", do: "kill", undo: "start", state: report.Failed, limit: failureLimit, doctor: "host unreachable"})
-	c.scale()
+	c.replaceWorkers()
 	c.inject(fault{name: "`docker stop`", do: "stop", undo: "start", state: report.Left, limit: leaveLimit})
 	c.checkPublishedPorts()
 	c.rotateKey()
@@ -73,7 +74,9 @@ func TestCompose(t *testing.T) {
 	c.inject(fault{name: "`docker network disconnect`", do: "network disconnect " + c.network,
 		undo: "network connect --alias NAME " + c.network, state: report.Failed, limit: failureLimit, doctor: "host unreachable"})
 	c.inject(fault{name: "`docker restart`", do: "restart", state: report.Left, limit: leaveLimit})
-	c.checkDoctor("at the end", "")
+	c.checkDoctor("after all faults of a voter", "")
+	c.checkNoRequestFailed(started)
+	c.killWorker()
 	if lines := c.logs(time.Time{}, `.*reason="another cluster".*`, voters...); len(lines) > 0 {
 		t.Errorf("a node takes nekton doctor for a member of another cluster: %v", lines)
 	}
@@ -98,10 +101,11 @@ func TestComposePublishesOnLoopbackOnly(t *testing.T) {
 
 func (c *cluster) start() {
 	c.compose("up", "-d")
-	c.awaitAlive(voters, len(voters))
-	c.saveReadOnlyKeys()
-	c.checkDoctor("after the start", "")
+	c.awaitAlive(voters, memberCount)
 	c.quietUntil = time.Now().Add(lease.MaxTerm)
+	c.saveReadOnlyKeys()
+	c.awaitShards()
+	c.checkDoctor("after the start", "")
 }
 
 // saveReadOnlyKeys gives nekton doctor on the host the keys that it needs now, and returns them.
@@ -168,7 +172,7 @@ func (c *cluster) inject(f fault) {
 	if f.state != "" {
 		rejoin = c.awaitEvent(f.name, undone, victim+` joined at \S+`, failureLimit, observers)
 	}
-	c.awaitAlive(voters, len(voters))
+	c.awaitAlive(voters, memberCount)
 	c.awaitJob(time.Now(), "")
 	falsePositives := c.falsePositives(func(l line) bool {
 		if failed := cmp.Or(l.match[1], l.match[2]); failed == victim || failed == leader {
@@ -177,37 +181,6 @@ func (c *cluster) inject(f fault) {
 		return (l.by == victim || l.by == leader) && strings.HasPrefix(f.do, "network") // isolation looks like the failure of all peers
 	})
 	c.record(f.name, detection, falsePositives, c.leaderGap(f, before, undone), rejoin, f.doctor)
-}
-
-// scale adds five workers and removes them.
-func (c *cluster) scale() {
-	before, began := maps.Clone(c.containers), time.Now()
-	c.compose("up", "-d", "--no-recreate", "--scale", "worker=5", "worker") // also runs keygen again, which must keep the key
-	var workers []string
-	for name := range c.containers {
-		if before[name] == "" {
-			workers = append(workers, name)
-		}
-	}
-	if len(workers) != 5 {
-		c.Fatalf("the workers are %v", workers)
-	}
-	var slowest time.Duration // from the start of a worker's process, since Compose takes seconds to create containers
-	for _, l := range c.logs(began, `listens on`, workers...) {
-		slowest = max(slowest, c.eventTime(began, l.by+` joined at \S+`, voters).Sub(l.at))
-	}
-	c.checkDoctor("with workers", "")
-	c.record("scale from 3 to 8", "joined after "+c.within("joining", slowest, failureLimit), c.falsePositives(nil), "–", "–", "")
-
-	began = time.Now()
-	c.compose("up", "-d", "--no-recreate", "--no-deps", "--scale", "worker=0", "worker")
-	c.awaitAlive(voters, len(voters))
-	slowest = 0
-	for _, name := range workers {
-		slowest = max(slowest, c.eventTime(began, name+" left", voters).Sub(began))
-	}
-	c.checkDoctor("without workers", "")
-	c.record("scale from 8 to 3", "left after "+c.within("scaling down", slowest, failureLimit), c.falsePositives(nil), "–", "–", "")
 }
 
 // checkPublishedPorts uses every node's dashboard, probes and metrics from the host.
@@ -220,7 +193,7 @@ func (c *cluster) checkPublishedPorts() {
 		}
 		address := c.published(name, "8080")
 		for path, want := range map[string]string{
-			"/": "<title>", "/cluster.json": `"names":["node-1","node-2","node-3"`, "/ready": "ok", "/metrics": `nekton_in_majority{`,
+			"/": "<title>", "/cluster.json": `"node-1","node-2","node-3"`, "/ready": "ok", "/metrics": `nekton_in_majority{`,
 		} {
 			if body, err := get(address, path); err != nil || !strings.Contains(string(body), want) {
 				c.Errorf("%s%s: want %s, got %v %.500s", name, path, want, err, body)
@@ -270,9 +243,9 @@ func (c *cluster) within(what string, took, limit time.Duration) string {
 // falsePositives counts the failure declarations since its last call that are not justified.
 func (c *cluster) falsePositives(justified func(line) bool) (count int) {
 	c.Helper()
-	const failure = `^\S+ (\S+) failed$|member failed member=(\S+).*` // an agent's event, or the library's log in a scheduler
+	const failure = `^\S+ (\S+) failed$|member failed member=(\S+).*` // an agent's event, or the library's log in the others
 	until := time.Now()
-	for _, l := range c.logs(c.checked, failure, slices.Collect(maps.Keys(c.containers))...) {
+	for _, l := range c.logs(c.checked, failure, c.names()...) {
 		if l.at.Before(until) && (justified == nil || !justified(l)) {
 			c.Errorf("false positive: %v", l)
 			count++
@@ -302,14 +275,13 @@ func (c *cluster) awaitJob(since time.Time, except string) (job line) {
 // A paused leader may finish one job when it resumes, which a database would reject for its fencing token.
 func (c *cluster) leaderGap(f fault, before line, undone time.Time) string {
 	c.Helper()
-	token := func(l line) int64 { n, _ := strconv.ParseInt(l.match[1], 10, 64); return n }
 	var gap time.Duration
 	last, mayResume := before, f.do == "pause"
 	for _, job := range c.logs(before.at, jobLine, schedulers...) {
 		switch {
-		case token(job) > token(last) || token(job) == token(last) && job.by == last.by:
+		case job.token() > last.token() || job.token() == last.token() && job.by == last.by:
 			gap, last = max(gap, job.at.Sub(last.at)), job
-		case mayResume && job.by == before.by && job.at.After(undone) && token(job) < token(last):
+		case mayResume && job.by == before.by && job.at.After(undone) && job.token() < last.token():
 			mayResume = false
 			c.Logf("%s: the resumed leader ran one job with its old token", f.name)
 		default:
@@ -349,7 +321,7 @@ func (c *cluster) record(operation, detection string, falsePositives int, gap, r
 // report prints the table, and after a failure what the containers have printed.
 func (c *cluster) report() {
 	if c.Failed() {
-		for _, l := range c.logs(time.Time{}, `.+`, slices.Collect(maps.Keys(c.containers))...) {
+		for _, l := range c.logs(time.Time{}, `.+`, c.names()...) {
 			fmt.Println(l)
 		}
 	}

@@ -1,6 +1,6 @@
 package deploy
 
-// This file drives Docker and reads what the containers report. compose_test.go has the scenarios.
+// This file drives Docker and reads what the containers report. The other files have the scenarios.
 
 import (
 	"bytes"
@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +29,8 @@ type project struct {
 	*testing.T
 	dir        string            // has the programs, built for the host, and the read-only keys
 	containers map[string]string // container IDs by node name
+	workers    []string          // their node names
+	removed    map[string]string // the output of removed workers, by node name
 	network    string
 }
 
@@ -48,6 +52,7 @@ func (p *project) compose(args ...string) {
 	p.Helper()
 	p.run(append(strings.Fields(os.Getenv("NEKTON_COMPOSE")), args...)...)
 	p.containers = map[string]string{}
+	p.workers = nil
 	filter := "label=com.docker.compose.project=" + os.Getenv("COMPOSE_PROJECT_NAME")
 	const format = `{{.ID}} {{.Label "com.docker.compose.service"}} {{.Networks}}`
 	for _, line := range strings.Split(p.run("docker", "ps", "--filter", filter, "--format", format), "\n") {
@@ -55,6 +60,7 @@ func (p *project) compose(args ...string) {
 		id, name := words[0], words[1]
 		if name == "worker" {
 			name = id // its host name
+			p.workers = append(p.workers, name)
 		}
 		p.containers[name], p.network = id, words[2]
 	}
@@ -79,6 +85,16 @@ func (p *project) docker(command string, names ...string) {
 	if err := errors.Join(errs...); err != nil {
 		p.Fatal(err)
 	}
+}
+
+// removeWorker ends a worker with docker stop or kill. It removes the container, so that Compose does not start it again.
+func (p *project) removeWorker(command, name string) {
+	p.Helper()
+	p.docker(command, name)
+	p.removed[name] = p.output(name)
+	p.docker("rm", name)
+	delete(p.containers, name)
+	p.workers = slices.DeleteFunc(slices.Clone(p.workers), func(worker string) bool { return worker == name })
 }
 
 // published returns the host's address for a port of a container. Docker chooses another one at each start.
@@ -158,18 +174,43 @@ func (l line) String() string {
 	return fmt.Sprintf("%s %s: %s", l.at.Format("15:04:05.000"), l.by, l.match[0])
 }
 
+// token returns the fencing token that the last group of the pattern has matched.
+func (l line) token() int64 {
+	token, _ := strconv.ParseInt(l.match[len(l.match)-1], 10, 64)
+	return token
+}
+
+// names returns the nodes that have output: those that run, and the removed workers.
+func (p *project) names() []string {
+	return slices.AppendSeq(slices.Collect(maps.Keys(p.containers)), maps.Keys(p.removed))
+}
+
+// output returns all that a node has printed, with a timestamp on each line.
+func (p *project) output(name string) string {
+	p.Helper()
+	if saved, ok := p.removed[name]; ok {
+		return saved
+	}
+	out, err := exec.Command("docker", "logs", "--timestamps", p.containers[name]).CombinedOutput()
+	if err != nil {
+		p.Fatalf("docker logs of %s: %v: %s", name, err, out)
+	}
+	return string(out)
+}
+
 // logs returns the lines that the nodes have printed since a time and that match a pattern, oldest first.
 func (p *project) logs(since time.Time, pattern string, names ...string) (lines []line) {
 	p.Helper()
 	re := regexp.MustCompile(pattern)
 	for _, name := range names {
-		out, err := exec.Command("docker", "logs", "--timestamps", p.containers[name]).CombinedOutput()
-		if err != nil {
-			p.Fatalf("docker logs of %s: %v: %s", name, err, out)
-		}
-		for _, text := range strings.Split(string(out), "\n") {
+		for _, text := range strings.Split(p.output(name), "\n") {
 			stamp, text, _ := strings.Cut(text, " ")
 			at, _ := time.Parse(time.RFC3339Nano, stamp)
+			// Docker stamps a line when it reads it, which is too late to order a handoff. So prefer a worker's own timestamp.
+			const layout = "2006/01/02 15:04:05.000000"
+			if own, err := time.Parse(layout, text[:min(len(text), len(layout))]); err == nil {
+				at = own
+			}
 			if match := re.FindStringSubmatch(text); match != nil && !at.Before(since) {
 				lines = append(lines, line{at, name, match})
 			}

@@ -1,16 +1,16 @@
-# An encrypted three-member cluster of nekton agent, with a quorum of two. Build the image from deploy/Dockerfile, push it to your
-# registry or load it into the cluster, and set image below. Then:
+# An encrypted cluster of three agents, which vote, and a Deployment of workers, which own shards. This manifest has not run on a real
+# Kubernetes cluster. Build both images of deploy/Dockerfile, push them to your registry, and set each image below. Then:
 #
 #   nekton keygen keys
 #   kubectl create secret generic nekton --from-file=keys
 #   kubectl apply -f deploy/kubernetes.yaml
 #   kubectl exec nekton-0 -- /nekton doctor -keys /etc/nekton/keys localhost
 #
-# To run your own application, replace image and args. Set Config.Join to "nekton", Config.Voters to the names below, and Config.Keys
-# with nekton.ParseKeys. Package status serves /live and /ready, and package metrics provides the collector for /metrics.
+# To run your own application, replace the worker's image and args. Set Config.Join to "nekton", Config.Voters to the names below, and
+# Config.Keys with nekton.ParseKeys. Package status serves /live and /ready, and package metrics provides the collector for /metrics.
 #
-# To grow the cluster, raise replicas: not every member has to vote. To grow to five voters, wait until five pods are ready, then add
-# nekton-3 and nekton-4 to the ConfigMap. The agents follow it without a restart. docs/operations.md has the steps.
+# Scale and update the workers freely. All voters must be ready before an update of the StatefulSet. docs/operations.md has the steps for
+# that, for a voter on a dead host, and for growing to five voters.
 
 apiVersion: v1
 kind: ConfigMap
@@ -19,7 +19,7 @@ metadata:
 data:
   voters.json: '["nekton-0", "nekton-1", "nekton-2"]'
 ---
-# A headless service: its DNS name resolves to the addresses of all members.
+# A headless service: its DNS name resolves to the addresses of the voters, which are the seeds.
 apiVersion: v1
 kind: Service
 metadata:
@@ -58,7 +58,12 @@ spec:
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints: # one host failure should not cost quorum
+      topologySpreadConstraints: # the failure of one zone or host should not cost quorum
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone # remove this constraint if the hosts lack the label
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: nekton}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -101,7 +106,7 @@ spec:
         - name: voters
           configMap: {name: nekton}
 ---
-# Node drains evict one member at a time.
+# Node drains evict one voter at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -110,3 +115,72 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app: nekton}
+---
+# examples/shards stands for your application. Workers do not vote, so their names may change.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: nekton-worker
+spec:
+  replicas: 3
+  strategy:
+    rollingUpdate: {maxUnavailable: 0} # a pod that stops always has a successor
+  selector:
+    matchLabels: {app: nekton-worker}
+  template:
+    metadata:
+      labels: {app: nekton-worker}
+      annotations:
+        traffic.sidecar.istio.io/excludeInboundPorts: "7946"
+        traffic.sidecar.istio.io/excludeOutboundPorts: "7946"
+    spec:
+      terminationGracePeriodSeconds: 30 # a handoff can take 20 s, and then the calls have to return
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: worker
+          image: registry.invalid/nekton-worker # replace this
+          imagePullPolicy: IfNotPresent
+          args:
+            - -voters=nekton-0,nekton-1,nekton-2
+            - -keys=/etc/nekton/keys
+            - -data=/data
+            - -probes=:8080
+            - nekton # the seeds
+          ports:
+            - {name: nekton-tcp, containerPort: 7946, protocol: TCP}
+            - {name: nekton-udp, containerPort: 7946, protocol: UDP}
+            - {name: http, containerPort: 8080, protocol: TCP}
+          resources:
+            requests: {cpu: 100m, memory: 64Mi}
+          livenessProbe:
+            httpGet: {path: /live, port: http}
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 5
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: keys, mountPath: /etc/nekton, readOnly: true}
+            - {name: data, mountPath: /data}
+      volumes:
+        - name: keys
+          secret: {secretName: nekton, defaultMode: 0440}
+        - name: data # not shared, so the example's counters do not follow a shard; an application has a database
+          emptyDir: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: nekton-worker
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: nekton-worker}

@@ -2,12 +2,14 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	goversion "go/version"
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -42,6 +44,9 @@ type object struct {
 				Security struct {
 					Seccomp struct{ Type string } `yaml:"seccompProfile"`
 				} `yaml:"securityContext"`
+				Spread []struct {
+					Key string `yaml:"topologyKey"`
+				} `yaml:"topologySpreadConstraints"`
 				Containers []container
 			}
 		}
@@ -64,7 +69,7 @@ type probe struct {
 	Delay   int                         `yaml:"initialDelaySeconds"`
 }
 
-// manifest returns the objects of kubernetes.yaml by kind, and its container.
+// manifest returns the objects of kubernetes.yaml by kind, and the container of the voters.
 func manifest(t *testing.T) (map[string]object, container) {
 	objects := map[string]object{}
 	for _, text := range bytes.Split(deployed(t, "kubernetes.yaml"), []byte("\n---\n")) {
@@ -100,15 +105,43 @@ func TestTheManifestAgreesWithKubernetes(t *testing.T) {
 	if wait := time.Duration(container.ReadinessProbe.Delay) * time.Second; wait < lease.MaxTerm+lease.MaxTerm/4 {
 		t.Errorf("a pod may be ready after %v, but a voter grants no lease for %v", wait, lease.MaxTerm)
 	}
-	if profile := set.Spec.Template.Spec.Security.Seccomp.Type; profile != "RuntimeDefault" {
-		t.Errorf("the Pod Security level restricted rejects the seccomp profile %q", profile)
+	// A constraint replaces the scheduler's default ones, so the voters need both.
+	if spread := fmt.Sprint(set.Spec.Template.Spec.Spread); spread != "[{topology.kubernetes.io/zone} {kubernetes.io/hostname}]" {
+		t.Errorf("the voters are spread over %s", spread)
 	}
-	if requests := container.Resources.Requests; requests["cpu"] == "" || requests["memory"] == "" {
-		t.Errorf("with the requests %v, the pods get the least CPU and are evicted first", requests)
+	for _, kind := range []string{"StatefulSet", "Deployment"} {
+		pod := objects[kind].Spec.Template.Spec
+		if profile := pod.Security.Seccomp.Type; profile != "RuntimeDefault" {
+			t.Errorf("%s: the Pod Security level restricted rejects the seccomp profile %q", kind, profile)
+		}
+		if requests := pod.Containers[0].Resources.Requests; requests["cpu"] == "" || requests["memory"] == "" {
+			t.Errorf("%s: with the requests %v, the pods get the least CPU and are evicted first", kind, requests)
+		}
 	}
 }
 
-// The pods of the manifest run here with its flags, pass its probes, and grow to five voters as its comment says.
+// launchWorker runs examples/shards in a process of its own.
+func launchWorker(t *testing.T, args ...string) *process {
+	program := filepath.Join(t.TempDir(), "shards.exe")
+	if out, err := exec.Command("go", "build", "-C", "../..", "-o", program, "./examples/shards").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	p := &process{t: t}
+	cmd := exec.CommandContext(t.Context(), program, append([]string{"-name=worker", "-listen=127.0.0.1:0"}, args...)...)
+	cmd.Stderr = &p.errs
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Wait() // the end of the test has killed it
+		if t.Failed() {
+			t.Log(p.errs.String())
+		}
+	})
+	return p
+}
+
+// The pods of the manifest run here with its flags, pass its probes, run shards, and grow to five voters.
 func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for seconds")
@@ -129,6 +162,13 @@ func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 		join: "-join=", "-keys=/etc/nekton/keys": "-keys=" + keys, "-metrics=:8080": "-metrics=127.0.0.1:0",
 		"-voters-file=/etc/nekton-voters/voters.json": "-voters-file=" + voters,
 	}
+	checkProbes := func(url string, probes ...probe) {
+		for _, p := range probes {
+			if got := get(t, url+p.HTTPGet.Path); got != "ok\n" || p.HTTPGet.Port != "http" {
+				t.Errorf("the probe %v gets %q", p, got)
+			}
+		}
+	}
 	var pods []*process
 	scale := func(replicas int) {
 		for i := len(pods); i < replicas; i++ {
@@ -144,14 +184,23 @@ func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 		}
 		for _, pod := range pods {
 			pod.line(`gained the majority: .*`)
-			for _, p := range []probe{container.LivenessProbe, container.ReadinessProbe} {
-				if got := get(t, pod.line(`metrics are on (\S+)/metrics`)+p.HTTPGet.Path); got != "ok\n" || p.HTTPGet.Port != "http" {
-					t.Errorf("the probe %v gets %q", p, got)
-				}
-			}
+			checkProbes(pod.line(`metrics are on (\S+)/metrics`), container.LivenessProbe, container.ReadinessProbe)
 		}
 	}
 	scale(set.Spec.Replicas)
+
+	here["-data=/data"] = "-data=" + dir
+	here["-probes=:8080"] = "-probes=127.0.0.1:0"
+	here[objects["Service"].Metadata.Name] = pods[0].line(`listens on (\S+)`)
+	template := objects["Deployment"].Spec.Template.Spec.Containers[0]
+	var args []string
+	for _, arg := range template.Args {
+		args = append(args, cmp.Or(here[arg], arg))
+	}
+	worker := launchWorker(t, args...)
+	checkProbes(worker.line(`probes are on (\S+)`), template.LivenessProbe, template.ReadinessProbe)
+	worker.line(`user-\d+: 1 on worker`)
+
 	scale(5)
 	writeVoters(`["nekton-0", "nekton-1", "nekton-2", "nekton-3", "nekton-4"]`)
 	for _, pod := range pods {

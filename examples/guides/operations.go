@@ -21,7 +21,7 @@ func loadKeys(file string) ([][]byte, error) {
 
 // startWithProbes starts a node that is ready only while check passes, and serves /cluster/live and /cluster/ready on mux.
 func startWithProbes(config nekton.Config, check func(context.Context) error, mux *http.ServeMux) (*nekton.Node, error) {
-	config.Check = check // for example db.PingContext
+	config.Check = check // for example, that the local disk is writable
 	node, err := nekton.Start(config)
 	if err != nil {
 		return nil, err

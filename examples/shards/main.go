@@ -6,6 +6,8 @@
 //	go run ./examples/shards -name c -listen localhost:7003 localhost:7001
 //
 // The shards start after ten seconds. Stop a process with Ctrl-C, which costs no request, or with kill -9.
+//
+// In deploy/ this program is the worker: its replicas have random names, and three agents are the voters.
 package main
 
 import (
@@ -14,6 +16,8 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"net"
+	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -23,23 +27,42 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/shard"
+	"github.com/nekton-go/nekton/status"
 )
 
 func main() {
-	name := flag.String("name", "", "`name` of this member")
+	name := flag.String("name", "", "`name` of this member (default the host's name)")
+	cluster := flag.String("cluster", "", "`name` of the cluster")
 	listen := flag.String("listen", "", "`address` to listen on")
 	voters := flag.String("voters", "a,b,c", "`names` of the voters")
 	zone := flag.String("zone", "", "`zone` of this member")
 	grace := flag.Duration("grace", 0, "how long a member may be down before its shards move")
 	data := flag.String("data", filepath.Join(os.TempDir(), "nekton-shards"), "`directory` for the counters, shared by all members")
+	keyFile := flag.String("keys", "", "`file` with encryption keys")
+	probes := flag.String("probes", "", "`address` on which to serve /live and /ready")
 	flag.Parse()
+	log.SetFlags(log.LstdFlags | log.Lmicroseconds) // a handoff takes milliseconds
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	node, err := nekton.Start(nekton.Config{Name: *name, Listen: *listen, Join: flag.Args(), Voters: strings.Split(*voters, ",")})
+	config := nekton.Config{Name: *name, Cluster: *cluster, Listen: *listen, Join: flag.Args(), Voters: strings.Split(*voters, ",")}
+	if *keyFile != "" {
+		keys, err := readKeys(*keyFile)
+		if err != nil {
+			log.Fatal(err)
+		}
+		config.Keys = keys
+	}
+	node, err := nekton.Start(config)
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer node.Close()
+	if *keyFile != "" {
+		go followKeys(node, *keyFile)
+	}
+	if *probes != "" {
+		go serveProbes(node, *probes)
+	}
 	s, err := newService(node, shard.Config{Zone: *zone, Grace: *grace}, storage(*data))
 	if err != nil {
 		log.Fatal(err)
@@ -51,12 +74,24 @@ func main() {
 	}
 }
 
+func serveProbes(node *nekton.Node, address string) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.Printf("probes are on http://%v", listener.Addr())
+	mux := http.NewServeMux()
+	mux.Handle("/live", status.Handler(node))
+	mux.Handle("/ready", status.Handler(node))
+	log.Fatal(http.Serve(listener, mux))
+}
+
 func sendRequests(ctx context.Context, s *service) {
 	for ; ctx.Err() == nil; time.Sleep(time.Second) {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // a shutdown lets the request finish
 		user := fmt.Sprint("user-", rand.N(100))
 		if answer, err := s.increment(ctx, user); err != nil {
-			log.Printf("%s: %v", user, err)
+			log.Printf("%s failed: %v", user, err)
 		} else {
 			log.Printf("%s: %s", user, answer)
 		}
