@@ -12,10 +12,11 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-const demoHelp = `Starts five nodes on loopback, two in each of two zones and a witness, and takes them through ten
-steps: they form a cluster, share metadata and messages, elect a leader and assign shards, survive the
-leader's crash, lose a zone and with it quorum, recover, and leave. That takes about 25 seconds. Each
-step is checked against the nodes' own views, and measured times are printed next to the expected ones.
+const demoHelp = `Starts five nodes on loopback, two in each of two zones and a witness, and takes them through
+eleven steps: they form a cluster, share metadata and messages, elect a leader and assign shards, hand
+shards over gracefully, survive the leader's crash, lose a zone and with it quorum, recover, and leave.
+That takes about 25 seconds. Each step is checked against the nodes' own views, and measured times are
+printed next to the expected ones.
 
 On a terminal the output is a live table; otherwise it is a log. The exit status is 0 if all steps pass.
 `
@@ -88,7 +89,7 @@ func newStory(ctx context.Context, b *board, interval time.Duration) *story {
 	return s
 }
 
-// A step is one of the ten steps of the story.
+// A step is one of the steps of the story.
 type step struct {
 	name, title string
 	table       bool // whether the views of all nodes are printed after it

@@ -21,9 +21,9 @@ var (
 	election       = span{lease.MaxTerm, lease.MaxTerm + leaderTTL, "the quiet period, then a candidate's next attempt"}
 	firstPlacement = span{lease.MaxTerm, lease.MaxTerm + shardTTL, "the quiet period, then the election of a coordinator for the shards"}
 	leaderFailover = span{high: leaderTTL * 3 / 2, why: "1.5 TTL: the crashed leader's lease has to expire first"}
-	shardFailover  = span{shardGrace, 2 * shardTTL, fmt.Sprintf(
-		"the node gets %v to restart, and its claim on the shards lasts up to %v", shardGrace, shardTTL)}
-	stepDown = span{high: shardTTL, why: "a node that cannot renew its leases stops before they expire"}
+	shardHandoff   = span{high: 3 * time.Second, why: "the voters wait for further changes, while the shards keep running"}
+	shardFailover  = span{high: 2 * shardTTL, why: fmt.Sprintf("the crashed node's claim on its shards lasts up to %v", shardTTL)}
+	stepDown       = span{high: shardTTL, why: "a node that cannot renew its leases stops before they expire"}
 )
 
 // spread is how long a gossip update takes to reach all nodes. See docs/protocol.md.

@@ -16,7 +16,6 @@ const (
 	leaderJob  = "leader"
 	leaderTTL  = 2 * time.Second
 	shardCount = 12
-	shardGrace = 3 * time.Second
 	shardTTL   = 5 * time.Second // of the leases of package shard; it only enters the expected times
 )
 
@@ -29,29 +28,38 @@ func shardJobs() (jobs []string) {
 
 // A worker is the application on one node. It records which jobs packages lease and shard let it run.
 type worker struct {
-	stop func() // returns when all jobs have ended
+	handOver func() // ends the context of Serve, as SIGTERM would
+	stop     func() // returns when all jobs have ended
 
-	mu     sync.Mutex       // guards tokens
-	tokens map[string]int64 // of the running jobs
+	mu      sync.Mutex           // guards what follows
+	tokens  map[string]int64     // of the running jobs
+	changed map[string]time.Time // when each job last started or stopped
 }
 
 // startWorker starts the application on a node. The witness only votes.
 func (a *actor) startWorker(ctx context.Context) error {
 	leases := lease.New(a.node)
-	group, err := shard.Join(a.node, leases, shard.Config{Zone: a.zone, Grace: shardGrace})
+	group, err := shard.Join(a.node, leases, shard.Config{Zone: a.zone})
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var calls sync.WaitGroup
-	w := &worker{tokens: map[string]int64{}, stop: func() { cancel(); group.Close(); calls.Wait() }}
-	a.worker = w
-	if a.zone != witness { // both calls return only when ctx ends or the node is killed
-		lead := func(ctx context.Context, token int64) error { return w.run(ctx, leaderJob, token) }
-		calls.Go(func() { _ = leases.Campaign(ctx, leaderJob, leaderTTL, lead) })
-		calls.Go(func() { _ = group.Run(ctx, shardJobs(), w.run) })
+	w := &worker{handOver: cancel, tokens: map[string]int64{}, changed: map[string]time.Time{}}
+	w.stop = func() {
+		cancel()
+		group.Close()
+		calls.Wait()
 	}
-	return nil
+	a.worker = w
+	if a.zone == witness {
+		return nil
+	}
+	// Both calls return only when ctx ends or the node is killed.
+	lead := func(ctx context.Context, token int64) error { return w.run(ctx, leaderJob, token) }
+	calls.Go(func() { _ = leases.Campaign(ctx, leaderJob, leaderTTL, lead) })
+	calls.Go(func() { _ = group.Serve(ctx, w.run) })
+	return group.SetKeys(shardJobs())
 }
 
 func (a *actor) stopWorker() {
@@ -64,12 +72,20 @@ func (a *actor) stopWorker() {
 func (w *worker) run(ctx context.Context, job string, token int64) error {
 	w.mu.Lock()
 	w.tokens[job] = token
+	w.changed[job] = time.Now()
 	w.mu.Unlock()
 	<-ctx.Done()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.tokens, job)
+	w.changed[job] = time.Now()
 	return nil
+}
+
+func (w *worker) changedAt(job string) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.changed[job]
 }
 
 // jobs returns the fencing token of each job that runs on a node.

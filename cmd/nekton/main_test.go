@@ -139,7 +139,8 @@ func TestTheDemoIsSeen(t *testing.T) {
 		t.Skip("waits for seconds")
 	}
 	code, out, errs := runs(t, "demo")
-	story := regexp.MustCompile(`(?s)is the leader, and each shard has one owner.* as the leader; [1-9]\d* shards moved.*All 10 steps passed`)
+	story := regexp.MustCompile(`(?s)is the leader, and each shard has one owner.* handed over [1-9]\d* shards` +
+		`.* as the leader; [1-9]\d* shards moved.*All 11 steps passed`)
 	if code != exitOK || !story.MatchString(out) || strings.Contains(out, "\x1b") {
 		t.Errorf("exits with %d: %s\n%s", code, errs, out)
 	}

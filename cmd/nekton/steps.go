@@ -24,6 +24,7 @@ func steps() []step {
 		{"metadata", "each node publishes metadata, and gossip delivers it to all", false, (*story).publish},
 		{"messages", "a1 broadcasts a message, then sends a request to each node", false, (*story).talk},
 		{"elect", "the nodes elect a leader, and assign 12 shards", true, (*story).elect},
+		{"handoff", "a worker stops, as in a deployment, and hands its shards over", true, (*story).handOver},
 		{"crash", "the leader crashes, and others take over its role and its shards", true, (*story).failOver},
 		{"outage", "the other zone crashes too, and the two survivors lose quorum", true, (*story).lose},
 		{"override", "that zone is removed from the voters, which restores quorum", true, (*story).giveUp},
@@ -135,6 +136,47 @@ func (s *story) elect() (string, error) {
 		s.until("each shard runs on one node", firstPlacement, s.assigned(shardJobs()...))
 }
 
+// handOver stops a worker outside the leader's zone, so that the survivor of the later steps still has shards.
+func (s *story) handOver() (string, error) {
+	s.home = s.assignments[leaderJob].owner.zone
+	others, _ := s.sides()
+	leaver := others[0]
+	before := maps.Clone(s.assignments)
+	s.did("%s ends its call of Serve, as on SIGTERM; its node stays as a voter", leaver.name)
+	leaver.worker.handOver()
+	err := s.until("other nodes run the shards of "+leaver.name, shardHandoff, func() string {
+		if jobs := leaver.jobs(); len(jobs) > 0 {
+			return fmt.Sprintf("%s still runs %d jobs", leaver.name, len(jobs))
+		}
+		return s.assigned(shardJobs()...)()
+	})
+	if err != nil {
+		return "", err
+	}
+	moved := s.reportMoves(before)
+	var longest time.Duration
+	for _, job := range moved {
+		stopped := before[job].owner.worker.changedAt(job)
+		started := s.assignments[job].owner.worker.changedAt(job)
+		if started.Before(stopped) {
+			return "", fmt.Errorf("shard %s had two owners for %v", job, stopped.Sub(started))
+		}
+		longest = max(longest, started.Sub(stopped))
+	}
+	return fmt.Sprintf("%s handed over %d shards; the longest gap was %s", leaver.name, len(moved), short(longest)), nil
+}
+
+// reportMoves prints and returns the shards that have another owner than before.
+func (s *story) reportMoves(before map[string]assignment) (moved []string) {
+	for _, job := range shardJobs() {
+		if from, to := before[job].owner, s.assignments[job].owner; from != to {
+			moved = append(moved, job)
+			s.board.say(time.Now(), "shard %s moved from %s to %s, with a higher token", job, from.name, to.name)
+		}
+	}
+	return moved
+}
+
 func (s *story) failOver() (string, error) {
 	if err := s.settle(s.board.began); err != nil {
 		return "", err
@@ -158,13 +200,7 @@ func (s *story) failOver() (string, error) {
 	if err := s.until("each shard runs again", shardFailover, s.assigned(shardJobs()...)); err != nil {
 		return "", err
 	}
-	moved := 0
-	for _, job := range shardJobs() {
-		if from, to := before[job].owner, s.assignments[job].owner; from != to {
-			moved++
-			s.board.say(time.Now(), "shard %s moved from %s to %s, with a higher token", job, from.name, to.name)
-		}
-	}
+	moved := len(s.reportMoves(before))
 	return fmt.Sprintf("%s replaced %s as the leader; %d shards moved and %d stayed", leader.owner.name, victim.name, moved,
 		shardCount-moved), nil
 }
