@@ -90,7 +90,8 @@ func (p *Prober) nextQueued() time.Duration {
 // Meet probes the queued candidates, as far as the pacing allows. It starts with this node's successors on the ring, so that the load
 // is even, and two nodes seldom probe each other at once.
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
-	out, a := p.out.reset(), &p.admission
+	out := p.out.reset()
+	a := &p.admission
 	for now >= p.nextQueued() {
 		if len(a.disputed) > 0 {
 			p.probeDisputed(now, view)
@@ -100,9 +101,9 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 		c := a.queue[i]
 		a.dequeue(i)
 		m := view.Get(c.target.Name)
-		isAdmitted := m.State == member.Alive && m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
-		if isAdmitted {
-			continue
+		isListedThere := m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
+		if isListedThere && m.State == member.Alive {
+			continue // admitted in the meantime
 		}
 		a.burst.add(now)
 		p.startProbe(now, c.target, c.why)
@@ -131,7 +132,8 @@ func (p *Prober) probeDisputed(now time.Duration, view member.View) {
 func (a *admission) noteOpened(q *probe) {
 	q.inWindow = q.why.isPaced()
 	if q.why.IsStranger() {
-		a.probing, q.life = a.probing+1, q.target.Stamp.Life
+		a.probing++
+		q.life = q.target.Stamp.Life
 	}
 }
 
@@ -153,7 +155,8 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 	if ping.Life == (member.Life{}) {
 		return
 	}
-	ack.Greets, ack.OtherAddrs = true, view.OtherAddrs()
+	ack.Greets = true
+	ack.OtherAddrs = view.OtherAddrs()
 	i, queued := p.admission.find(from.Name, from.Addr)
 	if !queued {
 		return
@@ -172,8 +175,12 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 // mustWaitToDial reports whether another candidate is being tried over TCP. On a busy host all acks are late, and many simultaneous
 // connections would delay them further.
 func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
-	return q.why.IsStranger() && !q.retry.dialed && !q.refusal.refused && now < q.start+3*p.cfg.ProbeTimeout &&
-		slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed && o.why.IsStranger() })
+	hasTriedTCP := q.retry.dialed || q.refusal.refused
+	canWait := q.why.IsStranger() && now < q.start+3*p.cfg.ProbeTimeout
+	if hasTriedTCP || !canWait {
+		return false
+	}
+	return slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed && o.why.IsStranger() })
 }
 
 // Meeting reports whether any candidate is queued or being probed.

@@ -62,23 +62,40 @@ func New(cfg Config, rng *rand.Rand) *Repairer {
 func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uint64) {
 	if ours == theirs {
 		if peer == r.peer || !r.peer.IsValid() {
-			r.next, r.delay = member.Never, minDelay
+			r.next = member.Never
+			r.delay = minDelay
 		}
 		return
 	}
-	repeats := peer == r.lastPeer && r.peer.IsValid() && r.peer != peer // a difference that persists must not keep other members waiting
-	if r.next == member.Never || r.theirs > 0 && !repeats {             // theirs is zero if Missing has named the peer
-		r.peer, r.theirs = peer, theirs
+	isScheduled := r.next != member.Never
+	if !isScheduled || r.mayReplacePeer(peer) {
+		r.peer = peer
+		r.theirs = theirs
 	}
-	if r.next == member.Never && r.cfg.Rules != member.Nekton {
-		r.next = now + r.maxDelay
-	} else if r.next == member.Never {
+	if isScheduled {
+		return
+	}
+	if r.cfg.Rules == member.Nekton {
 		r.next = now + r.delay
+	} else {
+		r.next = now + r.maxDelay
 	}
 }
 
+// mayReplacePeer reports whether a member with a differing fingerprint becomes the peer of the push-pull that is already scheduled.
+func (r *Repairer) mayReplacePeer(peer netip.AddrPort) bool {
+	if r.theirs == 0 {
+		return false // Missing has named the peer
+	}
+	anotherIsWaiting := r.peer.IsValid() && r.peer != peer
+	return peer != r.lastPeer || !anotherIsWaiting // a difference that persists must not keep other members waiting
+}
+
 // Again reports that the last push-pull could not transfer everything, so that the next one starts at once.
-func (r *Repairer) Again(now time.Duration) { r.next, r.delay = now, minDelay }
+func (r *Repairer) Again(now time.Duration) {
+	r.next = now
+	r.delay = minDelay
+}
 
 // Missing reports that a member has data that this node lacks and that gossip does not carry, so that there is no reason to wait. It is
 // ignored if that member has just been asked in vain: two members that can fetch nothing would otherwise ask each other without a pause.
@@ -86,7 +103,8 @@ func (r *Repairer) Missing(now time.Duration, peer netip.AddrPort) {
 	if peer == r.lastPeer && now < r.restUntil {
 		return
 	}
-	r.peer, r.theirs = peer, 0
+	r.peer = peer
+	r.theirs = 0
 	if r.started > 0 {
 		now = max(now, r.started+unansweredDelay)
 	}
@@ -94,20 +112,29 @@ func (r *Repairer) Missing(now time.Duration, peer netip.AddrPort) {
 }
 
 // Asked reports that a push-pull is still transferring data, and postpones the next one.
-func (r *Repairer) Asked(until time.Duration) { r.next, r.started = until, 0 }
+func (r *Repairer) Asked(until time.Duration) {
+	r.next = until
+	r.started = 0
+}
 
 // Compared reports that this node's push-pull was answered, and whether it has brought anything. If next is valid, that member has data
 // that is still missing. Earlier fingerprints no longer count.
 func (r *Repairer) Compared(now time.Duration, learned bool, next netip.AddrPort) {
 	switch {
 	case learned:
-		r.next, r.delay, r.restUntil = now, minDelay, 0
+		r.next = now
+		r.delay = minDelay
+		r.restUntil = 0
 	case next.IsValid():
-		r.next, r.delay, r.restUntil = now+unansweredDelay, minDelay, now+unansweredDelay
+		r.next = now + unansweredDelay
+		r.delay = minDelay
+		r.restUntil = now + unansweredDelay
 	default:
 		r.backOff()
 	}
-	r.peer, r.theirs, r.started = next, 0, 0
+	r.peer = next
+	r.theirs = 0
+	r.started = 0
 	if !next.IsValid() {
 		r.next = member.Never
 	}
@@ -123,23 +150,32 @@ func (r *Repairer) Regular(now time.Duration) bool { return now >= r.regularAt }
 
 // Partner starts the push-pull that is due, and returns its peer. The address is invalid if none is due.
 func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.AddrPort) {
+	onlyFingerprintsDiffer := r.theirs > 0 && r.started == 0 // no data is known to be missing, and the last push-pull was answered
 	switch {
 	case r.Regular(now): // less often above 32 members, as in memberlist
 		r.regularAt = now + r.cfg.PushPullInterval*time.Duration(1+max(0, bits.Len(uint(view.Live()-1))-5))
 	case now < r.due():
 		return peer
 	case view.Fingerprint() == r.theirs: // gossip has removed the difference
-		r.next, r.delay, r.peer = member.Never, minDelay, netip.AddrPort{}
+		r.next = member.Never
+		r.delay = minDelay
+		r.peer = netip.AddrPort{}
 		return peer
-	case r.theirs > 0 && r.started == 0 && r.churn.explains(now): // only fingerprints differ, and the last push-pull was answered
-		r.next, r.churn.recent = now+minDelay, false
+	case onlyFingerprintsDiffer && r.churn.explains(now):
+		r.next = now + minDelay
+		r.churn.recent = false
 		return peer
 	case r.cfg.WholeTables: // Compared is not called there
-		peer, r.peer, r.next = r.peer, netip.AddrPort{}, now+r.delay
+		peer = r.peer
+		r.peer = netip.AddrPort{}
+		r.next = now + r.delay
 		r.backOff()
 	default:
-		peer, r.peer, r.next = r.peer, netip.AddrPort{}, now+max(r.delay, unansweredDelay)
-		r.started, r.churn = now, churn{until: now + r.maxDelay}
+		peer = r.peer
+		r.peer = netip.AddrPort{}
+		r.next = now + max(r.delay, unansweredDelay)
+		r.started = now
+		r.churn = churn{until: now + r.maxDelay}
 		r.pace.spend(now)
 	}
 	if !peer.IsValid() {
