@@ -1,13 +1,14 @@
 package swim
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
-// Extension: zones, which member/zones.go and gossip/zones.go explain. This part decides which rounds follow them.
+// Extension: zones, which member/zones.go and gossip/zones.go explain. This part decides which rounds and fetches follow them.
 
 // SetZone records the zone of a live member, which may be this node. Call it again when another member has restarted or returned.
 func (c *Core) SetZone(name, zone string) { c.members.SetZone(name, zone) }
@@ -21,6 +22,27 @@ func (c *Core) startRound(now time.Duration) (targets []member.Member) {
 		targets, _ = c.rounds.Round(now, c.view)
 	}
 	return targets
+}
+
+// zoneFetchers is how many members of a zone fetch from other zones at a time, on average. It equals the number of carriers.
+const zoneFetchers = 2
+
+// PreferOwnZone takes the address of a member that may have data that this node lacks. If traffic is routed by zone, it mostly replaces
+// a member of another zone with a random one of this node's, so that few members fetch across zones, and the others from them.
+func (c *Core) PreferOwnZone(source netip.AddrPort) netip.AddrPort {
+	if !source.IsValid() || !c.view.IsZoned() {
+		return source
+	}
+	zones, own := c.view.Zones()
+	home := zones[own].Ring
+	isLocal := c.view.ZoneOf(c.view.Whose(source)) == c.view.OwnZone()
+	if isLocal || home.Len() <= zoneFetchers || c.cfg.Rand.IntN(home.Len()) < zoneFetchers {
+		return source
+	}
+	for _, m := range home.Pick(c.cfg.Rand, 1, func(m member.Member) bool { return isAlive(m) && m.Name != c.cfg.Self.Name }) {
+		source = m.Addr
+	}
+	return source
 }
 
 // zoneRoom returns how many bytes of a packet are kept free, because the caller names this node's zone in each ack.

@@ -67,7 +67,8 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	}
 	learned := view.Fingerprint() != before
 	if answered := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState; answered && (learned || !requested) {
-		n.core.Repairs().Compared(now, learned, n.values.NextSource(now, view))
+		source := n.core.PreferOwnZone(n.values.NextSource(now, view))
+		n.core.Repairs().Compared(now, learned, source)
 	}
 	if learned && len(f.State) >= store.MaxDelta {
 		n.core.Repairs().Again(now) // there may be more

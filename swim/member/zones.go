@@ -50,8 +50,11 @@ func (t *Table) rezoneEntry(m, was *entry) {
 	t.zones.all = nil
 }
 
+// ZoneOf returns the name of a live member's zone, which is empty if it is not known to have one.
+func (v View) ZoneOf(name string) string { return v.t.zones.of[name] }
+
 // OwnZone returns the name of this node's zone, which is empty if it has none.
-func (v View) OwnZone() string { return v.t.zones.of[v.t.self.Name] }
+func (v View) OwnZone() string { return v.ZoneOf(v.t.self.Name) }
 
 // IsZoned reports whether traffic is to be routed by zone: every live member has a zone, and there are at least two.
 func (v View) IsZoned() bool {

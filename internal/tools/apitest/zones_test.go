@@ -3,6 +3,7 @@
 package apitest
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -17,11 +18,12 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// A zonedCluster has latency, and counts the UDP traffic between its zones.
+// A zonedCluster has latency, and counts the traffic between its zones.
 type zonedCluster struct {
 	*cluster
-	zoneAt          sync.Map // by address
-	bytes, crossing atomic.Int64
+	zoneAt          sync.Map     // by address
+	bytes, crossing atomic.Int64 // over UDP
+	dials, farDials atomic.Int64
 	largeCrossings  atomic.Int64 // packets with a broadcast
 	handled         atomic.Int64 // broadcasts, by all nodes
 	version         int
@@ -109,6 +111,14 @@ func (h zonedHost) ListenPacket(network, address string) (net.PacketConn, error)
 	return zonedSocket{socket, h}, nil
 }
 
+func (h zonedHost) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	h.cluster.dials.Add(1)
+	if zone, _ := h.cluster.zoneAt.Load(address); zone != h.zone {
+		h.cluster.farDials.Add(1)
+	}
+	return h.Network.Dial(ctx, network, address)
+}
+
 type zonedSocket struct {
 	net.PacketConn
 	zonedHost
@@ -154,6 +164,41 @@ func TestMetadataStaysMostlyInItsZone(t *testing.T) {
 		}
 		if share := float64(c.crossing.Load()) / float64(c.bytes.Load()); share > 0.15 {
 			c.Errorf("%.2f of the bytes cross; without zones, half do", share)
+		}
+	})
+}
+
+// Between distant zones a fetch takes so long that the next change is already missing when it ends.
+func TestLargeValuesAreMostlyFetchedWithinAZone(t *testing.T) {
+	skipIfShort(t)
+	inZones(t, strings.Repeat("abc", 7), func(c *zonedCluster) {
+		for i, a := range c.nodes {
+			for j, b := range c.nodes[:i] {
+				if i%3 != j%3 {
+					c.Delay(nektontest.Link{From: a.Name(), To: b.Name()}, 50*time.Millisecond, 50*time.Millisecond)
+				}
+			}
+		}
+		c.dials.Store(0)
+		c.farDials.Store(0)
+		var record string
+		for second := range 4 {
+			record = strings.Repeat(fmt.Sprint(second), 5000)
+			for _, n := range c.nodes {
+				if err := n.Set("record", record); err != nil {
+					c.Fatal(err)
+				}
+				time.Sleep(time.Second / time.Duration(len(c.nodes)))
+			}
+		}
+		if far, all := c.farDials.Load(), c.dials.Load(); far > all*45/100 {
+			c.Errorf("%d of %d connections cross; without zones, two thirds do", far, all)
+		}
+		time.Sleep(6 * time.Second)
+		for _, of := range c.nodes {
+			if slices.ContainsFunc(c.nodes, func(n *nekton.Node) bool { return read[string](n, of, "record") != record }) {
+				c.Errorf("a copy of the record of %v is stale", of)
+			}
 		}
 	})
 }

@@ -3,7 +3,8 @@ package mutants
 var zoneMutants = []mutant{
 	{"zones: the tree ignores them", "apitest.TestABroadcastEntersEachZoneOnce", "internal/node/broadcast/zones.go",
 		"if view.IsZoned() {", "if false {"},
-	{"zones: rounds ignore them", "apitest.TestMetadataStaysMostlyInItsZone", "swim/zones.go", "c.view.IsZoned()", "false"},
+	{"zones: rounds ignore them", "apitest.TestMetadataStaysMostlyInItsZone", "swim/zones.go", "&& c.view.IsZoned()", "&& false"},
+	{"zones: fetches ignore them", "apitest.TestLargeValuesAreMostlyFetched", "swim/zones.go", "!c.view.IsZoned()", "true"},
 	{"zones: an edge has one carrier", "apitest.TestAZoneDependsOnNoSingleMember", "swim/gossip/zones.go",
 		"carriersPerEdge = 2", "carriersPerEdge = 1"},
 	{"zones: a member without one is left out", "apitest.TestZonesAreRolledOutNodeByNode", "swim/member/zones.go", "z.complete && ", ""},
