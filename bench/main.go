@@ -59,6 +59,7 @@ func groups(size sizes) []group {
 		{"change", load, (*bench).changeRow},
 		{"keys", load, (*bench).keyRows},
 		{"broadcast", load, (*bench).broadcastRows},
+		{"zones", load, (*bench).zoneRows},
 		{"ask", load, (*bench).askRows},
 		{"leases", load, (*bench).leaseRows},
 		{"calls", load, (*bench).callRows},
