@@ -96,7 +96,7 @@ func TestReferenceHasTheValuesOfTheLimits(t *testing.T) {
 	}
 	want := map[string]string{
 		"nekton.MaxValue": size(nekton.MaxValue), "nekton.MaxBroadcast": size(nekton.MaxBroadcast), "nekton.MaxMessage": size(nekton.MaxMessage),
-		"lease.MaxTerm": seconds(lease.MaxTerm), "member.MaxName": size(member.MaxName),
+		"lease.MaxTerm": seconds(lease.MaxTerm), "member.MaxName": size(member.MaxName), "member.MaxZone": size(member.MaxZone),
 		"shard.MaxWeight": fmt.Sprint(shard.MaxWeight), "shard.MaxGroups": fmt.Sprint(shard.MaxGroups),
 		"shard.MaxKeys":       fmt.Sprintf("%d,%03d", shard.MaxKeys/1000, shard.MaxKeys%1000),
 		"store.DefaultMaxKey": size(store.DefaultMaxKey), "store.DefaultMaxBytes": size(store.DefaultMaxBytes),
