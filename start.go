@@ -123,7 +123,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
-		Logger: n.config.Logger, Follow: n.follow, Serve: n.serve, Tried: n.haveTried, Inspector: n.inspector,
+		Logger: n.config.Logger, Follow: n.follow, Serve: n.serve, Tried: n.haveTried, Inspector: n.inspector, WarnsOfUDP: true,
 	})
 	for topic, h := range n.config.Handlers {
 		n.register(topic, h)

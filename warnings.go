@@ -11,7 +11,6 @@ import (
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -40,25 +39,20 @@ type warning struct {
 	facts   []any
 }
 
-// warnEach is the interval between checks for lasting conditions, and so also how long a node is alone before it logs that.
-const warnEach = 5 * time.Second
-
 // warn logs each lasting condition when it begins, and when its attributes change.
 func (n *Node) warn() {
-	conditions, udp := new(logs.Conditions), new(udpWatch)
 	for {
 		select {
-		case <-time.After(warnEach):
+		case <-time.After(logs.CheckInterval):
 		case <-n.ctx.Done():
 			return
 		}
 		n.cluster.forget()
-		for _, w := range n.warnings(udp) {
-			if conditions.Due(w.message, w.facts...) {
+		for _, w := range n.warnings() {
+			if n.pace.DueLasting(w.message, w.facts...) {
 				n.log(slog.LevelWarn, w.message, w.facts...)
 			}
 		}
-		conditions.EndRound()
 	}
 }
 
@@ -67,13 +61,12 @@ const (
 	mostMembers = node.MaxMembers // that a node can list
 )
 
-// warnings returns the conditions that hold now. The caller passes the same udp each time.
-func (n *Node) warnings(udp *udpWatch) (list []warning) {
+// warnings returns the conditions that hold now. Those that take a path test are in package engine.
+func (n *Node) warnings() (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
 		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
 	}
-	udpPath := udp.check(n)
 	n.engine.Do(func(now time.Duration, node *node.Node) {
 		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
 		if !node.IsOpen() {
@@ -105,10 +98,6 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", addr)
 		case core.Apart():
 			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
-		case udpPath == report.NoLong:
-			add("members respond only to small packets; check for an MTU black hole", "addr", addr)
-		case udpPath == report.NoPackets:
-			add("members respond over TCP but not UDP; check that UDP is allowed to and from this port", "addr", addr)
 		}
 		switch never := unseen(node); {
 		case slices.ContainsFunc(never, n.looksLikeAddress):
@@ -122,32 +111,6 @@ func (n *Node) warnings(udp *udpWatch) (list []warning) {
 		}
 	})
 	return list
-}
-
-// A udpWatch finds out why the first pings of probes get no acks. A pause, overload and isolation have that effect too, so it takes a path
-// test to blame UDP.
-type udpWatch struct {
-	acks   int
-	silent int         // checks since acks has changed
-	path   report.Path // the last result since then
-}
-
-// silentChecks is how many checks without an ack lead to a path test.
-const silentChecks = 4
-
-// check returns what is wrong with UDP, if that is known. It may block for a path test.
-func (w *udpWatch) check(n *Node) report.Path {
-	var acks int
-	n.engine.Read(func(_ time.Duration, us *node.Node) { acks = us.Core().Stats().Answers })
-	if acks != w.acks {
-		*w = udpWatch{acks: acks}
-		return report.Untried
-	}
-	w.silent++
-	if w.silent >= silentChecks && w.path != report.NoPackets && w.path != report.NoLong {
-		w.path = n.inspector.TestAnyPath(n.ctx)
-	}
-	return w.path
 }
 
 // looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.

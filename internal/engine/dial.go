@@ -106,7 +106,7 @@ func (e *Engine) endDial(d *swim.Dial, err error) {
 		e.cfg.Tried(d.To, err)
 	}
 	if errors.Is(err, errStalled) {
-		e.warnOfStall(d.To)
+		e.noteStall(d.To)
 	}
 	e.input(func(now time.Duration, n *node.Node) { // also without an error, since a caller of Until may wait for it
 		if err != nil {

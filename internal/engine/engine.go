@@ -56,6 +56,8 @@ type Config struct {
 	Other func(stream bool) *Engine
 	// Inspector serves diagnostic queries. It may be nil.
 	Inspector Inspector
+	// WarnsOfUDP makes the engine log why its probes get no acks over UDP. It needs an Inspector.
+	WarnsOfUDP bool
 
 	Program // only on memberlist's wire protocol
 }
@@ -75,6 +77,7 @@ type Engine struct {
 	outputs     sync.Pool     // of *output
 	accused     chan struct{} // signaled when peers have suspected this node or declared it failed
 	pace        logs.Pace
+	symptoms    symptoms
 	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
 	tcpPings    atomic.Int32  // open connections that carry a ping
 	openJoins   sync.Map      // has the addresses at which a join is connected
@@ -112,6 +115,9 @@ func New(n *node.Node, cfg Config) *Engine {
 func (e *Engine) Run() {
 	e.spawn(e.readPackets)
 	e.spawn(func() { e.streams.Serve(e.serve) })
+	if e.cfg.Inspector != nil {
+		e.spawn(e.watchPaths)
+	}
 }
 
 func (e *Engine) openNode() {

@@ -178,17 +178,17 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
 	e.pool.register(c)
 	started := e.streams.Run(func() {
-		began, connected := time.Now(), false
+		connected := false
 		err := e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
 			connected = true
-			e.pool.outages.end(to)
+			e.symptoms.clear(symptom{dialFailed, to.addr})
 			c.end(e.readResponses(c, s, &hello)) // before the socket is closed, so that a writer finds the cause
 			return nil
 		})
 		c.end(err)
 		e.pool.unregister(c)
 		if !connected {
-			e.noteDialFailure(to, began, err)
+			e.noteDialFailure(to, err)
 		}
 	})
 	if !started {

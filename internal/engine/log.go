@@ -3,9 +3,7 @@ package engine
 import (
 	"errors"
 	"net"
-	"net/netip"
 
-	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -15,39 +13,6 @@ func (e *Engine) logSendError(err error, to probe.Peer) {
 	if err != nil && !errors.Is(err, net.ErrClosed) {
 		e.cfg.Logger.Debug("nekton: cannot send a UDP packet", "member", to.Name, "addr", to.Addr, "error", err)
 	}
-}
-
-// errStalled means that a connection opened, and then timed out.
-var errStalled = errors.New("TCP connection stalled")
-
-// warnOfStall finds out in the background why a connection has stalled, at most once a minute. A pause of either process, overload and a
-// partition stall connections too, so it logs only a cause that a path test confirms.
-func (e *Engine) warnOfStall(at netip.AddrPort) {
-	if !e.pace.Due("stall") {
-		return
-	}
-	e.mu.Lock()
-	view := e.node.Core().View()
-	m := view.Get(view.Whose(at))
-	e.mu.Unlock()
-	m.Addr = at
-	if e.cfg.Inspector == nil {
-		e.cfg.Logger.Warn("nekton: TCP connection timed out after connect", "addr", at, "member", m.Name)
-		return
-	}
-	e.streams.Run(func() {
-		switch path, connected := e.cfg.Inspector.TestPath(e.life, &m); {
-		case e.life.Err() != nil:
-		case path == report.NoLong:
-			e.cfg.Logger.Warn("nekton: TCP connection stalled, and only small packets reach the member; check for an MTU black hole",
-				"addr", at, "member", m.Name)
-		case path == report.Hanging:
-			e.cfg.Logger.Warn("nekton: TCP connection timed out after connect; the peer may be hung or paused", "addr", at, "member", m.Name)
-		case path == report.NoStreams && connected:
-			e.cfg.Logger.Warn("nekton: member responds over UDP but not on open TCP connections; it may be out of file descriptors",
-				"addr", at, "member", m.Name)
-		}
-	})
 }
 
 // checkSystem logs the problems around this node that last until an operator fixes them.

@@ -17,8 +17,6 @@ const (
 
 // A pool holds the kept connections that no request is using, and knows which of them to trust. The zero value is ready for use.
 type pool struct {
-	outages outages
-
 	mu    sync.Mutex  // guards what follows
 	idle  []*keptConn // the most recently used last
 	peers map[endpoint]*peer

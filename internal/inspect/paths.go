@@ -133,16 +133,6 @@ func (in *Inspector) isSilentAtAdvertised(ctx context.Context, m member.Member) 
 	return t.smallAcks+t.largeAcks == 0 && t.err != nil && !t.smallTCP
 }
 
-// TestAnyPath tests the path to a random member that is alive.
-func (in *Inspector) TestAnyPath(ctx context.Context) (path report.Path) {
-	var picked []member.Member
-	in.engine.Read(func(_ time.Duration, n *node.Node) { picked = pickAlive(n.Core().View(), 1) })
-	if len(picked) > 0 {
-		path, _ = in.TestPath(ctx, &picked[0])
-	}
-	return path
-}
-
 // A trial is the outcome of all pings of one path test.
 type trial struct {
 	smallAcks, largeAcks int // over UDP, of pingAttempts each

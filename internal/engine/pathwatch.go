@@ -1,0 +1,137 @@
+package engine
+
+import (
+	"errors"
+	"math/rand/v2"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/transport"
+)
+
+// watchPaths is the only code that tests paths without a query. It runs at most one test in each interval, until Close.
+func (e *Engine) watchPaths() {
+	acks := ackCount{since: time.Now()}
+	for {
+		select {
+		case <-time.After(logs.CheckInterval):
+		case <-e.life.Done():
+			return
+		}
+		if e.cfg.WarnsOfUDP {
+			e.checkAcks(&acks)
+		}
+		q, latest := e.symptoms.next()
+		if q != nil {
+			e.investigate(q, latest)
+		}
+	}
+}
+
+// investigate tests the path of a symptom, and logs the cause once it is certain.
+func (e *Engine) investigate(q *inquiry, latest sighting) {
+	path, connected := e.cfg.Inspector.TestPath(e.life, &latest.target)
+	q.tested = time.Now()
+	if e.life.Err() != nil || !e.symptoms.isOpen(q) {
+		return
+	}
+	var message string
+	switch {
+	case q.kind == noAcks && path == report.NoPackets:
+		message = "nekton: members respond over TCP but not UDP; check that UDP is allowed to and from this port"
+	case q.kind == noAcks && path == report.NoLong:
+		message = "nekton: members respond only to small packets; check for an MTU black hole"
+	case q.kind == stalled && path == report.NoLong:
+		message = "nekton: TCP connection stalled, and only small packets reach the member; check for an MTU black hole"
+	case q.kind == stalled && path == report.Hanging:
+		message = "nekton: TCP connection timed out after connect; the peer may be hung or paused"
+	case q.kind == stalled && isUnserved(path, connected):
+		message = "nekton: member responds over UDP but not on open TCP connections; it may be out of file descriptors"
+	case q.kind == dialFailed && isBlocked(path, connected):
+		message = "nekton: member responds over UDP but accepts no TCP connections, so requests to it fail; check its firewall"
+	default:
+		q.confirmed = 0
+		return
+	}
+	q.confirmed++
+	if q.kind == dialFailed && q.confirmed < 2 {
+		return // a proxy or firewall may reject connections for a few seconds while it restarts
+	}
+	q.isLogged = e.pace.Due(message)
+	if q.isLogged {
+		e.cfg.Logger.Warn(message, e.attributes(q.kind, latest)...)
+	}
+}
+
+func isUnserved(path report.Path, connected bool) bool { return path == report.NoStreams && connected }
+func isBlocked(path report.Path, connected bool) bool  { return path == report.NoStreams && !connected }
+
+func (e *Engine) attributes(kind symptomKind, s sighting) []any {
+	switch kind {
+	case noAcks:
+		return []any{"addr", e.Self().Addr}
+	case dialFailed:
+		return []any{"member", s.target.Name, "addr", s.target.Addr, "error", s.err}
+	}
+	return []any{"addr", s.target.Addr, "member", s.target.Name}
+}
+
+// errStalled means that a connection opened, and then timed out.
+var errStalled = errors.New("TCP connection stalled")
+
+// noteStall notes the symptom stalled. An engine that cannot test paths logs the symptom itself.
+func (e *Engine) noteStall(at netip.AddrPort) {
+	e.mu.Lock()
+	view := e.node.Core().View()
+	m := view.Get(view.Whose(at))
+	e.mu.Unlock()
+	m.Addr = at
+	if e.cfg.Inspector != nil {
+		e.symptoms.note(symptom{stalled, at}, m, nil)
+	} else if e.pace.Due("stall") {
+		e.cfg.Logger.Warn("nekton: TCP connection timed out after connect", "addr", at, "member", m.Name)
+	}
+}
+
+// noteDialFailure notes the symptom dialFailed. A member that accepts no TCP but acks probes stays alive, so only its callers can tell.
+func (e *Engine) noteDialFailure(to endpoint, err error) {
+	if transport.IsExhausted(err) || e.cfg.Inspector == nil {
+		return
+	}
+	if errors.Is(err, errRetired) { // the pool has given up on the dial
+		err = ErrNoAnswer
+	}
+	target := member.Claim{Name: to.name, Addr: to.addr, Stamp: member.Stamp{Life: to.life}}
+	e.symptoms.note(symptom{dialFailed, to.addr}, member.Member{Claim: target}, err)
+}
+
+// An ackCount is the number of acks to direct probes, and when it was first seen.
+type ackCount struct {
+	count int
+	since time.Time
+}
+
+// noAcksAfter is how long acks must be missing to be a symptom.
+const noAcksAfter = 20 * time.Second
+
+// checkAcks notes or clears the symptom noAcks. Its target is a random member that is alive.
+func (e *Engine) checkAcks(last *ackCount) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	core := e.node.Core()
+	if count := core.Stats().Answers; count != last.count {
+		*last = ackCount{count, time.Now()}
+		e.symptoms.clear(symptom{kind: noAcks})
+	}
+	hasOtherCause := core.CutOff() || core.Apart()
+	if hasOtherCause || time.Since(last.since) < noAcksAfter {
+		return
+	}
+	rng := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
+	for _, m := range core.View().Pick(rng, 1, func(m member.Member) bool { return m.State == member.Alive }) {
+		e.symptoms.note(symptom{kind: noAcks}, m, nil)
+	}
+}
