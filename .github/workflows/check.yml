@@ -1,0 +1,27 @@
+# The quick checks. The complete ones are in .ci/run: see CONTRIBUTING.md.
+name: Check
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26" # not the latest: the staticcheck of make lint has to support it
+          cache-dependency-path: "**/go.sum"
+      - name: Test
+        run: go test -short -vet=off ./... ./memberlist/...
+      - name: Lint
+        run: make lint
