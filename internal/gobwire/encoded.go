@@ -9,17 +9,18 @@ import (
 )
 
 // An Encoded is a value that may be read many times. Gob compiles a decoder for each value, which takes far longer than copying the
-// result, so the first result is kept, and readers get deep copies of it. An Encoded is safe for concurrent use.
+// result, so the first result is cached, and readers get deep copies of it. An Encoded is safe for concurrent use.
 type Encoded struct {
 	Bytes []byte // from [EncodeValue]; they must not change
 
-	kept atomic.Pointer[any] // no reader has a reference into it, except to what is immutable
+	kept atomic.Pointer[any] // the cached value; it shares no mutable memory with callers
 }
 
-// maxExpansion limits the memory of a kept value, in multiples of its encoding, because the limits of a store count only the encoding.
+// maxExpansion limits a cached value's memory to this multiple of its encoded size, because a store's limits count only encoded bytes.
 const maxExpansion = 16
 
-// Decode is [DecodeValue]: the caller may modify the result. An error is not kept, since the type may be registered later.
+// Decode is like [DecodeValue], but uses the cache. The caller may modify the result. Errors are not cached, since the type may be
+// registered later.
 func (e *Encoded) Decode() (any, error) {
 	if kept := e.kept.Load(); kept != nil {
 		return deepCopy(*kept), nil

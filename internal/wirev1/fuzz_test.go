@@ -43,7 +43,7 @@ func FuzzPacket(f *testing.F) {
 		}
 		for i := range p.Claims {
 			if c := &p.Claims[i]; c.State == member.Suspect && c.From == "" {
-				c.From = p.From // the encoder substitutes the sender for a missing accuser
+				c.From = p.From // the encoder substitutes the sender for an empty From
 			}
 		}
 		if err := w.ParsePacket(w.AppendPacket(nil, &p), &again); err != nil || !reflect.DeepEqual(p, again) {

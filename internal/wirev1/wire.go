@@ -23,7 +23,8 @@ var ErrMalformed = errors.New("malformed")
 
 // Wire is the codec for memberlist's wire protocol. It is stateless and safe for concurrent use.
 type Wire struct {
-	// Refusals enables the field Refused, which fast crash detection needs. Otherwise it is neither written nor read.
+	// Refusals enables encoding and decoding of the extension field Refused, which reports that a member has refused a TCP connection.
+	// Fast crash detection needs it.
 	Refusals bool
 }
 
@@ -44,7 +45,7 @@ func (w Wire) PacketSize(p *swim.Packet) int {
 
 // ClaimSize implements [swim.Wire].
 func (w Wire) ClaimSize(c *member.Claim) int {
-	return partOverhead + len(w.appendClaimWithExtensions(make([]byte, 0, 768), c, "")) + len(c.Name) // estimates a missing accuser
+	return partOverhead + len(w.appendClaimWithExtensions(make([]byte, 0, 768), c, "")) + len(c.Name) // allows for an unset c.From
 }
 
 // AppendPacket appends the encoding of p to b. It appends nothing if p has no messages.

@@ -11,7 +11,7 @@ import (
 // A Moment is one recorded event of a run. Its Kind determines which other fields are set:
 //
 //	packet, stream  From sends a UDP packet or a TCP frame to To
-//	belief          By now sees member Of in State; From is the accuser, if any
+//	belief          By now sees member Of in State; From is the node that reported it as suspect or dead, if any
 //	value           By has version Count of the metadata Key of member Of
 //	event           any other event at By
 //	node            the state of process By has changed
