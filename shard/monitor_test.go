@@ -92,6 +92,20 @@ func TestKeysThatWaitForTheirOwnerAreReported(t *testing.T) {
 	})
 }
 
+func TestAKeyThatWaitsForADeadSessionNamesItsMember(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, serves: true}, func(w *world) {
+		key := w.keysOf("d")[0]
+		w.Crash("d")
+		time.Sleep(2 * time.Second)
+		owner := w.group(w.group("a").Placement().owner(key).Name)
+		wait := owner.takeSample(&sample{view: &view{}}).keyState(key).Wait
+		if wait == nil || wait.Cause != report.StartsBlocked || wait.Member != "d" {
+			w.t.Errorf("got %+v", wait)
+		}
+	})
+}
+
 func TestAStuckCallIsReported(t *testing.T) {
 	playBoth(t, 0, func(w *world) {
 		key := w.keysOf("f")[0]

@@ -116,7 +116,7 @@ func (r *record) canRunKeys(v *view, seen checkIns) bool {
 func (r *record) noteAbsence() {
 	r.present = 0
 	r.absent += tick
-	r.fault = "it is down, or cut off from the voters"
+	r.fault = "it was down, or cut off from the voters"
 	if r.isStopped {
 		r.fault = ""
 	}

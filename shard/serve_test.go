@@ -51,17 +51,17 @@ func (w *world) stopWithin(limit time.Duration, names ...string) {
 
 func TestADeploymentCostsNoRequest(t *testing.T) {
 	skipIfShort(t)
-	rollWithNewNames := func(w *world) {
+	rollWithNewNames := func(w *world, limit time.Duration) {
 		for _, old := range []string{"d", "e"} {
 			w.Start("new-" + old)
-			w.stopWithin(4*time.Second, old)
+			w.stopWithin(limit, old)
 		}
 	}
 	for name, deploy := range map[string]func(*world){
-		"rolling with new names": rollWithNewNames,
+		"rolling with new names": func(w *world) { rollWithNewNames(w, 4*time.Second) },
 		"rolling over a half-broken link": func(w *world) {
 			w.Drop(nektontest.Link{From: "d", To: w.coordinator()}, 0.2)
-			rollWithNewNames(w)
+			rollWithNewNames(w, maxHandover) // if the coordinator misses a checkout, the member stays until its session expires
 		},
 		"scale-down": func(w *world) { w.stopWithin(3*time.Second, "d") },
 		"the replacement starts after all have begun to stop": func(w *world) {
