@@ -281,7 +281,7 @@ func TestFailoverTakesAtMostOneAndAHalfTTL(t *testing.T) {
 	}
 }
 
-// One voter misses the release, while a candidate waits or before it stands.
+// One voter misses the release, while a candidate waits or before it stands. The wake-up is lost too.
 func TestAStaleGrantOfOneVoterDoesNotBlockALease(t *testing.T) {
 	const ttl = MaxTerm
 	for _, voter := range []string{"a", "b", "c"} {
@@ -294,6 +294,7 @@ func TestAStaleGrantOfOneVoterDoesNotBlockALease(t *testing.T) {
 						}
 						return 0, 0
 					})
+					e.Running()[candidate].Handle(wakeTopic, func(nekton.Message) ([]byte, error) { return nil, nil })
 					err := e.Running()["h"].Hold(e.ctx, "job", ttl, func(context.Context, int64) error {
 						if waits {
 							e.stand(ttl, candidate)
