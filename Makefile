@@ -49,7 +49,7 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## benchmark nekton against its peers, idle and under load; under 10 minutes
+bench: ## benchmark nekton against its peers, idle and under load; 10 to 15 minutes
 	@cd bench && go run . -chart ../docs/benchmarks.png
 
 bench-large: ## print the table of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB

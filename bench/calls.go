@@ -32,7 +32,7 @@ func timeCalls(batches int, functions ...func(key string)) [][]float64 {
 
 // callRows measures the calls that an application makes for each request.
 func (b *bench) callRows() {
-	amidMany(b.size.table/10, func(n *nekton.Node, _ float64) {
+	amidMany(b.size.table/10, func(n *nekton.Node) {
 		var names []string
 		for m := range n.EachMember() {
 			names = append(names, m.Name)

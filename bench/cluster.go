@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -105,15 +106,23 @@ func (u usage) minus(a usage, units float64) usage {
 	return usage{(u.packets - a.packets) / units, (u.bytes - a.bytes) / units, (u.dials - a.dials) / units, (u.cpu - a.cpu) / units}
 }
 
-// loseHosts takes hosts away one after the other, after the first ones, which are gone. It returns how many seconds it took each time
-// until all knew it.
-func (c *cluster) loseHosts(t *testing.T, gone int) (took []float64) {
-	var lost []string
-	for i := gone; i < min(gone+changes, len(c.all)-2); i++ {
-		lost = append(lost, name(i))
-		c.Split(lost) // they are away from all others
-		took = append(took, until(t, time.Now(), c.all[i+1:], func(m peer) bool { return m.known() == len(c.all)-i-1 }))
-		pause()
-	}
+// detect applies a fault to member i, which is not the seed, and returns the seconds until no other member lists it. It then restarts
+// the member, so that the next fault meets a cluster of the same size.
+func (c *cluster) detect(t *testing.T, start kind, i int, fault func(i int)) (took float64) {
+	others := slices.Delete(slices.Clone(c.all), i, i+1)
+	fault(i)
+	took = until(t, time.Now(), others, func(m peer) bool { return !m.lists(name(i)) })
+	c.crash(i)
+	c.all[i].stop()
+	pause()
+	c.Heal()
+	c.all[i] = c.add(t, start, i)
+	until(t, time.Now(), c.all, func(m peer) bool { return m.known() == len(c.all) })
+	time.Sleep(5 * time.Second) // until the gossip about the restart has ended
+	pause()
 	return took
 }
+
+// crash and loseHost are the faults for detect. They apply to a member that has not been restarted.
+func (c *cluster) crash(i int)    { c.hosts[i].crash() }
+func (c *cluster) loseHost(i int) { c.Split([]string{name(i)}) }

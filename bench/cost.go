@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"runtime"
 	"testing"
 	"time"
 
@@ -22,14 +21,13 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// A cost is that of one member, without sockets, from bytes to bytes. It is in seconds, but heap is in
-// bytes per member that it knows. Set also looks a member up; members of memberlist have no values.
-type cost struct{ ping, gossip, pushPull, heap, set float64 }
+// A cost is that of one member, without sockets, from bytes to bytes. It is in seconds. Set also looks a member up; members of
+// memberlist have no values.
+type cost struct{ ping, gossip, pushPull, set float64 }
 
 func (b *bench) costRows() {
 	table := b.size.table
 	costs := [2]cost{costOfMemberlist(table), costOfNekton(table)}
-	b.figure(fmt.Sprintf("Heap per known member, %d members, one Events loop", table), bytes, func(i int) float64 { return costs[i].heap })
 	b.figure("CPU time per ping, no sockets", duration, func(i int) float64 { return costs[i].ping })
 	b.figure("CPU time per ping with 20 known updates, no sockets", duration, func(i int) float64 { return costs[i].gossip })
 	b.figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", table), duration,
@@ -40,14 +38,6 @@ func (b *bench) costRows() {
 func perRun(f func(b *testing.B)) float64 {
 	r := testing.Benchmark(f)
 	return r.T.Seconds() / float64(r.N)
-}
-
-func heap() float64 {
-	runtime.GC()
-	runtime.GC() // for what has a finalizer, and for pools
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc)
 }
 
 func address(i int) netip.AddrPort {
@@ -118,7 +108,7 @@ func costOfNekton(table int) (c cost) {
 	}
 	c.ping, c.gossip = answer(wire.AppendPacket(nil, pingOf(7))), answer(wire.AppendPacket(nil, gossipOf(7)))
 
-	c.heap, c.set = costAmid(table)
+	c.set = timeSetAmid(table)
 	opener := amid(wire, table)
 	answerer := amid(wire, table)
 	c.pushPull = perRun(func(b *testing.B) {
@@ -211,11 +201,8 @@ func costOfMemberlist(table int) (c cost) {
 	}
 	c.ping, c.gossip = answer(wirev1.Wire{}.AppendPacket(nil, pingOf(7))), answer(wirev1.Wire{}.AppendPacket(nil, gossipOf(7)))
 
-	before := heap()
 	m, rows, stop := newMute(table)
 	defer stop()
-	size := float64(len(rows))
-	c.heap = (heap() - before - size) / float64(table)
 	c.pushPull = perRun(func(b *testing.B) {
 		for range b.N {
 			m.exchange(rows)

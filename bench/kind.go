@@ -62,7 +62,7 @@ func (o ours) lists(name string) bool {
 func (o ours) known() int           { return len(o.Members()) }
 func (o ours) failures() int        { return int(o.Stats().Failed) }
 func (o ours) leave()               { o.stop() }
-func (o ours) publish(value string) { _ = o.Set("key", value) } // it is short
+func (o ours) publish(value string) { _ = o.Set("key", value) } // it is within the limits
 func (o ours) stop()                { _ = o.Close() }
 
 func (o ours) reads(of string) string {

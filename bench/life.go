@@ -17,14 +17,14 @@ type life struct {
 }
 
 const (
-	changes = 8 // values that are published, and then members that crash
+	changes = 8 // values that are published, members that crash, and hosts that fail
 	calm    = 2 * time.Minute
 )
 
 func (l *life) live(t *testing.T, start kind, members int) {
 	c := newCluster(t, start, members)
 	defer c.stop()
-	hosts, all := c.hosts, c.all
+	all := c.all
 	l.joins = append(l.joins, c.joined)
 
 	packets, bytes := c.traffic(calm)
@@ -37,12 +37,10 @@ func (l *life) live(t *testing.T, start kind, members int) {
 		l.values = append(l.values, until(t, began, others, func(m peer) bool { return m.reads(name(i)) == value }))
 		pause()
 	}
-	for i := range min(changes, members/2) {
-		hosts[i].crash()
-		l.deaths = append(l.deaths, until(t, time.Now(), all[i+1:], func(m peer) bool { return m.known() == members-i-1 }))
-		pause()
+	for i := range min(changes, (members-1)/2) {
+		l.deaths = append(l.deaths, c.detect(t, start, 2*i+1, c.crash))
+		l.losses = append(l.losses, c.detect(t, start, 2*i+2, c.loseHost))
 	}
-	l.losses = append(l.losses, c.loseHosts(t, min(changes, members/2))...)
 }
 
 // pause lets all calm down, and ends at a random moment of a protocol period.

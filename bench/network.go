@@ -28,7 +28,7 @@ type host struct {
 	firewall       *firewall
 	addr           string       // where it listens
 	packets, bytes atomic.Int64 // bytes with the headers of packets, and those of streams without
-	dials          atomic.Int64 // TCP connections that it has opened
+	dials          atomic.Int64 // TCP connections that it has tried to open
 	accepts        atomic.Int64 // and those that it has accepted
 	delay          atomic.Int64 // each packet is late by a random time up to this. Nanoseconds
 
@@ -54,6 +54,16 @@ func (h *host) keep(s io.Closer) {
 	if h.sockets = append(h.sockets, s); h.crashed {
 		_ = s.Close()
 	}
+}
+
+// forgetConnections releases the connections that were kept for a crash, so that closed ones do not count as the member's heap.
+func (h *host) forgetConnections() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.sockets = slices.DeleteFunc(h.sockets, func(s io.Closer) bool {
+		_, isConnection := s.(net.Conn)
+		return isConnection
+	})
 }
 
 func (h *host) Listen(network, address string) (net.Listener, error) {
@@ -90,6 +100,7 @@ func (h *host) ListenPacket(network, address string) (net.PacketConn, error) {
 }
 
 func (h *host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	h.dials.Add(1)
 	if err := h.firewall.checkDial(ctx, h, address); err != nil {
 		return nil, err
 	}
@@ -98,7 +109,6 @@ func (h *host) Dial(ctx context.Context, network, address string) (net.Conn, err
 		return nil, err
 	}
 	h.keep(c)
-	h.dials.Add(1)
 	return &stream{c, h}, nil
 }
 

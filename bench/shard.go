@@ -320,7 +320,7 @@ func (b *bench) placementRows() {
 	}
 	percent := func(n float64) string { return fmt.Sprintf("%.0f %%", 100*n/shardKeys) }
 	b.figure("10 members: keys with both of two replicas in one zone", percent, func(i int) float64 { return shared[i] })
-	amidMany(b.size.table/10, func(n *nekton.Node, _ float64) {
+	amidMany(b.size.table/10, func(n *nekton.Node) {
 		_, p := place(b.size.table / 10)
 		took := timeCalls(b.size.calls, func(key string) { n.Owners(key, 1) }, func(key string) { p.Owners(key, 1) })
 		b.percentiles(fmt.Sprintf("owner of a key among %d members", b.size.table/10), func(i int) []float64 { return took[i] })

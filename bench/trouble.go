@@ -68,11 +68,15 @@ func (c *cluster) isMissedWithin(who int, span time.Duration) (dead bool) {
 const forgivenPause = 3 * time.Second
 
 // measureForgiven returns after how many seconds all know of dead hosts then.
-func measureForgiven(t *testing.T, members int) []float64 {
-	c := newCluster(t, startNekton(nekton.Timing{ForgivenPause: forgivenPause}), members)
+func measureForgiven(t *testing.T, members int) (took []float64) {
+	start := startNekton(nekton.Timing{ForgivenPause: forgivenPause})
+	c := newCluster(t, start, members)
 	defer c.stop()
 	time.Sleep(time.Minute)
-	return c.loseHosts(t, 0)
+	for i := range min(changes, members-1) {
+		took = append(took, c.detect(t, start, i+1, c.loseHost))
+	}
+	return took
 }
 
 func (b *bench) faultRows() {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // freshness records when each change of a value reaches each member. A change has arrived when the member sees it or a later one.
@@ -18,21 +20,40 @@ type freshness struct {
 	from, to  time.Time              // only changes in this interval count
 	delays    []float64              // seconds
 	pending   int                    // deliveries of the counted changes that have yet to happen
+	seen      []map[string]int       // for each watcher, how many changes of each member have arrived
+	oldest    []float64              // the age of the oldest copy anywhere, sampled every second
 }
 
-// valueSize is the size of a changing value, in bytes.
+// valueSize is the size of a small value, in bytes.
 const valueSize = 20
 
-// publish makes the next change at one of so many members.
-func (f *freshness) publish(m peer, name string, members int) {
+// numberedValue returns a value of a size that begins with a number. Random hexadecimal digits follow, which compress as IDs do.
+func numberedValue(number, size int) string {
+	value := fmt.Appendf(nil, "%d ", number)
+	for len(value) < size {
+		value = strconv.AppendUint(value, rand.Uint64(), 16)
+	}
+	return string(value[:size])
+}
+
+// A churn is a load in which each member rewrites one value once per period, at a random phase.
+type churn struct {
+	members      int
+	size         int // of the value, in bytes
+	period, span time.Duration
+	roundTrip    time.Duration // if set, that of UDP and of TCP, which otherwise has no latency
+}
+
+// publish makes the next change at a member.
+func (f *freshness) publish(m peer, name string, load churn) {
 	f.mu.Lock()
 	number := len(f.published[name])
 	f.published[name] = append(f.published[name], time.Now())
 	if f.counts(time.Now()) {
-		f.pending += members - 1
+		f.pending += load.members - 1
 	}
 	f.mu.Unlock()
-	m.publish(fmt.Sprintf("%0*d", valueSize, number))
+	m.publish(numberedValue(number, load.size))
 }
 
 func (f *freshness) counts(t time.Time) bool { return !t.Before(f.from) && t.Before(f.to) }
@@ -40,8 +61,10 @@ func (f *freshness) counts(t time.Time) bool { return !t.Before(f.from) && t.Bef
 // watcher returns the callback of one member.
 func (f *freshness) watcher() func(of, value string) {
 	next := map[string]int{}
+	f.seen = append(f.seen, next)
 	return func(of, value string) {
-		number, err := strconv.Atoi(value)
+		digits, _, _ := strings.Cut(value, " ")
+		number, err := strconv.Atoi(digits)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		for ; err == nil && next[of] <= number; next[of]++ {
@@ -52,29 +75,49 @@ func (f *freshness) watcher() func(of, value string) {
 	}
 }
 
+// sampleOldest notes the age of the oldest copy. A value that has never arrived is as old as its first version.
+func (f *freshness) sampleOldest() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var oldest time.Duration
+	for i, seen := range f.seen {
+		self := name(i)
+		for of, times := range f.published {
+			if of != self {
+				oldest = max(oldest, time.Since(times[max(seen[of]-1, 0)]))
+			}
+		}
+	}
+	f.oldest = append(f.oldest, oldest.Seconds())
+}
+
 func (f *freshness) isComplete() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.pending == 0
 }
 
-// changeValues lets each member change a value once per period, at a random phase. It measures for span after a warm-up, and keeps up
-// the load until those changes have arrived everywhere. The usage is per node and second.
-func changeValues(t *testing.T, start kind, members int, period, span time.Duration) (delays []float64, u usage) {
-	warmUp := period // so that every member has a value
-	c := newCluster(t, start, members)
+// changeValues measures a load for its span, after a warm-up, and keeps it up until those changes have arrived everywhere. The usage is
+// per node and second.
+func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) {
+	warmUp := load.period // so that every member has a value
+	c := newCluster(t, start, load.members)
 	defer c.stop()
+	if oneWay := load.roundTrip / 2; oneWay > 0 {
+		c.Delay(nektontest.Link{Only: nektontest.TCP}, oneWay, oneWay)
+		c.Delay(nektontest.Link{Only: nektontest.UDP}, oneWay-latency, oneWay-latency)
+	}
 	time.Sleep(20 * time.Second) // until the joins have been gossiped
-	f := &freshness{published: map[string][]time.Time{}, from: time.Now().Add(warmUp), to: time.Now().Add(warmUp + span)}
+	f = &freshness{published: map[string][]time.Time{}, from: time.Now().Add(warmUp), to: time.Now().Add(warmUp + load.span)}
 	var writers sync.WaitGroup
 	done := make(chan struct{})
 	for i, m := range c.all {
 		m.watch(f.watcher())
 		writers.Go(func() {
-			for wait := rand.N(period); ; wait = period {
+			for wait := rand.N(load.period); ; wait = load.period {
 				select {
 				case <-time.After(wait):
-					f.publish(m, name(i), members)
+					f.publish(m, name(i), load)
 				case <-done:
 					return
 				}
@@ -82,22 +125,28 @@ func changeValues(t *testing.T, start kind, members int, period, span time.Durat
 		})
 	}
 	time.Sleep(warmUp)
-	u = c.during(span.Seconds()*float64(members), func() { time.Sleep(span) })
+	u = c.during(load.span.Seconds()*float64(load.members), func() {
+		for range load.span / time.Second {
+			time.Sleep(time.Second)
+			f.sampleOldest()
+		}
+	})
 	until(t, time.Now(), c.all, func(peer) bool { return f.isComplete() })
 	close(done)
 	writers.Wait()
-	return f.delays, u
+	return f, u
 }
 
 // valueRows prints the rows for steady change. TCP connections are so rare that they are shown only for a long run.
 func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
-	var delays [2][]float64
+	var fresh [2]*freshness
 	var usages [2]usage
+	load := churn{members: members, size: valueSize, period: time.Second, span: span}
 	for i, start := range kinds {
-		b.virtual(func(t *testing.T) { delays[i], usages[i] = changeValues(t, start, members, time.Second, span) })
+		b.virtual(func(t *testing.T) { fresh[i], usages[i] = changeValues(t, start, load) })
 	}
 	what := fmt.Sprintf("Metadata, %d members, each 1 change/s: ", members)
-	b.percentiles(what+"delay", func(i int) []float64 { return delays[i] })
+	b.percentiles(what+"delay", func(i int) []float64 { return fresh[i].delays })
 	b.figure(what+"bytes per node per second", bytes, func(i int) float64 { return usages[i].bytes })
 	b.figure(what+"packets per node per second", plain, func(i int) float64 { return usages[i].packets })
 	b.figure(what+"CPU time per node per second", duration, func(i int) float64 { return usages[i].cpu })
@@ -109,12 +158,13 @@ func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
 // changeRow prints what one change costs each member when changes seldom share a packet, including the idle traffic.
 func (b *bench) changeRow() {
 	const period = 10 * time.Second
-	var delays []float64
+	var fresh *freshness
 	var u usage
-	b.virtual(func(t *testing.T) { delays, u = changeValues(t, kinds[1], b.size.large, period, period/2) })
+	load := churn{members: b.size.large, size: valueSize, period: period, span: period / 2}
+	b.virtual(func(t *testing.T) { fresh, u = changeValues(t, kinds[1], load) })
 	perChange := u.bytes * period.Seconds() / float64(b.size.large)
 	b.alone(fmt.Sprintf("Metadata, %d members, each 1 change in %v: bytes per member and change; delay, p50 / p99", b.size.large, period),
-		bytes(perChange)+"; "+p50p99(delays))
+		bytes(perChange)+"; "+p50p99(fresh.delays))
 }
 
 // changeOneKey returns the usage per change of one key, in a cluster of four whose writer has published so many other keys.

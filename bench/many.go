@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"runtime"
-	"sync"
 	"testing"
 	"time"
 
@@ -29,8 +27,8 @@ type many struct {
 	rows    []repair.Row
 }
 
-// amidMany runs f with a whole node that knows so many members, or nearly, and has one Events loop. before is the heap before it joined.
-func amidMany(members int, f func(n *nekton.Node, before float64)) {
+// amidMany runs f with a whole node that knows so many members, or nearly, and has one Events loop.
+func amidMany(members int, f func(n *nekton.Node)) {
 	var network nektontest.Network
 	m := &many{wire: wirev2.New("")}
 	host := network.Host("others")
@@ -52,11 +50,9 @@ func amidMany(members int, f func(n *nekton.Node, before float64)) {
 	defer m.streams.Close()
 	defer m.packets.Close()
 
-	empty := make(chan float64, 1)
-	join := sync.OnceValue(func() []string { empty <- heap(); return []string{at.String()} })
 	n, err := nekton.Start(nekton.Config{
 		Name: "one", Listen: ":7946", Network: network.Host("one"), Logger: slog.New(slog.DiscardHandler),
-		Discover: func(context.Context) ([]string, error) { return join(), nil },
+		Join: []string{at.String()},
 	})
 	if err != nil {
 		panic(err)
@@ -73,15 +69,12 @@ func amidMany(members int, f func(n *nekton.Node, before float64)) {
 		}
 	}
 	time.Sleep(5 * time.Second) // until the news has been told
-	f(n, <-empty)
-	runtime.KeepAlive(m.rows)
+	f(n)
 }
 
-// costAmid returns the heap that a node takes for each member that it knows, in bytes, and how long it takes to set a value and to
-// look a member up, in seconds.
-func costAmid(members int) (each, set float64) {
-	amidMany(members, func(n *nekton.Node, before float64) {
-		each = (heap() - before) / float64(len(n.Members()))
+// timeSetAmid returns how long it takes to set a value and to look a member up, in seconds.
+func timeSetAmid(members int) (set float64) {
+	amidMany(members, func(n *nekton.Node) {
 		set = perRun(func(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				if _, there := n.Member("one"); !there || n.Set("key", i) != nil {
@@ -90,7 +83,7 @@ func costAmid(members int) (each, set float64) {
 			}
 		})
 	})
-	return each, set
+	return set
 }
 
 func (m *many) answerPackets() {

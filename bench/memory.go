@@ -1,0 +1,66 @@
+package main
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+	"time"
+)
+
+// A nodeHeap is the live heap of a whole cluster divided by its size, in bytes.
+type nodeHeap struct{ bare, withValues float64 }
+
+func liveHeap() float64 {
+	runtime.GC()
+	runtime.GC() // for what has a finalizer, and for pools
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc)
+}
+
+// settledHeap lets gossip end, and returns the live heap without the records that the benchmark keeps itself.
+func (c *cluster) settledHeap() float64 {
+	time.Sleep(30 * time.Second)
+	for _, h := range c.hosts {
+		h.forgetConnections()
+	}
+	for _, m := range c.all {
+		if list, ok := m.(*theirs); ok {
+			list.mu.Lock()
+			list.values = map[string]string{}
+			list.mu.Unlock()
+		}
+	}
+	return liveHeap()
+}
+
+// measureHeap measures complete nodes that follow their events, before and after each publishes a value.
+func measureHeap(t *testing.T, start kind, members int) (h nodeHeap) {
+	before := liveHeap()
+	c := newCluster(t, start, members)
+	defer c.stop()
+	for _, m := range c.all {
+		m.watch(func(string, string) {})
+	}
+	h.bare = (c.settledHeap() - before) / float64(members)
+	for _, m := range c.all {
+		m.publish(numberedValue(0, valueSize))
+	}
+	h.withValues = (c.settledHeap() - before) / float64(members)
+	return h
+}
+
+// memoryRows prints what each further member adds to the heap of a node. The difference between two sizes leaves out fixed costs.
+func (b *bench) memoryRows() {
+	few := b.size.members
+	more := 3 * few
+	var small, large [2]nodeHeap
+	for i, start := range kinds {
+		b.virtual(func(t *testing.T) { small[i] = measureHeap(t, start, few) })
+		b.virtual(func(t *testing.T) { large[i] = measureHeap(t, start, more) })
+	}
+	added := float64(more - few)
+	what := fmt.Sprintf("Heap per member, from %d to %d members", few, more)
+	b.figure(what, bytes, func(i int) float64 { return (large[i].bare - small[i].bare) / added })
+	b.figure(what+", with one value each", bytes, func(i int) float64 { return (large[i].withValues - small[i].withValues) / added })
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/nekton-go/nekton/bench/either"
+)
+
+const (
+	idleProcesses = 12
+	processHeader = "| Idle processes on loopback, per process | memberlist v0.7.0 | nekton |"
+)
+
+// A process runs one of the programs in the directory idle, which link only one library each.
+type process struct {
+	*exec.Cmd
+	input  io.Closer
+	output io.Reader
+}
+
+// A footprint is what a process has used so far.
+type footprint struct {
+	cpu   float64 // seconds
+	rss   float64 // bytes
+	files float64
+}
+
+// startProcesses starts a cluster of a program. The processes end when their input does, so they cannot outlive this one.
+func (b *bench) startProcesses(program string) (all []process) {
+	var addrs []string
+	for i := range idleProcesses {
+		command := exec.Command(program, append([]string{name(i)}, addrs...)...)
+		command.Stderr = os.Stderr
+		input, err := command.StdinPipe()
+		b.check(err)
+		output, err := command.StdoutPipe()
+		b.check(err)
+		b.check(command.Start())
+		var addr string
+		_, err = fmt.Fscan(output, &addr)
+		b.check(err)
+		addrs = append(addrs, addr)
+		all = append(all, process{command, input, output})
+	}
+	return all
+}
+
+// stopProcesses ends a cluster, and checks that it was complete.
+func (b *bench) stopProcesses(all []process) {
+	for i, p := range all {
+		b.check(p.input.Close())
+		var members int
+		_, err := fmt.Fscan(p.output, &members)
+		b.check(err)
+		b.check(p.Wait())
+		if running := len(all) - i; members < running {
+			b.Fatalf("%s lists %d of %d members", p.Path, members, running)
+		}
+	}
+}
+
+// meanFootprint returns the mean of the processes' footprints.
+func (b *bench) meanFootprint(all []process) (mean footprint) {
+	count := float64(len(all))
+	for _, p := range all {
+		dir := fmt.Sprint("/proc/", p.Process.Pid)
+		threads, err := filepath.Glob(dir + "/task/*/schedstat") // the file stat counts only in steps of 10 ms
+		b.check(err)
+		for _, thread := range threads {
+			mean.cpu += b.numberAfter(thread, "") / 1e9 / count
+		}
+		mean.rss += b.numberAfter(dir+"/status", "VmRSS:") * 1024 / count
+		files, err := os.ReadDir(dir + "/fd")
+		b.check(err)
+		mean.files += float64(len(files)) / count
+	}
+	return mean
+}
+
+// numberAfter returns the number that follows a label in a file.
+func (b *bench) numberAfter(file, label string) (number float64) {
+	text, err := os.ReadFile(file)
+	b.check(err)
+	_, rest, _ := strings.Cut(string(text), label)
+	_, err = fmt.Sscan(rest, &number)
+	b.check(err)
+	return number
+}
+
+// processRows runs a cluster of each library at the same time, so that other load on the machine affects them alike.
+func (b *bench) processRows() {
+	if _, err := os.Stat("/proc/self/schedstat"); err != nil {
+		b.alone("Not measured on this "+runtime.GOOS+" system", err.Error())
+		return
+	}
+	dir := b.TempDir()
+	build := exec.Command("go", "build", "-o", dir, "github.com/nekton-go/nekton/bench/idle/...")
+	build.Stderr = os.Stderr
+	b.check(build.Run())
+	var clusters [2][]process
+	for i, library := range either.Libraries {
+		clusters[i] = b.startProcesses(filepath.Join(dir, library))
+	}
+	measure := func() [2]footprint { return [2]footprint{b.meanFootprint(clusters[0]), b.meanFootprint(clusters[1])} }
+	time.Sleep(b.size.window) // until the joins have been gossiped
+	span := 3 * b.size.window
+	before := measure()
+	time.Sleep(span)
+	after := measure()
+	for _, all := range clusters {
+		b.stopProcesses(all)
+	}
+	what := fmt.Sprintf("%d members: ", idleProcesses)
+	b.figure(what+"CPU time per second", duration, func(i int) float64 { return (after[i].cpu - before[i].cpu) / span.Seconds() })
+	b.figure(what+"RSS", bytes, func(i int) float64 { return after[i].rss })
+	b.figure(what+"file descriptors", plain, func(i int) float64 { return after[i].files })
+}
