@@ -252,6 +252,7 @@ func (w *world) checkDiagnosis(p *process, began time.Duration, findings []repor
 // checkRecovery runs after the last fault has ended and all processes have started. The operator only repairs conflicting voter lists.
 func (w *world) checkRecovery() {
 	w.note("the faults have ended")
+	w.change(func() { w.areKeysSteady = true })
 	time.Sleep(settling)
 	w.repairVoters()
 	time.Sleep(settling)
@@ -276,7 +277,10 @@ func (w *world) checkRecovery() {
 	p := running[len(running)-1]
 	if w.has(doctor) && len(w.foreign) == 0 {
 		findings, err := p.findings()
-		faults := slices.DeleteFunc(findings, func(f report.Finding) bool { return f.Note })
+		faults := slices.DeleteFunc(findings, func(f report.Finding) bool {
+			isTrue := w.old != nil && strings.Contains(f.What, "shard group") // the voters of the old release do not join it here
+			return f.Note || isTrue
+		})
 		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}
 	if w.has(holds) || w.has(campaigns) {

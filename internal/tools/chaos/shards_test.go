@@ -30,6 +30,8 @@ const (
 
 // shardTruth is what has happened to the keys.
 type shardTruth struct {
+	areKeysSteady bool // the faults of the application have ended
+
 	keyCalls []*keyCall
 	lastCall [unsteadyKey + 1]*keyCall
 }
@@ -116,7 +118,13 @@ func (p *process) serveKeys(group *shard.Group) {
 	defer cancel()
 	p.spawn(func() {
 		for round := 0; ctx.Err() == nil; round++ {
-			_ = group.SetKeys(numberedKeys(shardKeys + round/8%2))
+			count := shardKeys
+			p.locked(func() {
+				if !p.w.areKeysSteady && !p.w.watched { // a watched run has only one kind of fault
+					count += round / 8 % 2
+				}
+			})
+			_ = group.SetKeys(numberedKeys(count))
 			for key := range unsteadyKey + 1 {
 				p.spawn(func() { p.requestKey(group, key) })
 			}

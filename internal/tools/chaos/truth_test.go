@@ -212,6 +212,9 @@ func (w *world) observe() {
 		if voters := votersOf(p); !slices.Equal(voters, o.voters) {
 			o.voters, o.votersSince = voters, now
 		}
+		if !p.isOld() && p.current.VoterList().Conflict != nil { // a quiet period follows a conflict too
+			o.votersSince = now
+		}
 		lists[fmt.Sprint(o.voters)] = true
 		o.quorum = p.InMajority()
 		if o.quorum {
