@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-large bench-quick papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
+.PHONY: help demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -8,7 +8,7 @@ FROM ?= 1
 DURATION ?= 20m
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 13
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
 demo: ## run the demo: a real cluster on loopback, with injected faults
 	go run ./cmd/nekton demo
@@ -57,6 +57,9 @@ bench-large: ## print the table of growth for 300 and 1,000 members; about 8 min
 
 bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 	@cd bench && go run . -quick
+
+bench-election: ## compare leader election with etcd and hashicorp/raft; needs etcd, and about 20 minutes
+	@go -C bench/election run .
 
 papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/papers.md; about 5 minutes of CPU
 	@go -C internal/tools/papers run . -docs ../../../docs
