@@ -20,8 +20,8 @@ lab: ## build the lab as a static site in the directory LAB
 	cp internal/tools/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
 	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/tools/lab/wasm
 
-picture: ## update the screenshot docs/lab.png, with Chromium
-	go -C internal/tools/lab/browser run . -out ../../../../docs/lab.png
+picture: ## update the screenshot docs/internals/lab.png, with Chromium
+	go -C internal/tools/lab/browser run . -out ../../../../docs/internals/lab.png
 
 test: ## run all tests, also those that the README's short command leaves out
 	go test -tags examples ./cmd/... ./... ./memberlist/... ./metrics/...
@@ -50,7 +50,7 @@ micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
 bench: ## benchmark nekton against its peers, idle and under load; 10 to 15 minutes
-	@cd bench && go run . -chart ../docs/benchmarks.png
+	@cd bench && go run . -chart ../docs/reference/benchmarks.png
 
 bench-large: ## print the table of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
 	@cd bench && go run . -rows growth -sizes 300,1000
@@ -61,8 +61,8 @@ bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
 bench-election: ## compare leader election with etcd and hashicorp/raft; needs etcd, and about 20 minutes
 	@go -C bench/election run .
 
-papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/papers.md; about 5 minutes of CPU
-	@go -C internal/tools/papers run . -docs ../../../docs
+papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/internals/papers.md; about 5 minutes of CPU
+	@go -C internal/tools/papers run . -docs ../../../docs/internals
 
 papers-quick: ## run those experiments in tiny clusters, as a smoke test
 	@go -C internal/tools/papers run . -quick

@@ -35,12 +35,12 @@ func TestReferenceListsEveryConfigField(t *testing.T) {
 		for _, f := range reflect.VisibleFields(typ) {
 			want[f.Name] = "`" + asWritten.Replace(f.Type.String()) + "`"
 		}
-		compareReference(t, "configuration.md", column(referenceRows(t, "configuration.md", typ.Name()), 0, 1), want)
+		compareReference(t, "reference/configuration.md", column(referenceRows(t, "reference/configuration.md", typ.Name()), 0, 1), want)
 	}
 }
 
 func TestReferenceHasTheTimingDefaults(t *testing.T) {
-	rows := referenceRows(t, "configuration.md", "Timing")
+	rows := referenceRows(t, "reference/configuration.md", "Timing")
 	for i, timing := range []nekton.Timing{{}, nekton.WAN()} {
 		want := map[string]string{}
 		for _, f := range reflect.VisibleFields(reflect.TypeOf(timing)) {
@@ -50,7 +50,7 @@ func TestReferenceHasTheTimingDefaults(t *testing.T) {
 			}
 			want[f.Name] = fmt.Sprint(value)
 		}
-		compareReference(t, "configuration.md", column(rows, 0, 2+i), want)
+		compareReference(t, "reference/configuration.md", column(rows, 0, 2+i), want)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestReferenceListsEveryError(t *testing.T) {
 				}
 			}
 		}
-		compareReference(t, "errors.md, "+heading, column(referenceRows(t, "errors.md", heading), 0, -1), want)
+		compareReference(t, "reference/errors.md, "+heading, column(referenceRows(t, "reference/errors.md", heading), 0, -1), want)
 	}
 }
 
@@ -106,13 +106,13 @@ func TestReferenceHasTheValuesOfTheLimits(t *testing.T) {
 		for _, d := range declarations(t, dir) {
 			for _, name := range declaredNames(d, token.CONST) {
 				if strings.HasPrefix(name, "Max") && want[pkg+"."+name] == "" {
-					t.Errorf("add %s.%s to docs/limits.md and to this test", pkg, name)
+					t.Errorf("add %s.%s to docs/reference/limits.md and to this test", pkg, name)
 				}
 			}
 		}
 	}
-	rows := slices.DeleteFunc(referenceRows(t, "limits.md", ""), func(row []string) bool { return len(row) != 4 })
-	compareReference(t, "limits.md", column(rows, 2, 1), want)
+	rows := slices.DeleteFunc(referenceRows(t, "reference/limits.md", ""), func(row []string) bool { return len(row) != 4 })
+	compareReference(t, "reference/limits.md", column(rows, 2, 1), want)
 }
 
 func TestReferenceListsEveryRejectionReason(t *testing.T) {
@@ -158,7 +158,7 @@ func TestReferenceListsEveryLogMessage(t *testing.T) {
 			})
 		}
 	}
-	compareReference(t, "logs.md", column(referenceRows(t, "logs.md", ""), 0, 1), want)
+	compareReference(t, "reference/logs.md", column(referenceRows(t, "reference/logs.md", ""), 0, 1), want)
 }
 
 // logStatement returns the level and the message if n logs something: through a method of slog.Logger, a call with a slog level followed

@@ -73,9 +73,9 @@ func checkGetAllocations[T comparable](t *testing.T, want T) {
 	}
 }
 
-// docs/limits.md states these limits.
+// docs/reference/limits.md states these limits.
 func TestTheLimitsStandOnThePage(t *testing.T) {
-	page, err := os.ReadFile("docs/limits.md")
+	page, err := os.ReadFile("docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestTheLimitsStandOnThePage(t *testing.T) {
 		fmt.Sprintf("| Requests queued for all handlers | %d MiB or", maxWaitingBytes>>20),
 	} {
 		if !strings.Contains(string(page), want) {
-			t.Errorf("docs/limits.md does not say %q", want)
+			t.Errorf("docs/reference/limits.md does not say %q", want)
 		}
 	}
 }

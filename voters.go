@@ -15,7 +15,7 @@ import (
 // list: see [VoterList.Conflict]. It is cheap enough to call for every request.
 //
 // It is not a lock. After a network partition, the minority side takes seconds to notice, and longer in a larger cluster, while the
-// majority side carries on; docs/benchmarks.md has the measured times. If a split brain of that length would do lasting harm, use
+// majority side carries on; docs/reference/benchmarks.md has the measured times. If a split brain of that length would do lasting harm, use
 // package lease.
 func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 

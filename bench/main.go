@@ -1,5 +1,5 @@
-// Bench compares nekton with memberlist, net/rpc and go-rendezvous, and prints the tables of docs/benchmarks.md. Network-bound latencies
-// are measured on an in-memory network in virtual time, so machine load does not affect them. CPU time and memory are measured on
+// Bench compares nekton with memberlist, net/rpc and go-rendezvous, and prints the tables of docs/reference/benchmarks.md. Network-bound
+// latencies are measured on an in-memory network in virtual time, so machine load does not affect them. CPU time and memory are measured on
 // loopback, or without sockets.
 package main
 

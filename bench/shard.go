@@ -221,7 +221,7 @@ func (r shardRun) failHost(name string) {
 	r.Crash(name)
 }
 
-// shardRows prints the table "Sharding" of docs/benchmarks.md. Each cell is one run, except for the failovers.
+// shardRows prints the table "Sharding" of docs/reference/benchmarks.md. Each cell is one run, except for the failovers.
 func (b *bench) shardRows() {
 	n, large, phases := 10, 50, 5
 	if b.size.runs == 1 {

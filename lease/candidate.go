@@ -88,7 +88,7 @@ func (c *candidate) compete(ctx context.Context, voters []string) error {
 const tokenPause = 1100 * time.Microsecond
 
 // runRounds acquires the lease in two rounds. The first learns the highest token, and the second records the next one with a quorum:
-// rules C1 and C2 of docs/leases.md.
+// rules C1 and C2 of docs/internals/leases.md.
 func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	c.began = c.clock()
 	highest, err := c.runRound(ctx, voters)

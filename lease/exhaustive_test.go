@@ -12,7 +12,7 @@ import (
 )
 
 // The exhaustive check explores every order of requests, voter changes, restarts and clock ticks, breadth first. Voters run the real
-// lender; candidates and ChangeVoters are modelled here. docs/leases.md explains the model and its bounds.
+// lender; candidates and ChangeVoters are modelled here. docs/internals/leases.md explains the model and its bounds.
 
 // bounds are the size of one exploration. The length of a run and the number of voter changes are not bounded.
 type bounds struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// A lender is a voter's record of its grants. It does no I/O and reads no clock. The safety argument in docs/leases.md rests on
+// A lender is a voter's record of its grants. It does no I/O and reads no clock. The safety argument in docs/internals/leases.md rests on
 // these rules:
 //
 //   - It grants a lease to one candidate at a time, and only to one that has the same voter list.
@@ -94,7 +94,7 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 }
 
 // refuse returns the reason to refuse a grant or a renewal, or nil. The texts go over the wire, where only heldPrefix is matched.
-// V1 to V3 are the rules of docs/leases.md.
+// V1 to V3 are the rules of docs/internals/leases.md.
 func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r request) error {
 	other, isTaken := l.grantedToOther(now, key, r.To)
 	_, isListed := l.grants[key]

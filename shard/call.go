@@ -57,7 +57,8 @@ func (r *runner) stoppingCalls() map[string]*call {
 	return calls
 }
 
-// A call is one run of a key on this node: the application's function, and the requests under it. docs/shard-safety.md rests on rule M3.
+// A call is one run of a key on this node: the application's function, and the requests under it. docs/internals/shard-safety.md rests on
+// rule M3.
 type call struct {
 	token  int64
 	tenure *tenure

@@ -175,7 +175,7 @@ func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool
 	return !maps.Equal(listed, wanted), nil
 }
 
-// issue publishes a roster. docs/shard-safety.md rests on the order of its steps, R1 to R3.
+// issue publishes a roster. docs/internals/shard-safety.md rests on the order of its steps, R1 to R3.
 func (g *Group) issue(ctx context.Context, v *view, verdict *verdict) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*ttl)
 	defer cancel()

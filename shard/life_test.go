@@ -162,7 +162,7 @@ func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
 		for _, hasNewNames := range []bool{false, true} {
 			t.Run(fmt.Sprint(periods, hasNewNames), func(t *testing.T) {
 				play(t, setup{members: 4}, func(w *world) {
-					bound := 2 * time.Duration(10+6*len(periods)) * time.Second // as in docs/shard-safety.md, for a member that starts
+					bound := 2 * time.Duration(10+6*len(periods)) * time.Second // as in docs/internals/shard-safety.md, for a member that starts
 					names := make([]string, len(periods))
 					restarted, restarts := time.Now(), 0
 					for second := range 100 {

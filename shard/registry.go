@@ -43,7 +43,7 @@ type entry struct {
 	isStopping bool
 }
 
-// A registry is a voter's record of the sessions that have checked in. docs/shard-safety.md rests on its rules V1 to V3.
+// A registry is a voter's record of the sessions that have checked in. docs/internals/shard-safety.md rests on its rules V1 to V3.
 type registry struct {
 	isSingleProcess bool // it only knows sessions of its own process, so a restart forgets none
 

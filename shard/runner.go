@@ -19,7 +19,7 @@ const gatherTime = 20 * time.Millisecond
 
 type keyFunc = func(ctx context.Context, key string, token int64) error
 
-// A runner starts and stops the calls of a session. docs/shard-safety.md rests on its rules M1 and M2.
+// A runner starts and stops the calls of a session. docs/internals/shard-safety.md rests on its rules M1 and M2.
 type runner struct {
 	*session
 	serves  bool // it belongs to Serve, and not to Run

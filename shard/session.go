@@ -36,7 +36,7 @@ func (t *tenure) check() bool {
 	return t != nil && t.ctx.Err() == nil
 }
 
-// A session is one call of Serve or Run, as the voters know it. docs/shard-safety.md rests on its rules S1 and S2.
+// A session is one call of Serve or Run, as the voters know it. docs/internals/shard-safety.md rests on its rules S1 and S2.
 type session struct {
 	*Group
 	id      uint64

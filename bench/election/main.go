@@ -1,5 +1,5 @@
 // Command election compares the leader election and the locks of package lease with those of etcd and hashicorp/raft, and prints the table
-// of docs/benchmarks.md. It needs Linux, and etcd in PATH.
+// of docs/reference/benchmarks.md. It needs Linux, and etcd in PATH.
 //
 // Each system has three application processes on loopback, and etcd also has three servers. All clusters run side by side and take turns
 // in each scenario, so that other load on the machine affects them alike.

@@ -14,7 +14,7 @@
 //	nekton lab      explore the simulator in a browser
 //	nekton version  print the version
 //
-// Run nekton COMMAND -help for details. docs/cli.md lists all flags and exit statuses.
+// Run nekton COMMAND -help for details. docs/reference/cli.md lists all flags and exit statuses.
 package main
 
 import (

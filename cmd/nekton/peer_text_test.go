@@ -22,7 +22,7 @@ func mockNode(t *testing.T, answer string) (address string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	const answerEntry = 9 // docs/wire-v2.md
+	const answerEntry = 9 // docs/internals/wire-v2.md
 	f := swim.Frame{Kind: swim.FrameAck, State: fields.Append([]byte{answerEntry}, answer)}
 	f.From.Claim = member.Claim{Name: "m", State: member.Alive, Addr: netip.MustParseAddrPort(l.Addr().String())}
 	go func() {

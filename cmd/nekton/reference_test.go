@@ -13,9 +13,9 @@ import (
 	"testing"
 )
 
-// docs/cli.md has a section for exactly the commands that exist, and in it a row for exactly the flags that exist.
+// docs/reference/cli.md has a section for exactly the commands that exist, and in it a row for exactly the flags that exist.
 func TestTheReferenceMatchesTheCommandLine(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cli.md")
+	page, err := os.ReadFile("../../docs/reference/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}

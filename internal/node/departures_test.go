@@ -22,7 +22,7 @@ const departuresEntry = 10
 
 var askForAll = []byte{departuresEntry, 1, 0}
 
-// appendDeparture encodes a departure as docs/wire-v2.md has it.
+// appendDeparture encodes a departure as docs/internals/wire-v2.md has it.
 func appendDeparture(b []byte, state member.State, name string, boot, ageMillis uint64) []byte {
 	b = fields.AppendAddr(fields.Append(append(b, byte(state)), name), address(9))
 	return binary.AppendUvarint(binary.AppendUvarint(append(b, 0), boot), ageMillis)

@@ -16,7 +16,7 @@ import (
 )
 
 // Members compare numbers that each of them computes. A release that computes another number compares tables with all
-// others for ever, or ignores their news. So the numbers here never change, and docs/wire-v2.md has them as examples.
+// others for ever, or ignores their news. So the numbers here never change, and docs/internals/wire-v2.md has them as examples.
 func TestWhatAllMembersComputeAlikeIsFrozen(t *testing.T) {
 	life := member.Life{Generation: 2, Boot: 300}
 	check := func(what string, got any, want string) {

@@ -73,7 +73,7 @@ func TestOnlyAListedLiveMemberChangesVoters(t *testing.T) {
 	}
 }
 
-// proposal encodes the entry of that name as docs/wire-v2.md has it.
+// proposal encodes the entry of that name as docs/internals/wire-v2.md has it.
 func proposal(kind byte, term, round uint32, names ...string) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{kind}, term)
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, 1), round)

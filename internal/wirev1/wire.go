@@ -1,5 +1,5 @@
 // Package wirev1 encodes and decodes the messages of package swim in the wire protocol of hashicorp/memberlist, which libopenstorage/gossip
-// also uses. docs/wire-v1.md specifies the format.
+// also uses. docs/internals/wire-v1.md specifies the format.
 //
 // A message is a type byte, usually followed by a msgpack map. A UDP packet holds one message or a compound of several. A TCP connection
 // carries one message in each direction. Package seal handles the enclosing layers (labels, encryption, checksums and compression), using

@@ -1,11 +1,11 @@
-// Package wirev2 encodes and decodes the packets and frames of nekton's wire protocol, which docs/wire-v2.md specifies. Package seal
-// encrypts them. The parser checks every length against the input before it allocates.
+// Package wirev2 encodes and decodes the packets and frames of nekton's wire protocol, which docs/internals/wire-v2.md specifies. Package
+// seal encrypts them. The parser checks every length against the input before it allocates.
 //
 // A packet begins with a byte that memberlist never sends first, and a hash of the cluster's name, so that clusters that meet by accident
 // ignore each other. The hash is not a secret, and authenticates nothing.
 //
 // The layout is frozen, because released nodes reject a packet with an additional field. New data goes where they skip it: see "How it
-// grows" in docs/wire-v2.md.
+// grows" in docs/internals/wire-v2.md.
 package wirev2
 
 import (

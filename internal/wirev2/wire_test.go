@@ -100,7 +100,7 @@ func TestACountThatIsALieTakesNoMemory(t *testing.T) {
 	}
 }
 
-// The bytes of docs/wire-v2.md.
+// The bytes of docs/internals/wire-v2.md.
 func TestVectors(t *testing.T) {
 	w := New("reef")
 	ping := swim.Packet{From: "eel", Print: 0x1122334455667788, Probe: probe.Message{Kind: probe.Ping, Seq: 7, Name: "crab"}}

@@ -78,7 +78,7 @@ func TestNoScheduledProbeIsSkippedAfterAMassStart(t *testing.T) {
 	}
 }
 
-// All releases share the schedule, so it must not change. docs/wire-v2.md specifies it.
+// All releases share the schedule, so it must not change. docs/internals/wire-v2.md specifies it.
 func TestTheScheduleIsTheSameInAllReleases(t *testing.T) {
 	var got []string
 	for period := range int64(7) {

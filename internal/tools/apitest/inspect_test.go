@@ -77,7 +77,7 @@ func mockNode(c *cluster, host string, answer func(question string) string) {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			framing := seal.V2(nil).Stream(new(seal.Buffers), conn, transport.Limits{}, false)
 			if b, err := framing.Next(); err == nil {
-				const answerEntry = 9 // docs/wire-v2.md
+				const answerEntry = 9 // docs/internals/wire-v2.md
 				f := swim.Frame{Kind: swim.FrameAck, State: fields.Append([]byte{answerEntry}, answer(string(b)))}
 				f.From.Claim = member.Claim{Name: host, State: member.Alive, Addr: transport.AddrOf(l.Addr())}
 				_ = framing.Write(wirev2.New("").AppendFrame(nil, &f))

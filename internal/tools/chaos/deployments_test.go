@@ -225,8 +225,8 @@ func (s *service) checkStart(p *pod, name string, key *serviceKey, token int64) 
 	*key = serviceKey{runsOn: p, ranOn: p, token: token}
 }
 
-// checkStarts: a key whose owner is healthy starts within the bound of docs/shard-safety.md, unless its previous call is still running.
-// In a deployment with Serve, every key starts within maxGap.
+// checkStarts: a key whose owner is healthy starts within the bound of docs/internals/shard-safety.md, unless its previous call is still
+// running. In a deployment with Serve, every key starts within maxGap.
 func (s *service) checkStarts() {
 	placement := s.router.group.Placement()
 	for i := range steadyKeys {

@@ -2,8 +2,8 @@
 // nektontest, in virtual time. It has only tests.
 //
 // A seed draws a cluster, a workload and faults, and switches a random subset of both off, so that idle nodes and rare orders occur.
-// Each invariant is checked while the assumptions that docs/guarantees.md states for it hold, for each pair of members and for UDP and
-// TCP apart. It counts as checked only if its case has occurred.
+// Each invariant is checked while the assumptions that docs/reference/guarantees.md states for it hold, for each pair of members and for
+// UDP and TCP apart. It counts as checked only if its case has occurred.
 //
 //	go test ./internal/tools/chaos                      a few seeds
 //	go test ./internal/tools/chaos -for 3m -from 5000   as many as fit into three minutes

@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// Every row of docs/guarantees.md names a check that exists, and every invariant is named there.
+// Every row of docs/reference/guarantees.md names a check that exists, and every invariant is named there.
 func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/guarantees.md")
+	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}

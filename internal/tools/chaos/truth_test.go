@@ -93,7 +93,7 @@ func (p *process) peer(other *process) *peer {
 
 func (w *world) since(t time.Duration) time.Duration { return w.now() - t }
 
-// wasHealthy reports whether the network has been healthy, as docs/guarantees.md defines it, from the given time on.
+// wasHealthy reports whether the network has been healthy, as docs/reference/guarantees.md defines it, from the given time on.
 func (w *world) wasHealthy(from time.Duration) bool { return w.lastFault < from-settling }
 
 func (w *world) noteDisturbances() {

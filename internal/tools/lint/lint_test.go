@@ -278,7 +278,8 @@ var (
 func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
 	names, _ := filepath.Glob(filepath.Join(root, "*.md"))
 	more, _ := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	for _, name := range slices.Concat(names, more) {
+	nested, _ := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
+	for _, name := range slices.Concat(names, more, nested) {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -298,6 +299,15 @@ func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
 			} else if anchor != "" && !anchors(page)[anchor] {
 				t.Errorf("%s links to %s, and there is no such heading", name, match[1])
 			}
+		}
+	}
+}
+
+// Released programs and deployment files name these pages, so they cannot move.
+func TestPagesThatReleasesNameStayInPlace(t *testing.T) {
+	for _, page := range []string{"metrics.md", "operations.md", "protocol.md"} {
+		if _, err := os.Stat(filepath.Join(root, "docs", page)); err != nil {
+			t.Error(err)
 		}
 	}
 }

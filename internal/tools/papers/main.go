@@ -1,10 +1,10 @@
 // Command papers repeats a sample of the experiments of SWIM, Lifeguard and Rapid in the simulator, and prints the published results
-// beside the measured ones. docs/papers.md explains the method and discusses the results.
+// beside the measured ones. docs/internals/papers.md explains the method and discusses the results.
 //
-//	go run .                     all experiments
-//	go run . -only lifeguard     one experiment
-//	go run . -quick              tiny clusters, as a smoke test
-//	go run . -docs ../../../docs    also update the tables and plots of docs/papers.md
+//	go run .                                  all experiments
+//	go run . -only lifeguard                  one experiment
+//	go run . -quick                           tiny clusters, as a smoke test
+//	go run . -docs ../../../docs/internals    also update the tables and plots of docs/internals/papers.md
 //
 // Every experiment runs under each of the three rule sets, with the same timing and the same seeds. Time is virtual, so the output
 // depends only on the code.

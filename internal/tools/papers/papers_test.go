@@ -13,7 +13,7 @@ import (
 
 // The quick sample runs every experiment, and updates a copy of the page.
 func TestTheQuickSampleIsDeterministicAndUpdatesThePage(t *testing.T) {
-	original, err := os.ReadFile("../../../docs/papers.md")
+	original, err := os.ReadFile("../../../docs/internals/papers.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 // Live members are seldom called dead, with the pauses of real machines, 1 % of all packets lost, and a rolling restart each day. Each
 // kind of event is played apart, much more often than it happens, and its deaths are divided by how often it was played.
-// docs/benchmarks.md has the figures.
+// docs/reference/benchmarks.md has the figures.
 func TestFalsePositivesAreRare(t *testing.T) {
 	t.Parallel()
 	lasts := 5 * time.Minute

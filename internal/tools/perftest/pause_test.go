@@ -38,7 +38,7 @@ func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
 }
 
 // A longer pause that is forgiven means that a dead host is known later, and that fewer live members are called dead. This measures
-// both, for docs/benchmarks.md, with the pauses of real machines and 1 % of all packets lost.
+// both, for docs/reference/benchmarks.md, with the pauses of real machines and 1 % of all packets lost.
 func TestForgivenPauseTradesLatencyForFalsePositives(t *testing.T) {
 	t.Parallel()
 	sizes, pauses, hosts := []int{10}, 4, 2

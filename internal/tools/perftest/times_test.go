@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestDetectionAndQuorumLossTimes logs the rows of the table with that name in docs/benchmarks.md. Every run has a new cluster with the
-// default timing, in which all members are voters.
+// TestDetectionAndQuorumLossTimes logs the rows of the table with that name in docs/reference/benchmarks.md. Every run has a new cluster
+// with the default timing, in which all members are voters.
 func TestDetectionAndQuorumLossTimes(t *testing.T) {
 	if !long() {
 		t.Skip("set NEKTON_LONG=1")

@@ -1,7 +1,7 @@
 // Command browser takes a screenshot of the lab or another page with headless Chromium. Its tests drive the lab and the dashboard as a user
 // would.
 //
-//	go run . -out ../../../../docs/lab.png
+//	go run . -out ../../../../docs/internals/lab.png
 //	go run . -out ../../../../docs/status.png -url http://127.0.0.1:7900/
 //
 // It needs Chromium: apt-get install chromium.
