@@ -14,7 +14,7 @@ const surgeTime = time.Minute
 
 // A lifetime is the time for which the name of a non-voter was in use.
 type lifetime struct {
-	began time.Time // zero if the member has restarted, which makes it nobody's replacement
+	began time.Time // zero if it is unknown or the member has restarted, which makes it nobody's replacement
 	ended time.Time // zero while it is live
 }
 
@@ -49,7 +49,9 @@ func (s *survey) lifetimes() lifetimes {
 // lifetimeOf returns the lifetime of a member that has not responded. It ends when a peer last heard from the member.
 func lifetimeOf(views []view) (l lifetime) {
 	first := slices.MinFunc(views, func(a, b view) int { return a.Since.Compare(b.Since) })
-	l.began = time.UnixMilli(int64(first.Instance >> 8)) // the high bits of an instance ID are the wall clock at the start
+	if first.Instance != 0 { // memberlist's wire protocol has none
+		l.began = time.UnixMilli(int64(first.Instance >> 8)) // the high bits of an instance ID are the wall clock at the start
+	}
 	if slices.ContainsFunc(views, view.isLive) {
 		return l
 	}
