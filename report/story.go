@@ -127,7 +127,7 @@ func (c *Cluster) Why(name string) (story []string) {
 	}
 	history := c.History(name)
 	if len(story) == 0 && len(history) == 0 {
-		return []string{"Unknown member: no node has a record of " + logs.Word(name) + "."}
+		return []string{"Unknown member: no node has a record of " + logs.Word(name) + ". For a shard key, use nekton shards."}
 	}
 	return append(story, c.tell(history)...)
 }

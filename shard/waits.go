@@ -70,7 +70,7 @@ func (s *sample) whyNoOwner() string {
 	case s.own.Term.Tenure == 0:
 		return s.self + " cannot check in with a quorum of voters"
 	}
-	return "the voters have not placed " + s.self
+	return "the voters have not placed any member yet; a new group starts after about 11 s"
 }
 
 // whyUnavailable explains why a placed member is down. The result is empty if this node cannot tell whether it is.

@@ -110,6 +110,9 @@ func printDiagnosis(w io.Writer, cluster *report.Cluster, found []report.Finding
 	}
 	for _, group := range cluster.Shards() {
 		summary += group.String() + ".\n"
+		if group.Running < group.Keys {
+			summary += "  → nekton shards shows why the others wait\n"
+		}
 	}
 	fmt.Fprint(w, strings.Join(slices.Insert(paragraphs, urgent, summary), "\n"))
 }
