@@ -140,6 +140,11 @@ func (w *world) notePaths() {
 		if !linked && !slices.ContainsFunc(w.machines, isRelay) {
 			w.lastSplit = now
 		}
+	})
+	w.eachPath(func(from, to *machine, p *path) {
+		if !from.hasNode() || !to.hasNode() {
+			return
+		}
 		if a, b := group[from.index], group[to.index]; a != b && min(p.udp, p.tcp) != dead {
 			for i := range group {
 				if group[i] == b {
@@ -154,6 +159,9 @@ func (w *world) notePaths() {
 		}
 	})
 }
+
+// hasNode reports whether a node on the machine answers and relays probes. It still does while Serve hands its keys over.
+func (m *machine) hasNode() bool { return m.process != nil || m.isClosing }
 
 // noteStart is called before a process starts. Its list is stale unless all running nodes have it, and keep it.
 func (w *world) noteStart(voters []string) {

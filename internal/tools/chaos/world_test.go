@@ -50,6 +50,8 @@ type machine struct {
 	process          *process // nil while none runs
 	powerOn          func()   // not nil while the host has failed, and refuses nothing
 	keyStep          int      // how many steps of key rotation it has made
+
+	isClosing bool // its former process is shutting down
 }
 
 func (m *machine) String() string { return m.name }
@@ -220,6 +222,7 @@ func (w *world) stop(how ending, spread time.Duration, machines ...*machine) {
 				w.checkRepair(p, w.now()-3*retention)
 			}
 			m.process, p.killed = nil, !graceful
+			m.isClosing = graceful
 			p.muted.Store(p.killed)
 			w.noteStop(p)
 		})
@@ -232,6 +235,7 @@ func (w *world) stop(how ending, spread time.Duration, machines ...*machine) {
 					p.broadcast(newsTopic, 0)
 				}
 				p.note("has closed: %v", p.Close())
+				w.change(func() { m.isClosing = false })
 			})
 		}
 	}
