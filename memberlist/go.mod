@@ -5,7 +5,7 @@ go 1.23
 require (
 	github.com/golang/snappy v1.0.0
 	github.com/hashicorp/go-metrics v0.5.4
-	github.com/nekton-go/nekton v0.0.0-20261227101444-3683f8d4d88e
+	github.com/nekton-go/nekton v0.0.0-20261228000436-69bdfa91389e
 )
 
 require (

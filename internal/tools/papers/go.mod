@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/tools/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261227101444-3683f8d4d88e
+	github.com/nekton-go/nekton v0.0.0-20261228000436-69bdfa91389e
 	gonum.org/v1/plot v0.17.0
 )
 
