@@ -16,6 +16,9 @@ type span struct {
 // atOnce is for steps that need only a few packets on this machine.
 var atOnce = span{high: 100 * time.Millisecond, why: "no protocol timer is involved"}
 
+// shutdown is for nodes that close one after the other.
+var shutdown = span{high: time.Second, why: "a node that has had requests stays open until its callers know that it has left"}
+
 // The expected times of leases and shards do not depend on the protocol period.
 var (
 	election       = span{lease.MaxTerm, lease.MaxTerm + leaderTTL, "the quiet period, then a candidate's next attempt"}

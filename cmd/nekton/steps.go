@@ -315,7 +315,7 @@ func (s *story) stop() (string, error) {
 			return "", err
 		}
 	}
-	err := s.until("all their goroutines have exited", atOnce, func() string {
+	err := s.until("all their goroutines have exited", shutdown, func() string {
 		if now := runtime.NumGoroutine(); now > s.routines {
 			return fmt.Sprintf("%d goroutines remain; there were %d before the first node", now, s.routines)
 		}
