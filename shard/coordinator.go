@@ -36,10 +36,14 @@ func (g *Group) judgeMembers() {
 	var latest atomic.Pointer[verdict]
 	spawn(&tasks, func() { g.campaign(ctx, &latest) })
 	j := g.newJudge()
-	for pause(ctx, tick) && g.isVoter(g.node.Name()) {
-		if g.node.InMajority() {
-			latest.Store(j.observe(g.view.Load(), g.registry.checkIns(time.Now())))
-		} else {
+	for pause(ctx, tick) {
+		voters := g.node.VoterList().Names
+		switch {
+		case !slices.Contains(voters, g.node.Name()):
+			return
+		case g.node.InMajority():
+			latest.Store(j.observe(g.view.Load(), voters, g.registry.checkIns(time.Now())))
+		default:
 			j.suspend()
 			latest.Store(nil)
 		}
@@ -65,13 +69,18 @@ func (g *Group) newJudge() *judge {
 	return j
 }
 
-// coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try.
+// coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try. An agent that should yield
+// to a voter of 0.4 coordinates for one TTL at a time, so it stands in only while that voter does not keep the lease.
 func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict]) {
 	isFirst := true // a new coordinator publishes a roster under its own name, since the other copies may be those of former voters
-	for worked := time.Now(); pause(ctx, tick); {
+	began := time.Now()
+	for worked := began; pause(ctx, tick); {
 		var err error
 		v := g.view.Load()
 		if verdict := latest.Load(); verdict != nil && verdict.basis == v.Number {
+			if verdict.shouldYield && time.Since(began) > ttl {
+				return
+			}
 			var isOutdated bool
 			isOutdated, err = g.isOutdated(ctx, v, verdict)
 			isDue := isOutdated || isFirst
@@ -148,10 +157,13 @@ func (v *view) policies(members []Member) map[string]policy {
 	return policies
 }
 
-// isOutdated reports whether the roster has other members than the verdict, lists a session that has ended, or fails to admit a tenure.
+// isOutdated reports whether the roster differs from the verdict, lists a session that has ended, or fails to admit a tenure.
 // It takes a census only about sessions that do not check in with this voter.
 func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool, error) {
 	if !slices.Equal(v.Members, verdict.members) || !maps.Equal(v.Excluded, verdict.excluded) {
+		return true, nil
+	}
+	if !maps.Equal(v.VoterGraces, verdict.voterGraces) {
 		return true, nil
 	}
 	wanted := v.admissible()
@@ -180,7 +192,7 @@ func (g *Group) issue(ctx context.Context, v *view, verdict *verdict) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*ttl)
 	defer cancel()
 	tenures := v.admissible()
-	r := roster{Members: verdict.members, Excluded: verdict.excluded, Policies: v.policies(verdict.members)}
+	r := roster{Members: verdict.members, Excluded: verdict.excluded, Policies: v.policies(verdict.members), VoterGraces: verdict.voterGraces}
 	err := g.leases.Hold(ctx, g.config.key("roster"), ttl, func(_ context.Context, token int64) error {
 		r.Number = token
 		return nil

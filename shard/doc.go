@@ -35,7 +35,8 @@
 //
 // A member that has lost its keys through a fault is excluded until it has been well for two minutes, so one that flaps loses them once. A
 // fault that most members share is not counted, and neither is a planned stop. Changes that come within seconds of each other are applied
-// together: when one member loses its keys, so do all others that are down, or some keys would wait for Grace twice.
+// together: when one member loses its keys, so do all members in Serve that are down, or some keys would wait for Grace twice. A member in
+// Run keeps its keys for its whole Grace, whatever happens to the others.
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
 package shard

@@ -49,9 +49,10 @@ type Config struct {
 	Weight int
 	// Grace is how long a member may be down before its keys move. If zero, that is 30 s for [Group.Run], and no time at all for
 	// [Group.Serve]; negative values are an error. Any value is safe, but the keys of a crashed member never start elsewhere in less than
-	// about 5 s. A member that is down when another one's Grace ends loses its keys at the same time, so that no key waits twice.
+	// about 5 s. A member in Serve that is down when another one's Grace ends loses its keys at the same time, so that no key waits twice.
 	//
-	// The member's own Grace counts, with one exception: a voter that has called Join applies its Grace to the members in Run.
+	// For a member in Serve, its own Grace counts. For one in Run, a voter that has called Join applies its own, and one that calls [Vote]
+	// applies the longest that the member or any voter has set.
 	Grace time.Duration
 }
 
@@ -121,7 +122,7 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 		isAutomatic: isAutomatic,
 		log:         node.Logger().With("group", c.Name),
 		registry:    newRegistry(time.Now()),
-		own:         status{Zone: c.Zone, Weight: max(c.Weight, 1), Grace: c.Grace, Automatic: isAutomatic},
+		own:         status{Zone: c.Zone, Weight: max(c.Weight, 1), Grace: c.Grace, ShowsGrace: true, Automatic: isAutomatic},
 		stats:       Stats{Name: c.Name},
 	}
 	if err := attach.Set(node.AttachPoint(), c.key("status"), g.own); err != nil {

@@ -45,6 +45,8 @@ type setup struct {
 	serves    bool   // the others call Serve, and not Run
 	hasAgents bool   // the voters only call Vote
 
+	adjust func(name string, s *setup) // changes the setup for one member
+
 	stopTime time.Duration // how long every canceled call takes to return
 }
 
@@ -121,9 +123,10 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	}
 	alive, stop := context.WithCancel(context.Background())
 	a := &app{Node: node, stop: stop, done: make(chan struct{})}
-	isAgent := w.hasAgents && strings.Contains("abc", c.Name)
+	s := w.setupOf(c.Name)
+	isAgent := s.hasAgents && strings.Contains("abc", c.Name)
 	if !isAgent {
-		a.group, err = Join(node, lease.New(node), Config{Grace: w.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
+		a.group, err = Join(node, lease.New(node), Config{Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
 		if err != nil {
 			return nil, err
 		}
@@ -136,8 +139,8 @@ func (w *world) start(c nekton.Config) (*app, error) {
 		switch {
 		case isAgent:
 			_ = Vote(alive, node, lease.New(node))
-		case strings.Contains(w.routers, c.Name):
-		case w.serves:
+		case strings.Contains(s.routers, c.Name):
+		case s.serves:
 			_ = a.group.SetKeys(w.keys)
 			_ = a.group.Serve(alive, work)
 		default:
@@ -145,6 +148,14 @@ func (w *world) start(c nekton.Config) (*app, error) {
 		}
 	}()
 	return a, nil
+}
+
+func (w *world) setupOf(name string) setup {
+	s := w.setup
+	if s.adjust != nil {
+		s.adjust(name, &s)
+	}
+	return s
 }
 
 func (w *world) anyApp() *app {
@@ -170,7 +181,7 @@ func (w *world) begin(member, key string, token int64) (returned func()) {
 		if last.returned.IsZero() {
 			w.t.Errorf("%s starts on %s while it runs on %s", key, member, last.member)
 		}
-		mayKeepToken := w.serves && last.member == member
+		mayKeepToken := w.setupOf(member).serves && last.member == member
 		if token < last.token || token == last.token && !mayKeepToken {
 			w.t.Errorf("%s starts on %s with token %d after %d", key, member, token, last.token)
 		}

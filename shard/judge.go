@@ -18,17 +18,21 @@ type verdict struct {
 	basis    int64 // the number of the roster that it follows
 	members  []Member
 	excluded map[string]string
+
+	voterGraces voterGraces // those that are configured
+	shouldYield bool        // see judge.shouldYield
 }
 
 // A judge decides which members own keys, by the table of [ownsKeys]. It does no I/O, and counts time in ticks, so a pause of the voter
 // is not held against any member. Safety does not depend on it.
 type judge struct {
-	runGrace        time.Duration // for the members in Run; if zero, their own counts
+	runGrace        time.Duration // for the members in Run; zero on an agent, which has none of its own
 	isSingleProcess bool          // no other member can come
 
-	records map[string]*record
-	basis   int64
-	watched time.Duration // since the judge began, or was last suspended
+	records     map[string]*record
+	voterGraces voterGraces
+	basis       int64
+	watched     time.Duration // since the judge began, or was last suspended
 	settling
 }
 
@@ -37,8 +41,9 @@ func newJudge(runGrace time.Duration) *judge {
 }
 
 // observe advances the judge by a tick.
-func (j *judge) observe(v *view, seen checkIns) *verdict {
+func (j *judge) observe(v *view, voters []string, seen checkIns) *verdict {
 	j.watched += tick
+	j.voterGraces = j.voterGraces.update(v, voters)
 	j.enroll(v)
 	if j.areMostCutOff(v) {
 		j.suspend()
@@ -52,21 +57,13 @@ func (j *judge) observe(v *view, seen checkIns) *verdict {
 		r.charge(isCommon)
 	}
 	next := j.schedule(v, j.decide(v))
+	next.voterGraces = j.voterGraces.configured()
+	next.shouldYield = j.shouldYield(v)
 	maps.DeleteFunc(j.records, func(_ string, r *record) bool {
 		isOver := r.isDraining || r.absent >= forgetAfter
 		return isOver && !r.isPlaced
 	})
 	return next
-}
-
-// applyPolicy works out how long a member may be down. No member fails fast until the judge has watched for a TTL, because until then
-// the members may still be finding this voter.
-func (j *judge) applyPolicy(r *record) {
-	r.grace = cmp.Or(r.policy.Grace, defaultGrace)
-	if !r.policy.Serves {
-		r.grace = cmp.Or(j.runGrace, r.grace)
-	}
-	r.failsFast = r.policy == policy{Serves: true} && j.watched >= ttl
 }
 
 // suspend tells the judge that the voters are at fault, so that it does not take the members' absence for crashes.
@@ -144,7 +141,7 @@ func (j *judge) areMostPlacedFaulty() bool {
 }
 
 func (j *judge) situation() situation {
-	group := situation{isMostlyFaulty: j.isMostlyFaulty(), hasNoHealthy: j.count(healthy, away, leaving) == 0}
+	group := situation{isMostlyFaulty: j.isMostlyFaulty(), hasNoHealthy: j.count(healthy, away, awayFromServe, leaving) == 0}
 	for _, r := range j.records {
 		s := r.standing()
 		mayLoseKeys := r.isPlaced && (s == gone || s == unfit)

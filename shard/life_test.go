@@ -17,14 +17,15 @@ func TestEveryCellOfTheTable(t *testing.T) {
 	for bits := range 16 {
 		group := situation{bits&1 != 0, bits&2 != 0, bits&4 != 0, bits&8 != 0}
 		for s, want := range map[standing]bool{
-			healthy:      true,
-			ailing:       true,
-			unfit:        group.isMostlyFaulty,
-			neverHealthy: group.hasNoHealthy,
-			away:         !group.isFailingOver,
-			gone:         false,
-			leaving:      !group.hasSuccessor,
-			draining:     false,
+			healthy:       true,
+			ailing:        true,
+			unfit:         group.isMostlyFaulty,
+			neverHealthy:  group.hasNoHealthy,
+			away:          true,
+			awayFromServe: !group.isFailingOver,
+			gone:          false,
+			leaving:       !group.hasSuccessor,
+			draining:      false,
 		} {
 			if got := ownsKeys(s, group); got != want {
 				t.Errorf("standing %d in %+v: got %v", s, group, got)
@@ -48,6 +49,7 @@ func TestStandings(t *testing.T) {
 		{"an owner with a lasting fault", record{isPlaced: true, fault: "x", downtime: grace}, unfit},
 		{"a member on probation", record{downtime: grace}, unfit},
 		{"an owner that restarts", record{isPlaced: true, absent: grace - 1}, away},
+		{"an owner that restarts in Serve", record{isPlaced: true, absent: grace - 1, policy: policy{Serves: true}}, awayFromServe},
 		{"an owner that stays down", record{isPlaced: true, absent: grace}, gone},
 		{"an owner whose outages add up", record{isPlaced: true, absent: tick, outage: tick, downtime: grace - tick}, gone},
 		{"an owner that drains", record{isPlaced: true, isDraining: true}, draining},
@@ -102,9 +104,9 @@ func TestOnlyALastingHealthScoreIsAFault(t *testing.T) {
 	}
 }
 
-func TestKeysWaitForGraceOnce(t *testing.T) {
+func TestKeysOfServeWaitForGraceOnce(t *testing.T) {
 	skipIfShort(t)
-	play(t, setup{members: 7}, func(w *world) {
+	play(t, setup{members: 7, serves: true, grace: defaultGrace}, func(w *world) {
 		began := time.Now()
 		for _, name := range []string{"d", "e", "f"} {
 			w.Crash(name)

@@ -112,7 +112,7 @@ func TestAProbationEndsOnAllVoters(t *testing.T) {
 	j := newJudge(time.Second)
 	for _, r := range []roster{{Number: 1, Members: all[:2], Excluded: map[string]string{"d": "it flaps"}}, {Number: 2, Members: all}} {
 		for range 10 {
-			if got := j.observe(viewOf(r), checkIns{}); len(got.members) != len(r.Members) || len(got.excluded) != len(r.Excluded) {
+			if got := j.observe(viewOf(r), nil, checkIns{}); len(got.members) != len(r.Members) || len(got.excluded) != len(r.Excluded) {
 				t.Fatalf("roster %+v is followed by %+v", r, got)
 			}
 		}

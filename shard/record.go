@@ -64,10 +64,12 @@ func (r *record) standingWhileAbsent() standing {
 	switch {
 	case hasLeftForGood, r.failsFast:
 		return gone
-	case r.isPlaced && hasGraceLeft:
-		return away
+	case !r.isPlaced || !hasGraceLeft:
+		return gone
+	case r.policy.Serves:
+		return awayFromServe
 	}
-	return gone
+	return away
 }
 
 // examine finds the member's current fault. It ignores suspicions, because a member that loses packets suspects healthy ones.
@@ -150,9 +152,10 @@ func (r *record) notePresence(p peer) {
 	}
 }
 
-// charge adds a tick to the member's downtime or to its probation. A fault that most members share is not held against any of them.
+// charge adds a tick to the member's downtime or to its probation. A fault that most members share is not held against any of them,
+// and neither is one whose cost depends on a Grace that this voter does not know.
 func (r *record) charge(isCommon bool) {
-	if r.fault == "" || isCommon {
+	if r.fault == "" || isCommon || r.grace == unknownGrace {
 		r.well += tick
 		if r.well >= probation {
 			r.downtime = 0

@@ -17,6 +17,8 @@ type roster struct {
 
 	// Policies has those of the members that are not the zero policy, for a voter that starts while a member is down. Release 0.4 lacks it.
 	Policies map[string]policy `msgpack:",omitempty"`
+	// VoterGraces is for an agent that starts while a voter that has called Join is down. Releases 0.4 and 0.5 lack it.
+	VoterGraces voterGraces `msgpack:",omitempty"`
 }
 
 // A policy is what a member asks the voters to do when it is down.
@@ -52,6 +54,9 @@ type status struct {
 	Automatic bool          `msgpack:",omitempty"` // it has joined through Vote, so it does not keep the group in use
 	List      uint64        `msgpack:",omitempty"` // the hash of its list of keys, for diagnosis only
 	Overdue   bool          `msgpack:",omitempty"` // it has an overdue wait, likewise
+
+	// Release 0.5 neither sends nor reads what follows.
+	ShowsGrace bool `msgpack:",omitempty"` // a Grace of zero is that of its Config
 }
 
 func (s status) policy() policy { return policy{Serves: s.Serves, Grace: s.Grace} }

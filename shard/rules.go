@@ -4,14 +4,15 @@ package shard
 type standing int
 
 const (
-	healthy      standing = iota // it can run keys, has no fault, and is not on probation
-	ailing                       // it is placed and can run keys, but has had a fault for less than Grace
-	unfit                        // it can run keys, but is on probation, or has a fault and is not placed
-	neverHealthy                 // it can run keys, but is not placed, and has had a fault since it was first seen
-	away                         // it is placed, and has been unable to run keys for less than Grace
-	gone                         // it cannot run keys, and is not placed or has used up its Grace
-	leaving                      // it is placed and can run keys, but its Serve is ending
-	draining                     // it has called Drain, or its Serve is ending and runs no keys
+	healthy       standing = iota // it can run keys, has no fault, and is not on probation
+	ailing                        // it is placed and can run keys, but has had a fault for less than Grace
+	unfit                         // it can run keys, but is on probation, or has a fault and is not placed
+	neverHealthy                  // it can run keys, but is not placed, and has had a fault since it was first seen
+	away                          // it is placed, calls Run, and has been unable to run keys for less than Grace
+	awayFromServe                 // the same, but it calls Serve
+	gone                          // it cannot run keys, and is not placed or has used up its Grace
+	leaving                       // it is placed and can run keys, but its Serve is ending
+	draining                      // it has called Drain, or its Serve is ending and runs no keys
 )
 
 // A situation is the state of the group as a whole.
@@ -29,23 +30,25 @@ type situation struct {
 //	ailing          always
 //	unfit           if most members are faulty [1]
 //	neverHealthy    if no member is healthy [2]
-//	away            unless the group is failing over [3]
+//	away            always
+//	awayFromServe   unless the group is failing over [3]
 //	gone            never
 //	leaving         until there is a successor
 //	draining        never
 //
 // [1] The cause is probably a shared one, and the few other members would get all keys.
 // [2] A bad rollout takes no keys from healthy members, however many new ones it starts.
-// [3] Some of the keys that move would be hashed onto it, and wait for Grace a second time.
+// [3] Some of the keys that move would be hashed onto it, and wait for Grace a second time. A member in Run may have local data,
+// so its keys do wait.
 func ownsKeys(s standing, group situation) bool {
 	switch s {
-	case healthy, ailing:
+	case healthy, ailing, away:
 		return true
 	case unfit:
 		return group.isMostlyFaulty
 	case neverHealthy:
 		return group.hasNoHealthy
-	case away:
+	case awayFromServe:
 		return !group.isFailingOver
 	case leaving:
 		return !group.hasSuccessor

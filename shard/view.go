@@ -58,8 +58,9 @@ func (v *view) noteBlockage(old *view) {
 
 type peer struct {
 	status
-	problem   string // of its Check
-	isSuspect bool
+	problem      string // of its Check
+	isSuspect    bool
+	isGraceKnown bool // some status of its process has shown that it publishes its Grace
 }
 
 // views yields the current view and then each later one, until ctx or the group ends. A slow loop skips some.
@@ -110,10 +111,11 @@ func (g *Group) readStatus(e nekton.Event) error {
 		err = Member{Name: name, Zone: s.Zone, Weight: s.Weight}.validate()
 		ok = err == nil
 	}
-	p := peer{s, e.Member.Problem(), e.Member.State != nekton.Alive}
+	p := peer{status: s, problem: e.Member.Problem(), isSuspect: e.Member.State != nekton.Alive}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	old, wasKnown := g.peers[name]
+	p.isGraceKnown = old.isGraceKnown || s.showsGrace()
 	isUnchanged := wasKnown && reflect.DeepEqual(old, p)
 	switch {
 	case ok && !isUnchanged:

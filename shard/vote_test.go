@@ -44,7 +44,7 @@ func TestWhoseGraceCounts(t *testing.T) {
 		v := &view{roster: r}
 		v.placement, _ = r.placement()
 		j := newJudge(voters) // it has never seen the member
-		j.observe(v, checkIns{})
+		j.observe(v, nil, checkIns{})
 		if got := j.records["d"].grace; got != want {
 			t.Errorf("%+v: got %v, want %v", p, got, want)
 		}

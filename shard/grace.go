@@ -1,0 +1,78 @@
+package shard
+
+// This file says whose Grace counts.
+
+import (
+	"cmp"
+	"maps"
+	"time"
+)
+
+// unknownGrace stands for the Grace of a voter of 0.4, which does not publish it. No outage lasts that long.
+const unknownGrace = beyondAnyGrace
+
+// applyPolicy works out how long a member may be down. No member fails fast until the judge has watched for a TTL, because until then
+// the members may still be finding this voter.
+func (j *judge) applyPolicy(r *record) {
+	switch {
+	case r.policy.Serves:
+		r.grace = cmp.Or(r.policy.Grace, defaultGrace)
+	case j.runGrace != 0:
+		r.grace = j.runGrace
+	default:
+		r.grace = cmp.Or(max(r.policy.Grace, j.voterGraces.longest()), defaultGrace)
+	}
+	r.failsFast = r.policy == policy{Serves: true} && j.watched >= ttl
+}
+
+// voterGraces has the Config.Grace of each voter, by name. It is immutable.
+type voterGraces map[string]time.Duration
+
+// update returns those of the current voters. A voter that is down keeps its latest, which the roster has if this node never saw it.
+func (last voterGraces) update(v *view, voters []string) voterGraces {
+	next := voterGraces{}
+	for _, name := range voters {
+		p, isUp := v.peers[name]
+		grace, wasSeen := last[name]
+		switch {
+		case isUp && p.isGraceKnown:
+			next[name] = p.Grace
+		case isUp:
+			next[name] = unknownGrace
+		case wasSeen:
+			next[name] = grace
+		case v.VoterGraces[name] != 0:
+			next[name] = v.VoterGraces[name]
+		}
+	}
+	return next
+}
+
+func (g voterGraces) longest() (longest time.Duration) {
+	for _, grace := range g {
+		longest = max(longest, grace)
+	}
+	return longest
+}
+
+// configured leaves out the voters that have none.
+func (g voterGraces) configured() voterGraces {
+	g = maps.Clone(g)
+	maps.DeleteFunc(g, func(_ string, grace time.Duration) bool { return grace == 0 })
+	return g
+}
+
+// shouldYield reports whether another voter should coordinate, because only that one knows when a member's Grace ends.
+func (j *judge) shouldYield(v *view) bool {
+	for name, grace := range j.voterGraces {
+		if _, isUp := v.peers[name]; isUp && grace == unknownGrace {
+			return j.anyPlaced(func(r *record) bool { return r.grace == unknownGrace })
+		}
+	}
+	return false
+}
+
+// showsGrace reports whether a status comes from a release that publishes its Grace. Release 0.5 shows that only by its other fields.
+func (s status) showsGrace() bool {
+	return s.ShowsGrace || s.Grace != 0 || s.Serves || s.Automatic || s.List != 0
+}
