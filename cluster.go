@@ -148,12 +148,20 @@ func (c *cluster) setMajority(is bool) {
 	}
 }
 
-// failedLately reports whether a member failed so recently that it may be restarting.
-func (c *cluster) failedLately(name string) bool {
+// failed returns a member that has failed. Its state is zero if there is none.
+func (c *cluster) failed(name string) Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.goneByName[name]
-	return m != nil && m.State == Failed && time.Since(m.Since) < restartTime
+	if m := c.goneByName[name]; m != nil && m.State == Failed {
+		return *m
+	}
+	return Member{}
+}
+
+// failedLately reports whether a member failed so recently that it may be restarting.
+func (c *cluster) failedLately(name string) bool {
+	m := c.failed(name)
+	return m.State == Failed && time.Since(m.Since) < restartTime
 }
 
 func living(m Member) bool { return m.State == Alive || m.State == Suspect }

@@ -175,9 +175,12 @@ func (n *Node) overdueShards() map[string]time.Duration {
 	return waits
 }
 
-// encodedValues returns the values of a live member, to be decoded on demand.
+// encodedValues returns the values of a live member, or the last ones of a failed member, to be decoded on demand.
 func (n *Node) encodedValues(name string) iter.Seq2[string, inspect.Value] {
-	m, _ := n.Member(name)
+	m, isLive := n.Member(name)
+	if !isLive {
+		m = n.cluster.failed(name)
+	}
 	return func(yield func(string, inspect.Value) bool) {
 		for key, b := range m.values.All() {
 			if !isHiddenKey(key) && !yield(string(key), lazyValue(b)) {

@@ -111,8 +111,8 @@ type Member struct {
 
 	Foreign bool `json:"foreign,omitempty"` // it runs memberlist and cannot be queried: see ErrWire
 
-	// Values is the member's metadata, truncated as described at [Answer]. After a query, numbers are float64, except for integers
-	// too large for that: see [Member.UnmarshalJSON].
+	// Values is the member's metadata, or the last of a failed member, truncated as described at [Answer]. After a query, numbers are
+	// float64, except for integers too large for that: see [Member.UnmarshalJSON].
 	Values map[string]any `json:"values,omitempty"`
 }
 

@@ -72,6 +72,7 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 	if first.Err != nil {
 		return nil, first.Err
 	}
+	addKinds(ctx, from, &first.Answer)
 	all, known := []Reply{first}, map[string]bool{first.Name: true}
 	for done := 0; done < len(all); {
 		fresh := all[done:]

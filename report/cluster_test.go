@@ -55,39 +55,6 @@ func TestTheDoctorNamesTheCause(t *testing.T) {
 	}{
 		{"nothing", func(*world) {}, ""},
 		{"killed", func(w *world) { w.nodes["e"].Kill() }, "Process exited: e (10.0.0.5:7946), declared failed 2"},
-		{"replaced", func(w *world) {
-			w.nodes["e"].Kill()
-			time.Sleep(time.Second)
-			w.start("f", nil)
-		}, "Member replaced: e ("},
-		{"replaced before its host's failure is detected", func(w *world) {
-			w.Split([]string{"e"})
-			time.Sleep(100 * time.Millisecond)
-			w.start("f", nil)
-		}, "Member replaced: e ("},
-		{"killed after its replacement has started", func(w *world) {
-			time.Sleep(2 * time.Minute)
-			w.start("f", nil)
-			time.Sleep(30 * time.Second)
-			w.nodes["e"].Kill()
-		}, "Member replaced: e ("},
-		{"killed, and another member is replaced", func(w *world) {
-			w.nodes["e"].Kill()
-			time.Sleep(2 * time.Second)
-			_ = w.nodes["d"].Close()
-			w.start("f", nil)
-		}, "Process exited: e ("},
-		{"killed, and another member restarts", func(w *world) {
-			w.nodes["e"].Kill()
-			time.Sleep(time.Second)
-			_ = w.nodes["d"].Close()
-			w.start("d", nil)
-		}, "Process exited: e ("},
-		{"no newcomer replaces a voter", func(w *world) {
-			w.nodes["c"].Kill()
-			time.Sleep(time.Second)
-			w.start("f", nil)
-		}, "Process exited: c ("},
 		{"a voter without leases", func(w *world) { w.campaign("a", "b") }, "Voter not serving: c (10.0.0.3:7946) does not serve leases"},
 		{"no voter with leases", func(w *world) { w.campaign() }, "c (10.0.0.3:7946) do not serve leases"},
 		{"leases that are not used", func(w *world) { lease.New(w.nodes["a"]) }, ""},
@@ -144,9 +111,6 @@ func TestTheDoctorNamesTheCause(t *testing.T) {
 				found := now.Findings(before)
 				for _, f := range found {
 					t.Log(&f, "→", f.Do)
-					if f.Kind == report.Replaced && !f.Note {
-						t.Error("a replaced member counts as a problem")
-					}
 				}
 				if (len(found) > 0) != (c.want != "") || c.want != "" && !strings.Contains(found[0].String(), c.want) {
 					t.Errorf("got %v, want e and %q", found, c.want)

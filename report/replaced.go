@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Replaced is the kind of the note about a member that has failed, is no voter, and has a successor under another name.
+// Replaced is the kind of the note about a member that has failed, is no voter, and has a successor of the same kind under another
+// name.
 const Replaced = "member replaced"
 
 // surgeTime is how long before a member's end its replacement may start. Kubernetes starts one when it asks a pod to stop, and by default
@@ -16,6 +17,7 @@ const surgeTime = time.Minute
 type lifetime struct {
 	began time.Time // zero if it is unknown or the member has restarted, which makes it nobody's replacement
 	ended time.Time // zero while it is live
+	kind  kind      // zero if it is unknown
 }
 
 // lifetimes are by member.
@@ -41,6 +43,12 @@ func (s *survey) lifetimes() lifetimes {
 		}
 		for _, voter := range r.Voters {
 			delete(all, voter)
+		}
+	}
+	for name, l := range all {
+		if k, isKnown := s.Nodes[0].kindOf(name); isKnown {
+			l.kind = k
+			all[name] = l
 		}
 	}
 	return all
@@ -72,32 +80,33 @@ func (all lifetimes) downSign(name string, d diagnosis, failed time.Duration) si
 	if mayBeRunning || !all.isReplaced(name) {
 		return sign{isDown, name, "", d, failed}
 	}
-	d = diagnosis{kind: Replaced, detail: "No voter is affected, and as many members have joined as have gone"}
+	d = diagnosis{kind: Replaced, detail: "No voter is affected, and as many members of its kind have joined as have gone"}
 	return sign{isReplaced, name, "", d, failed}
 }
 
-// isReplaced reports whether a member is a non-voter that has gone, and there are as many non-voters again as before that.
+// isReplaced reports whether a member is a non-voter that has gone, and there are as many of its kind again as before that.
 func (all lifetimes) isReplaced(name string) bool {
 	l := all[name]
-	if l.ended.IsZero() {
+	if l.ended.IsZero() || l.kind == (kind{}) {
 		return false
 	}
-	if all.growthSince(l.ended) >= 0 {
+	if all.growthSince(l.ended, l.kind) >= 0 {
 		return true
 	}
 	isEstablished := l.ended.Sub(l.began) > 2*surgeTime && !l.began.IsZero() // members that started with it do not replace it
-	return isEstablished && all.growthSince(l.ended.Add(-surgeTime)) >= 0
+	return isEstablished && all.growthSince(l.ended.Add(-surgeTime), l.kind) >= 0
 }
 
-// growthSince returns the number of members that have come since t, less those that have gone.
-func (all lifetimes) growthSince(t time.Time) (growth int) {
-	for _, l := range all {
+// growthSince returns the number of members of a kind that have come since t, less those that have gone. A member that has gone counts by
+// its name alone, because it may have deleted its metadata, and a replacement of it must not be credited to another member.
+func (all lifetimes) growthSince(t time.Time, k kind) (growth int) {
+	for name, l := range all {
 		isLive := l.ended.IsZero()
 		isNew := l.began.After(t)
 		switch {
-		case isLive && isNew:
+		case isLive && isNew && l.kind == k:
 			growth++
-		case !isLive && !l.ended.Before(t) && !isNew:
+		case !isLive && !l.ended.Before(t) && !isNew && patternOf(name) == k.name:
 			growth--
 		}
 	}
