@@ -82,10 +82,11 @@ func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, erro
 	ctx, stop := n.whileMember(ctx, to.Member)
 	defer stop()
 	limiter := n.capacityFor(to.Topic).slots
-	if !limiter.Acquire(ctx, to) {
+	slot, ok := limiter.Acquire(ctx, to)
+	if !ok {
 		return reply{}, whyUnsent(ctx, ErrBusy)
 	}
-	defer limiter.Release(to, time.Now())
+	defer limiter.Release(slot)
 	return n.send(ctx, to.Member, pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 

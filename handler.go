@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/nekton-go/nekton/internal/inbox"
+	"github.com/nekton-go/nekton/internal/triage"
 )
 
 // Handle registers f for the broadcasts and requests of a topic, replacing any previous handler. The result of f is the response to
@@ -48,6 +49,8 @@ type Handler struct {
 // maxConcurrency limits the goroutines of one handler, which run for as long as it is registered.
 const maxConcurrency = 1000
 
+func (h Handler) concurrency() int { return max(1, h.Concurrency) }
+
 func (h Handler) validate() error {
 	switch {
 	case h.Func == nil:
@@ -79,9 +82,9 @@ func (n *Node) register(topic string, h Handler) (remove func()) {
 		return func() {}
 	}
 	next, removeReader := n.capacityFor(topic).calls.Read(n.ctx, topic)
-	handle := func(c *call) { n.runCall(c, h.Func) }
+	handle := func(c *call) { n.runCall(c, h) }
 	var running sync.WaitGroup
-	for range max(1, h.Concurrency) {
+	for range h.concurrency() {
 		running.Add(1)
 		n.spawn(func() { defer running.Done(); runHandler(next, handle) })
 	}
@@ -100,18 +103,19 @@ func runHandler(next func() (*call, bool), handle func(*call)) {
 	}
 }
 
-func (n *Node) runCall(c *call, f func(Message) ([]byte, error)) {
+func (n *Node) runCall(c *call, h Handler) {
 	if c.answer != nil {
-		n.runRequest(c, f)
+		n.runRequest(c, h)
 		return
 	}
-	_, _ = f(c.message) // a broadcast has no response
+	_, _ = h.Func(c.message) // a broadcast has no response
 }
 
 // A call is a message on its way to a handler.
 type call struct {
 	message Message
-	answer  chan reply // capacity 1; nil for a broadcast
+	answer  chan reply     // capacity 1; nil for a broadcast
+	request triage.Request // zero for a broadcast
 }
 
 type reply struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
+	"github.com/nekton-go/nekton/internal/triage"
 )
 
 // The life of a request at its receiver:
@@ -73,9 +74,9 @@ func (n *Node) serveSelf(ctx context.Context, topic string, body []byte) (reply,
 // awaitHandler queues a request, and waits until it is answered or refused. The error says why it was neither.
 func (n *Node) awaitHandler(ctx context.Context, m Message, due time.Time) (reply, error) {
 	m.ctx = ctx
-	c := &call{message: m, answer: make(chan reply, 1)}
+	c := &call{message: m, answer: make(chan reply, 1), request: triage.Request{Arrived: time.Now(), Due: due}}
 	calls := n.capacityFor(m.Topic).calls
-	err := calls.AddRequest(m.Topic, c, max(len(m.Body), requestCost), due)
+	err := calls.AddRequest(m.Topic, c, max(len(m.Body), requestCost), c.request)
 	n.unserved.noteRequest(m.Topic, err != inbox.ErrNoReader)
 	switch err {
 	case inbox.ErrNoReader:
@@ -101,20 +102,20 @@ func (n *Node) awaitHandler(ctx context.Context, m Message, due time.Time) (repl
 }
 
 // runRequest calls the handler for a request that has left the queue, unless it is abandoned.
-func (n *Node) runRequest(c *call, f func(Message) ([]byte, error)) {
+func (n *Node) runRequest(c *call, h Handler) {
 	m := c.message
 	if isAbandoned(m.ctx) {
 		n.noteSkippedRequest(m)
 		return
 	}
 	began := time.Now()
-	body, err := f(m)
-	n.capacityFor(m.Topic).calls.Observe(m.Topic, time.Since(began))
+	body, err := h.Func(m)
+	n.capacityFor(m.Topic).calls.Observe(m.Topic, c.request, began, h.concurrency())
 	switch {
 	case err == nil && len(body) > MaxMessage:
 		c.answer <- reply{err: fmt.Errorf("the answer has %d bytes, the limit is %d", len(body), MaxMessage)}
 	case err == nil:
-		c.answer <- reply{body: bytes.Clone(body)} // f may reuse the slice
+		c.answer <- reply{body: bytes.Clone(body)} // the handler may reuse the slice
 	case isAbandoned(m.ctx): // the caller gets the error of its own context, not the handler's echo of it
 	case isReservedText(m.Topic, err.Error()): // such as the relayed Text of an AnswerError
 		c.answer <- reply{err: fmt.Errorf("handler: %w", err)}

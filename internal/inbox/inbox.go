@@ -44,17 +44,17 @@ type Inbox[T comparable] struct {
 
 type queue[T any] struct {
 	broadcasts, requests []entry[T]
-	backlog              int             // bytes of broadcasts
-	taken                uint64          // broadcasts so far
-	wake                 chan struct{}   // of the current reader; capacity 1, closed when there is another, or none
-	estimate             triage.Estimate // of the time that the reader needs for a request
+	backlog              int           // bytes of broadcasts
+	taken                uint64        // broadcasts so far
+	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another, or none
+	margins              triage.Margins
 }
 
 type entry[T any] struct {
 	message T
 	bytes   int
-	turn    uint64    // a request is next when so many broadcasts have been taken
-	due     time.Time // when the response to a request must be ready
+	turn    uint64 // a request is next when so many broadcasts have been taken
+	request triage.Request
 }
 
 // New returns an Inbox whose waiting requests may take maxRequestBytes together.
@@ -80,8 +80,8 @@ func (in *Inbox[T]) AddBroadcast(topic string, message T, size int) error {
 	return nil
 }
 
-// AddRequest queues a request of size bytes, whose response is useless after due. The error is ErrNoReader, ErrClosing or ErrFull.
-func (in *Inbox[T]) AddRequest(topic string, message T, size int, due time.Time) error {
+// AddRequest queues a request of size bytes. The error is ErrNoReader, ErrClosing or ErrFull.
+func (in *Inbox[T]) AddRequest(topic string, message T, size int, r triage.Request) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q := in.queues[topic]
@@ -94,7 +94,7 @@ func (in *Inbox[T]) AddRequest(topic string, message T, size int, due time.Time)
 	if len(q.requests) >= MaxWaiting || size > in.requestRoom {
 		return ErrFull
 	}
-	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting)), due})
+	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting)), r})
 	in.requestRoom -= size
 	q.wakeLocked()
 	return nil
@@ -116,12 +116,12 @@ func (in *Inbox[T]) Withdraw(topic string, message T) bool {
 	return true
 }
 
-// Observe notes how long the reader of a topic has needed for a request.
-func (in *Inbox[T]) Observe(topic string, took time.Duration) {
+// Observe notes that the reader of a topic, which runs up to concurrency requests at a time, has finished one.
+func (in *Inbox[T]) Observe(topic string, r triage.Request, began time.Time, concurrency int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if q := in.queues[topic]; q != nil {
-		q.estimate.Observe(took)
+		q.margins.Observe(r, began, time.Now(), concurrency)
 	}
 }
 
@@ -189,7 +189,7 @@ func (in *Inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
 	case q.wake != wake || len(q.requests)+len(q.broadcasts) == 0:
 		return message, false
 	case len(q.requests) > 0 && q.requests[0].turn <= q.taken:
-		next := triage.Next(q.estimate, time.Now(), q.requests, func(e entry[T]) time.Time { return e.due })
+		next := triage.Next(&q.margins, time.Now(), q.requests, func(e entry[T]) triage.Request { return e.request })
 		message = in.takeRequestLocked(q, next)
 	default:
 		message = in.takeBroadcastLocked(q)

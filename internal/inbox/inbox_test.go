@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
+
+	"github.com/nekton-go/nekton/internal/triage"
 )
 
 // fill gives a topic a reader, adds broadcasts of a kilobyte until its queue is full, and returns their number.
@@ -30,7 +31,9 @@ func take(in *Inbox[int], topic string, count int) (messages []int) {
 func TestMessagesAreTakenInOrderOfArrival(t *testing.T) {
 	in := New[int](0)
 	in.Read(context.Background(), "t")
-	addRequest := func(topic string, message, size int) error { return in.AddRequest(topic, message, size, time.Time{}) }
+	addRequest := func(topic string, message, size int) error {
+		return in.AddRequest(topic, message, size, triage.Request{})
+	}
 	for i, add := range []func(string, int, int) error{addRequest, in.AddBroadcast, in.AddBroadcast, addRequest, in.AddBroadcast} {
 		if err := add("t", i, 0); err != nil {
 			t.Fatal(err)
@@ -45,11 +48,11 @@ func TestARequestOvertakesABacklog(t *testing.T) {
 	in := New[int](0)
 	fill(in, "t")
 	for range MaxWaiting {
-		if in.AddRequest("t", -1, 0, time.Time{}) != nil {
+		if in.AddRequest("t", -1, 0, triage.Request{}) != nil {
 			t.Fatal("broadcasts have taken the room of a request")
 		}
 	}
-	if in.AddRequest("t", -1, 0, time.Time{}) != ErrFull {
+	if in.AddRequest("t", -1, 0, triage.Request{}) != ErrFull {
 		t.Error("requests have no limit")
 	}
 	if first := slices.Index(take(in, "t", 2*MaxWaiting), -1); first != MaxWaiting {
@@ -76,11 +79,11 @@ func TestStalledTopicsLeaveRoomToOthers(t *testing.T) {
 
 func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	in := New[int](10)
-	if err := in.AddRequest("t", 0, 1, time.Time{}); err != ErrNoReader {
+	if err := in.AddRequest("t", 0, 1, triage.Request{}); err != ErrNoReader {
 		t.Errorf("without a reader: %v", err)
 	}
 	previous, _ := in.Read(context.Background(), "t")
-	if first, second := in.AddRequest("t", 1, 6, time.Time{}), in.AddRequest("t", 2, 6, time.Time{}); first != nil || second != ErrFull {
+	if first, second := in.AddRequest("t", 1, 6, triage.Request{}), in.AddRequest("t", 2, 6, triage.Request{}); first != nil || second != ErrFull {
 		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
 	}
 	current, _ := in.Read(context.Background(), "t")
@@ -90,7 +93,7 @@ func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 	if m, ok := current(); m != 1 || !ok {
 		t.Errorf("the new reader got %d, %v", m, ok)
 	}
-	if err := in.AddRequest("t", 3, 10, time.Time{}); err != nil {
+	if err := in.AddRequest("t", 3, 10, triage.Request{}); err != nil {
 		t.Errorf("a request that was taken still counts: %v", err)
 	}
 }
@@ -99,7 +102,7 @@ func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
 	in := New[int](2)
 	_, removeReplaced := in.Read(context.Background(), "t")
 	next, remove := in.Read(context.Background(), "t")
-	_, _, _ = in.AddRequest("t", 1, 1, time.Time{}), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1, time.Time{})
+	_, _, _ = in.AddRequest("t", 1, 1, triage.Request{}), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1, triage.Request{})
 	if got := removeReplaced(); got != nil {
 		t.Errorf("a replaced reader removes %v", got)
 	}
@@ -109,12 +112,12 @@ func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
 	if m, ok := next(); ok {
 		t.Errorf("a removed reader gets %d", m)
 	}
-	if err := in.AddRequest("t", 4, 1, time.Time{}); err != ErrNoReader {
+	if err := in.AddRequest("t", 4, 1, triage.Request{}); err != ErrNoReader {
 		t.Errorf("after the removal: %v", err)
 	}
 	in.Read(context.Background(), "t")
 	remove()
-	if err := in.AddRequest("t", 5, 2, time.Time{}); err != nil {
+	if err := in.AddRequest("t", 5, 2, triage.Request{}); err != nil {
 		t.Errorf("a later reader, with all the room: %v", err)
 	}
 }

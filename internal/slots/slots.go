@@ -26,13 +26,13 @@ type Limiter struct {
 
 // A usage describes a lane that holds slots.
 type usage struct {
-	slots    int
-	estimate triage.Estimate // of how long a request holds its slot
+	slots   int
+	margins triage.Margins
 }
 
 type waiter struct {
-	granted  chan struct{} // closed when the request has its slot
-	deadline time.Time
+	granted chan struct{} // closed when the request has its slot
+	request triage.Request
 }
 
 // A Lane is the destination of a request.
@@ -43,12 +43,25 @@ func New(shared, limit int) *Limiter {
 	return &Limiter{shared: shared, limit: limit, held: map[Lane]usage{}, waiting: map[Lane][]waiter{}}
 }
 
+// A Slot is held by one request.
+type Slot struct {
+	lane     Lane
+	request  triage.Request
+	acquired time.Time
+}
+
 // Acquire waits for a slot, and reports false if ctx ends first.
-func (f *Limiter) Acquire(ctx context.Context, l Lane) bool {
-	granted := make(chan struct{})
+func (f *Limiter) Acquire(ctx context.Context, l Lane) (Slot, bool) {
 	deadline, _ := ctx.Deadline()
+	request := triage.Request{Arrived: time.Now(), Due: deadline}
+	ok := f.await(ctx, l, request)
+	return Slot{l, request, time.Now()}, ok
+}
+
+func (f *Limiter) await(ctx context.Context, l Lane, request triage.Request) bool {
+	granted := make(chan struct{})
 	f.mu.Lock()
-	f.waiting[l] = append(f.waiting[l], waiter{granted, deadline})
+	f.waiting[l] = append(f.waiting[l], waiter{granted, request})
 	f.grantLocked(l)
 	f.mu.Unlock()
 	select {
@@ -67,14 +80,15 @@ func (f *Limiter) Acquire(ctx context.Context, l Lane) bool {
 	return false
 }
 
-// Release frees a slot that was acquired at the given time.
-func (f *Limiter) Release(l Lane, acquired time.Time) {
+// Release frees a slot.
+func (f *Limiter) Release(s Slot) {
+	l := s.lane
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.total--
 	u := f.held[l]
+	u.margins.Observe(s.request, s.acquired, time.Now(), u.slots)
 	u.slots--
-	u.estimate.Observe(time.Since(acquired))
 	f.held[l] = u
 	for other := range f.waiting {
 		f.grantLocked(other)
@@ -89,7 +103,7 @@ func (f *Limiter) grantLocked(l Lane) {
 	queue := f.waiting[l]
 	for len(queue) > 0 && f.hasRoomLocked(l) {
 		u := f.held[l]
-		next := triage.Next(u.estimate, time.Now(), queue, func(w waiter) time.Time { return w.deadline })
+		next := triage.Next(&u.margins, time.Now(), queue, func(w waiter) triage.Request { return w.request })
 		close(queue[next].granted)
 		queue = triage.Remove(queue, next)
 		f.total++

@@ -3,17 +3,17 @@ package slots
 import (
 	"context"
 	"testing"
-	"time"
 )
 
 // fill takes the slots that a lane gets without waiting, and returns their number.
 func fill(f *Limiter, l Lane) (count int) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	for f.Acquire(ended, l) {
-		count++
+	for ; ; count++ {
+		if _, ok := f.Acquire(ended, l); !ok {
+			return count
+		}
 	}
-	return count
 }
 
 func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
@@ -23,7 +23,7 @@ func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
 			t.Errorf("lane %d gets %d slots, want %d", i, got, want)
 		}
 	}
-	f.Release(Lane{Member: "a"}, time.Now())
+	f.Release(Slot{lane: Lane{Member: "a"}})
 	if got := fill(f, Lane{Member: "z"}); got != 1 || len(f.waiting) != 0 {
 		t.Errorf("after a release, a new lane gets %d slots and %d lanes wait, want 1 and 0", got, len(f.waiting))
 	}

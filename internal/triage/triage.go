@@ -1,37 +1,84 @@
 // Package triage chooses which of the waiting requests goes next.
 //
-// In strict order of arrival, an overloaded queue starts each request just before its deadline, and all of its work is wasted. So a
-// request that has too little time left lets later ones pass. It still gets its turn if there is nothing better to do, which makes a
-// wrong estimate cheap.
+// Requests start in order of arrival for as long as that works. An overloaded queue, however, starts each request just before its
+// deadline, and all of its work is wasted. So work that finishes late builds up a margin, and a request that has less time left than the
+// margin lets later ones pass. It still gets its turn if there is nothing better to do.
+//
+// The margin follows wasted work, not durations: a slow request that is answered in time says nothing about the next one, which may be
+// quick. For the same reason, requests share a margin only if their timeouts are within the same power of two.
 package triage
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
-// An Estimate predicts how long a request takes once it has started. It is a smoothed mean and deviation, as for TCP's retransmission
-// timeout. The zero value predicts no time at all.
-type Estimate struct{ mean, deviation time.Duration }
-
-// Observe adds the duration of a request, even of one that its deadline has cut short.
-func (e *Estimate) Observe(took time.Duration) {
-	miss := took - e.mean
-	e.mean += miss / 8
-	e.deviation += (miss.Abs() - e.deviation) / 4
+// A Request is what triage knows of a request.
+type Request struct {
+	Arrived time.Time
+	Due     time.Time // a later response is useless
 }
 
-// enough returns a duration that few requests exceed. Its margin never vanishes, so an estimate that is too low grows even if deadlines
-// cut all requests short.
-func (e Estimate) enough() time.Duration { return e.mean + max(4*e.deviation, e.mean/4) }
+func (r Request) timeout() time.Duration { return max(r.Due.Sub(r.Arrived), 0) }
 
-// Next returns the index of the first request that can finish by the time it is due, or else of the one that is due last. The queue must
-// not be empty.
-func Next[R any](e Estimate, now time.Time, queue []R, due func(R) time.Time) int {
-	finish := now.Add(e.enough())
+func (r Request) class() int { return bits.Len64(uint64(r.timeout().Milliseconds())) }
+
+// Margins holds what one queue has learned from its requests. The zero value keeps the order of arrival.
+type Margins struct{ byClass map[int]margin }
+
+type margin struct {
+	length time.Duration
+	needed time.Time // when a request was last late, or ran for half of the length
+}
+
+// usefulPerWasted is how much work in time cancels the effect of late work. Below that ratio the margin grows, so an overloaded queue
+// wastes about a ninth of its work if durations vary, and none if they do not.
+const usefulPerWasted = 8
+
+// of returns the margin for a request. One that has not been needed for a whole timeout is forgotten, because requests that are always
+// passed could not correct it.
+func (ms *Margins) of(r Request, now time.Time) margin {
+	m := ms.byClass[r.class()]
+	if now.Sub(m.needed) > r.timeout() {
+		return margin{}
+	}
+	return m
+}
+
+// Observe learns from a request that has run from began until now, as one of up to concurrency at a time.
+func (ms *Margins) Observe(r Request, began, now time.Time, concurrency int) {
+	m := ms.of(r, now)
+	waited, took := began.Sub(r.Arrived), now.Sub(began)
+	isLate := !now.Before(r.Due)
+	switch {
+	case isLate:
+		wasted := min(took, waited) // a request that has hardly waited would be late in any order
+		m.length = min(m.length+wasted/time.Duration(concurrency), r.timeout())
+	case m.length == 0:
+		delete(ms.byClass, r.class())
+		return
+	case took < m.length:
+		m.length = max(m.length-took/time.Duration(concurrency*usefulPerWasted), took)
+	}
+	if isLate || took >= m.length/2 {
+		m.needed = now
+	}
+	if ms.byClass == nil {
+		ms.byClass = map[int]margin{}
+	}
+	ms.byClass[r.class()] = m
+}
+
+// Next returns the index of the first request that has more time left than its margin, or else of the one that is due last. The queue
+// must not be empty.
+func Next[E any](ms *Margins, now time.Time, queue []E, request func(E) Request) int {
 	last := 0
-	for i, r := range queue {
-		if due(r).After(finish) {
+	for i, e := range queue {
+		r := request(e)
+		if r.Due.Sub(now) > ms.of(r, now).length {
 			return i
 		}
-		if due(r).After(due(queue[last])) {
+		if r.Due.After(request(queue[last]).Due) {
 			last = i
 		}
 	}

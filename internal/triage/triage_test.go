@@ -6,38 +6,79 @@ import (
 	"time"
 )
 
+const ms = time.Millisecond
+
+// A history is the margins of a handler that runs one request at a time.
+type history struct {
+	Margins
+	now time.Time
+}
+
+// request returns one that has waited until now.
+func (h *history) request(timeout, left time.Duration) Request {
+	return Request{Arrived: h.now.Add(left - timeout), Due: h.now.Add(left)}
+}
+
+// run observes a request with a timeout of one second.
+func (h *history) run(left, takes time.Duration) {
+	r, began := h.request(time.Second, left), h.now
+	h.now = h.now.Add(takes)
+	h.Observe(r, began, h.now, 1)
+}
+
+func (h *history) margin() time.Duration { return h.of(h.request(time.Second, 0), h.now).length }
+
 func TestNextPrefersTheFirstRequestThatCanFinish(t *testing.T) {
-	var e Estimate
-	for range 100 {
-		e.Observe(100 * time.Millisecond)
-	}
-	now := time.Now()
-	due := func(left time.Duration) time.Time { return now.Add(left * time.Millisecond) }
+	h := history{now: time.Now()}
+	h.run(10*ms, 100*ms)
 	for name, test := range map[string]struct {
-		left []time.Duration // in milliseconds
-		want int
+		queue []Request
+		want  int
 	}{
-		"all have time":           {[]time.Duration{500, 200, 900}, 0},
-		"the first are too tight": {[]time.Duration{-5, 101, 200, 900}, 2},
-		"none has time":           {[]time.Duration{10, 90, 50}, 1},
-		"equals keep their order": {[]time.Duration{50, 50}, 0},
+		"all have time":                     {[]Request{h.request(time.Second, 200*ms), h.request(time.Second, 900*ms)}, 0},
+		"the first is too tight":            {[]Request{h.request(time.Second, 99*ms), h.request(time.Second, 200*ms)}, 1},
+		"none has time":                     {[]Request{h.request(time.Second, 10*ms), h.request(time.Second, 90*ms)}, 1},
+		"equals keep their order":           {[]Request{h.request(time.Second, 50*ms), h.request(time.Second, 50*ms)}, 0},
+		"another timeout has no margin yet": {[]Request{h.request(200*ms, 5*ms), h.request(time.Second, 900*ms)}, 0},
 	} {
-		if got := Next(e, now, test.left, due); got != test.want {
+		if got := Next(&h.Margins, h.now, test.queue, func(r Request) Request { return r }); got != test.want {
 			t.Errorf("%s: got request %d, want %d", name, got, test.want)
 		}
 	}
 }
 
-func TestAnEstimateGrowsWhenDeadlinesCutAllRequestsShort(t *testing.T) {
-	var e Estimate
-	for range 1000 {
-		e.Observe(time.Millisecond)
+func TestOnlyWorkThatWaitingHasWastedMakesAMargin(t *testing.T) {
+	h := history{now: time.Now()}
+	h.run(900*ms, 800*ms)
+	h.run(time.Second, 3*time.Second)
+	if got := h.margin(); got != 0 {
+		t.Errorf("the margin is %v", got)
 	}
-	for range 25 {
-		e.Observe(e.enough())
+}
+
+func TestAMarginGrowsWhenDeadlinesCutAllRequestsShort(t *testing.T) {
+	h := history{now: time.Now()}
+	for range 10 {
+		left := h.margin() + ms
+		h.run(left, left)
 	}
-	if e.enough() < time.Second {
-		t.Errorf("the estimate has only reached %v", e.enough())
+	if got := h.margin(); got < 500*ms {
+		t.Errorf("the margin has only reached %v", got)
+	}
+}
+
+func TestAMarginShrinksToWhatRequestsNeed(t *testing.T) {
+	h := history{now: time.Now()}
+	h.run(ms, 150*ms)
+	for range 20 {
+		h.run(time.Second, 100*ms)
+	}
+	if got := h.margin(); got != 100*ms {
+		t.Errorf("after requests of 100 ms, the margin is %v", got)
+	}
+	h.now = h.now.Add(1001 * ms)
+	if got := h.margin(); got != 0 {
+		t.Errorf("after a second without any, the margin is %v", got)
 	}
 }
 
