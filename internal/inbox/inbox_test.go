@@ -83,7 +83,8 @@ func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
 		t.Errorf("without a reader: %v", err)
 	}
 	previous, _ := in.Read(context.Background(), "t")
-	if first, second := in.AddRequest("t", 1, 6, triage.Request{}), in.AddRequest("t", 2, 6, triage.Request{}); first != nil || second != ErrFull {
+	first, second := in.AddRequest("t", 1, 6, triage.Request{}), in.AddRequest("t", 2, 6, triage.Request{})
+	if first != nil || second != ErrFull {
 		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
 	}
 	current, _ := in.Read(context.Background(), "t")

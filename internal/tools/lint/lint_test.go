@@ -76,7 +76,7 @@ var below = map[string][]string{
 	"": {
 		"types", "swim", "swim/member", "swim/probe", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine",
 		"internal/wirev2", "internal/logs", "internal/tree", "internal/codec", "internal/attach", "internal/hints", "internal/groups",
-		"internal/carrier", "internal/inbox", "internal/slots", "internal/inspect", "internal/seeds", "report",
+		"internal/carrier", "internal/inbox", "internal/slots", "internal/triage", "internal/inspect", "internal/seeds", "report",
 	},
 	"gossip": {
 		"types", "swim", "swim/member", "quorum", "store", "transport", "internal/seal", "internal/node", "internal/engine", "internal/wirev1",
