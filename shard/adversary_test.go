@@ -87,14 +87,17 @@ func (a *adversary) refuse(name string, lasts time.Duration) {
 	a.mu.Unlock()
 }
 
+func adversarySeeds() uint64 {
+	if os.Getenv("NEKTON_LONG") != "" {
+		return 100
+	}
+	return 4
+}
+
 // Every call uses the whole margin, so the world's check for one owner also checks the margin.
 func TestMembersAreSafeAgainstAnAdversary(t *testing.T) {
 	skipIfShort(t)
-	seeds := uint64(4)
-	if os.Getenv("NEKTON_LONG") != "" {
-		seeds = 100
-	}
-	for seed := range seeds {
+	for seed := range adversarySeeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			play(t, setup{members: 5, routers: "abc", grace: 1, stopTime: margin}, func(w *world) {
 				random := rand.New(rand.NewPCG(seed, 0))
@@ -119,6 +122,39 @@ func TestMembersAreSafeAgainstAnAdversary(t *testing.T) {
 				if moves, _ := w.count(); moves < 2*len(w.keys) {
 					w.t.Errorf("the trial is too easy: %d moves", moves)
 				}
+			})
+		})
+	}
+}
+
+// A member stops, and its calls take a minute. It reaches all voters throughout, so A6 allows that. Meanwhile the adversary crashes other
+// members, which can stall the group, and replaces voters with others that have never heard from the session.
+func TestSlowCallsAreSafeAgainstAnAdversary(t *testing.T) {
+	skipIfShort(t)
+	for seed := range adversarySeeds() {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			play(t, setup{members: 12, routers: "abcdef", serves: seed%2 == 0, grace: time.Second}, func(w *world) {
+				random := rand.New(rand.NewPCG(seed, 2))
+				between := func(low, high time.Duration) time.Duration {
+					return low + time.Duration(random.Int64N(int64(high-low)))
+				}
+				for _, key := range w.keysOf("g") {
+					w.locked(func() { w.slow[key] = time.Minute })
+				}
+				var tasks sync.WaitGroup
+				tasks.Go(w.group("g").Close)
+				time.Sleep(between(2*ttl, maxHandover))
+				for _, victim := range []string{"h", "i", "j", "k"} {
+					time.Sleep(between(ttl/2, ttl*3/4))
+					w.Crash(victim)
+				}
+				time.Sleep(between(0, ttl/2))
+				voters := []string{"d", "e", []string{"c", "f", "f"}[random.IntN(3)]}
+				if err := w.Running()["a"].ChangeVoters(w.t.Context(), voters...); err != nil {
+					w.t.Error(err)
+				}
+				tasks.Wait()
+				w.await("all keys", defaultGrace, w.allRun)
 			})
 		})
 	}

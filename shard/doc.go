@@ -23,9 +23,9 @@
 // Under the assumptions of package lease, a key never runs on two members at once, and each owner of a key has a higher fencing token
 // than the one before. No setting affects that. When a key moves between members that are in contact with the voters, the new call starts
 // after the old one has returned, however long that takes. A member that is cut off from the voters cancels its calls, and they have half
-// a second to return. A paused process cannot do that. So store the token before the first read, send it with every write, and have the
-// storage system reject any token lower than the highest it has seen for that key. The repository's docs/internals/shard-safety.md has the
-// argument.
+// a second to return. A paused process cannot do that, and a call that is already flushing after [ErrMoved] is not told. Only the token
+// protects against their writes. So store it before the first read, send it with every write, and have the storage system reject any token
+// lower than the highest it has seen for that key. The repository's docs/internals/shard-safety.md has the argument.
 //
 // # When keys move
 //

@@ -24,11 +24,12 @@ var ErrConfig = errors.New("invalid configuration")
 
 // The causes with which the context of a call ends, unless Serve or Run itself is ending: see [context.Cause]. All wrap [context.Canceled].
 var (
-	// ErrMoved means that the key moves to another member as planned. That member waits for the call, so there is time to flush.
+	// ErrMoved means that the key moves to another member as planned. That member waits for the call while this node is in contact with
+	// the voters. If it is cut off during a flush, the call is not told, and only the fencing token protects its writes.
 	ErrMoved = fmt.Errorf("the key moves to another member: %w", context.Canceled)
 	// ErrLost means that this node has lost contact with a quorum of voters. The key may start elsewhere in half a second.
 	ErrLost = fmt.Errorf("the key was lost, for lack of a quorum of voters: %w", context.Canceled)
-	// ErrRemoved means that [Group.SetKeys] has removed the key. There is time to flush, as after ErrMoved.
+	// ErrRemoved means that [Group.SetKeys] has removed the key. The call can flush, as after ErrMoved.
 	ErrRemoved = fmt.Errorf("the key was removed from the list: %w", context.Canceled)
 )
 

@@ -22,6 +22,7 @@ type request struct {
 	Voters  []string // the sender's voter list
 
 	IsStopping bool `json:",omitempty"` // the session is ending as planned. Release 0.4 does not send it
+	IsBusy     bool `json:",omitempty"` // some of its calls are stopping. Releases 0.4 and 0.5 do not send it
 }
 
 const checkIn, checkOut, census = "in", "out", "census" // the kinds of requests
@@ -43,7 +44,7 @@ type entry struct {
 	isStopping bool
 }
 
-// A registry is a voter's record of the sessions that have checked in. docs/internals/shard-safety.md rests on its rules V1 to V3.
+// A registry is a voter's record of the sessions that have checked in. docs/internals/shard-safety.md rests on its rules V1 to V4.
 type registry struct {
 	isSingleProcess bool // it only knows sessions of its own process, so a restart forgets none
 
@@ -109,15 +110,19 @@ func (x *registry) censusLocked(now time.Time, voters nekton.VoterList, v *view)
 	return reply{v.Number, x.listLocked(now)}, nil
 }
 
+var errOutOfDate = errors.New("the sender's metadata is out of date there: gossip does not get through")
+
 func (x *registry) checkInLocked(now time.Time, v *view, from string, r request) error {
 	sender := v.peers[from]
-	isPublished := r.Session != 0 && sender.Term.Session == r.Session
-	if !isPublished || sender.Seen < x.due { // it would delay every start in the group
-		return errors.New("the sender's metadata is out of date there: gossip does not get through")
-	}
 	e, isKnown := x.entries[r.Session]
-	isNew := !isKnown && sender.Term.Tenure == 0
-	if v.isStalled && isNew { // V3
+	isNew := !isKnown && sender.Term.Tenure == 0 && len(sender.Busy) == 0 // earlier releases show only there that calls are stopping
+	switch {
+	case r.Session == 0 || sender.Term.Session != r.Session:
+		return errOutOfDate
+	case r.IsBusy: // V4
+	case sender.Seen < x.due: // V3: it would delay every start in the group
+		return errOutOfDate
+	case v.isStalled && isNew: // V3
 		return errors.New("it accepts no new session until those that have crashed have expired")
 	}
 	e.Name = from

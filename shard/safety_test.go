@@ -121,6 +121,61 @@ func TestAMemberThatAcknowledgesNothingIsRefused(t *testing.T) {
 	})
 }
 
+// The same member has a call that was canceled as planned, and so would not learn of a refusal.
+func TestALateMemberIsNotRefusedWhileACallStops(t *testing.T) {
+	play(t, setup{members: 5, grace: 1}, func(w *world) {
+		key := w.keysOf("d")[0]
+		w.locked(func() { w.slow[key] = 6 * ttl })
+		go w.group("d").Drain(w.t.Context())
+		time.Sleep(time.Second)
+		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 300)
+		w.Restart("e")
+		w.await("all keys", 9*ttl, func() bool { return w.allRun() && len(w.keysOf("d")) == 0 })
+	})
+}
+
+// The other members still have the key, and it moves to one of them.
+func TestARemovedKeyStartsNowhereWhileItsCallStops(t *testing.T) {
+	play(t, setup{members: 4, serves: true, grace: time.Second}, func(w *world) {
+		key := w.keysOf("d")[0]
+		w.locked(func() { w.slow[key] = 2 * ttl })
+		_ = w.group("d").SetKeys(nil)
+		go w.group("d").Drain(w.t.Context())
+		w.await("all keys", 3*ttl, func() bool { return w.allRun() && len(w.keysOf("d")) == 0 })
+	})
+}
+
+func TestTheRequestsOfAFailedCallHoldBackItsKey(t *testing.T) {
+	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
+		g := join(t, node, leases, Config{})
+		_ = g.SetKeys([]string{"key"})
+		started, fail := make(chan struct{}, 2), make(chan error)
+		go g.Serve(t.Context(), func(ctx context.Context, _ string, _ int64) error {
+			started <- struct{}{}
+			select {
+			case err := <-fail:
+				return err
+			case <-ctx.Done():
+				return nil
+			}
+		})
+		<-started
+		err := g.Do(t.Context(), "key", func(ctx context.Context, _ int64) error {
+			fail <- errors.New("broken")
+			<-ctx.Done()
+			time.Sleep(ttl)
+			if len(started) > 0 {
+				return errors.New("the key has started again during a request of its previous call")
+			}
+			return nil
+		})
+		time.Sleep(ttl)
+		if err != nil || len(started) != 1 {
+			t.Errorf("%d starts after the request: %v", len(started), err)
+		}
+	})
+}
+
 // A process whose clocks were frozen finds its tenure admitted again, but others may have run its keys with higher tokens.
 func TestCallsRestartAfterAMissedRoster(t *testing.T) {
 	play(t, setup{members: 4}, func(w *world) {
@@ -157,6 +212,9 @@ func TestRegistry(t *testing.T) {
 	start := time.Now()
 	abc := []string{"a", "b", "c"}
 	stable, changed := nekton.VoterList{Names: abc, StableFor: time.Hour}, nekton.VoterList{Names: abc, StableFor: lease.MaxTerm - 1}
+	ask := func(kind string, session uint64, voters []string) request {
+		return request{Kind: kind, Session: session, Voters: voters}
+	}
 	for _, c := range []struct {
 		name       string
 		age        time.Duration
@@ -164,19 +222,41 @@ func TestRegistry(t *testing.T) {
 		request    request
 		isAccepted bool
 	}{
-		{"a check-in counts from the start", 0, nekton.VoterList{Names: abc}, request{checkIn, 7, abc, false}, true},
-		{"a check-in with other voters", time.Hour, stable, request{checkIn, 7, abc[:2], false}, false},
-		{"a check-in during a conflict", time.Hour, nekton.VoterList{Names: abc, Conflict: abc[:1]}, request{checkIn, 7, abc, false}, false},
-		{"a check-in of a session that the member has not published", time.Hour, stable, request{checkIn, 8, abc, false}, false},
-		{"a checkout of an unknown session", time.Hour, stable, request{checkOut, 7, abc, false}, false},
-		{"a census", lease.MaxTerm, stable, request{census, 0, abc, false}, true},
-		{"a census after a restart", lease.MaxTerm - 1, stable, request{census, 0, abc, false}, false},
-		{"a census after a voter change", time.Hour, changed, request{census, 0, abc, false}, false},
-		{"a census with other voters", time.Hour, stable, request{census, 0, abc[:2], false}, false},
-		{"a request of a later release", time.Hour, stable, request{"other", 7, abc, false}, false},
+		{"a check-in counts from the start", 0, nekton.VoterList{Names: abc}, ask(checkIn, 7, abc), true},
+		{"a check-in with other voters", time.Hour, stable, ask(checkIn, 7, abc[:2]), false},
+		{"a check-in during a conflict", time.Hour, nekton.VoterList{Names: abc, Conflict: abc[:1]}, ask(checkIn, 7, abc), false},
+		{"a check-in of a session that the member has not published", time.Hour, stable, ask(checkIn, 8, abc), false},
+		{"a checkout of an unknown session", time.Hour, stable, ask(checkOut, 7, abc), false},
+		{"a census", lease.MaxTerm, stable, ask(census, 0, abc), true},
+		{"a census after a restart", lease.MaxTerm - 1, stable, ask(census, 0, abc), false},
+		{"a census after a voter change", time.Hour, changed, ask(census, 0, abc), false},
+		{"a census with other voters", time.Hour, stable, ask(census, 0, abc[:2]), false},
+		{"a request of a later release", time.Hour, stable, ask("other", 7, abc), false},
 	} {
 		v := &view{peers: map[string]peer{"d": {status: status{Term: term{Session: 7}}}}}
 		if _, err := newRegistry(start).answer(start.Add(c.age), c.voters, v, "d", c.request); (err == nil) != c.isAccepted {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+// A member of an earlier release shows only in its status that calls are stopping.
+func TestAStalledVoterRefusesOnlySessionsWithoutCalls(t *testing.T) {
+	voters := nekton.VoterList{Names: []string{"a"}}
+	for _, c := range []struct {
+		name       string
+		status     status
+		isBusy     bool
+		isAccepted bool
+	}{
+		{"a new session", status{Term: term{Session: 7}}, false, false},
+		{"one with a tenure", status{Term: term{7, 1}}, false, true},
+		{"one whose check-in says that calls are stopping", status{Term: term{Session: 7}}, true, true},
+		{"one whose status says so", status{Term: term{Session: 7}, Busy: []uint32{1}}, false, true},
+	} {
+		v := &view{peers: map[string]peer{"d": {status: c.status}}, isStalled: true}
+		r := request{Kind: checkIn, Session: 7, Voters: voters.Names, IsBusy: c.isBusy}
+		if _, err := newRegistry(time.Now()).answer(time.Now(), voters, v, "d", r); (err == nil) != c.isAccepted {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

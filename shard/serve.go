@@ -24,7 +24,7 @@ const (
 //
 // The node owns a key from the call of f until the context of f ends. f then has to stop all work on the key before it returns, and its
 // result is ignored. [context.Cause] tells it why: [ErrMoved], [ErrRemoved], [ErrLost], or the reason why Serve ends. It is the first
-// cause, so a node can still be cut off afterward.
+// cause, so f is not told if the node is cut off afterward. The key then starts elsewhere, and only the token protects a flush.
 //
 // If f returns an error early, only that key is affected. Its requests are canceled, the error is logged and counted, and f is called again
 // after a backoff that grows from 1 s to 30 s. If f returns nil early, the key stays with this node and accepts requests. A panic in f

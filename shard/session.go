@@ -50,7 +50,9 @@ type session struct {
 func (s *session) request(running context.Context, kind string) request {
 	var failure *keyError
 	isPlanned := running.Err() != nil && !errors.As(context.Cause(running), &failure)
-	return request{Kind: kind, Session: s.id, IsStopping: isPlanned}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return request{Kind: kind, Session: s.id, IsStopping: isPlanned, IsBusy: len(s.own.Busy) > 0}
 }
 
 // keep checks in until ctx ends, and then checks out. The contexts of its tenures derive from parent.
