@@ -16,8 +16,9 @@ var ErrNotRunning = errors.New("the key does not run on this node")
 // try again shortly. Requests for one key may run concurrently.
 //
 // A request holds back a planned move or removal of its key: the key accepts no further requests, and its call is canceled only when those
-// in progress have returned. So keep requests short. The context of f ends with ctx, or with that of the key's call. If the cause is
-// [ErrLost], f has half a second to return.
+// in progress have returned. So keep requests short, and set [Config.CancelRequestsAfter]: without it, a request that waits for another
+// request to the same key can hold back a move forever. The context of f ends with ctx, with that of the key's call, or after that time.
+// If the cause is [ErrLost], f has half a second to return.
 //
 // A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
@@ -31,7 +32,7 @@ func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, 
 	defer c.endRequest()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(c.ctx, func() { cancel(context.Cause(c.ctx)) })()
+	defer context.AfterFunc(c.requestCtx, func() { cancel(context.Cause(c.requestCtx)) })()
 	return f(ctx, c.token)
 }
 
@@ -63,15 +64,19 @@ type call struct {
 	token  int64
 	tenure *tenure
 	began  time.Time
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	wake   func() // tells the runner that the phase may have changed
+	cancel context.CancelCauseFunc // ends the contexts of the function and of the requests
+	wake   func()                  // tells the runner that the phase may have changed
 
-	mu          sync.Mutex // guards what follows
-	requests    int        // in progress
-	stopCause   error      // why it accepts no more requests, or nil
-	hasReturned bool       // the function has
-	failure     error      // what the function has returned before it was canceled
+	requestCtx          context.Context
+	cancelRequests      context.CancelCauseFunc
+	cancelRequestsAfter time.Duration // see Config
+
+	mu          sync.Mutex  // guards what follows
+	requests    int         // in progress
+	stopCause   error       // why it accepts no more requests, or nil
+	overdue     *time.Timer // cancels the requests that hold back the stop, or nil
+	hasReturned bool        // the function has
+	failure     error       // what the function has returned before it was canceled
 }
 
 // A phase is a step in the life of a call.
@@ -119,7 +124,7 @@ func (c *call) endRequest() {
 	defer c.mu.Unlock()
 	c.requests--
 	if c.requests == 0 && c.stopCause != nil {
-		c.cancel(c.stopCause)
+		c.cancelLocked()
 		c.wake()
 	}
 }
@@ -131,8 +136,18 @@ func (c *call) stop(cause error) {
 	if c.stopCause == nil {
 		c.stopCause = cause
 	}
-	if c.requests == 0 {
-		c.cancel(c.stopCause)
+	switch {
+	case c.requests == 0:
+		c.cancelLocked()
+	case c.overdue == nil && c.cancelRequestsAfter > 0:
+		c.overdue = time.AfterFunc(c.cancelRequestsAfter, func() { c.cancelRequests(cause) })
+	}
+}
+
+func (c *call) cancelLocked() {
+	c.cancel(c.stopCause)
+	if c.overdue != nil {
+		c.overdue.Stop()
 	}
 }
 

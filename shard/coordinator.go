@@ -72,7 +72,7 @@ func (g *Group) newJudge() *judge {
 // coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try. An agent that should yield
 // to a voter of 0.4 coordinates for one TTL at a time, so it stands in only while that voter does not keep the lease.
 func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict]) {
-	isFirst := true // a new coordinator publishes a roster under its own name, since the other copies may be those of former voters
+	var issued time.Time // when its latest roster was
 	began := time.Now()
 	for worked := began; pause(ctx, tick); {
 		var err error
@@ -83,10 +83,13 @@ func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict])
 			}
 			var isOutdated bool
 			isOutdated, err = g.isOutdated(ctx, v, verdict)
-			isDue := isOutdated || isFirst
-			if err == nil && isDue {
+			isFirst := issued.IsZero() // the other copies of the roster may be those of former voters
+			needsNewToken := v.hasFailedToken() && time.Since(issued) >= newTokenEvery
+			if err == nil && (isOutdated || isFirst || needsNewToken) {
 				err = g.issue(ctx, v, verdict)
-				isFirst = isFirst && err != nil
+				if err == nil {
+					issued = time.Now()
+				}
 			}
 		}
 		if err == nil && g.view.Load().isUnheard() {

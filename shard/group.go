@@ -55,6 +55,10 @@ type Config struct {
 	// For a member in Serve, its own Grace counts. For one in Run, a voter that has called Join applies its own, and one that calls [Vote]
 	// applies the longest that the member or any voter has set.
 	Grace time.Duration
+	// CancelRequestsAfter is how long requests under [Group.Do] may hold back a planned move or removal of their key. Then their contexts
+	// end with [ErrMoved] or [ErrRemoved]. The key still moves only after they have returned. If zero, they may take any time; negative
+	// values are an error.
+	CancelRequestsAfter time.Duration
 }
 
 // Stats describes a group as one node sees it.
@@ -114,6 +118,9 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	if err := c.validate(node, leases); err != nil {
 		return nil, fmt.Errorf("shard: join %.200q: %w", c.Name, err)
 	}
+	if _, isTaken := joinedGroups(node).LoadOrStore(c.Name, nil); isTaken {
+		return nil, fmt.Errorf("shard: join %q: %w: the node has already joined this group", c.Name, ErrConfig)
+	}
 	self, _ := node.Member(node.Name())
 	c.Zone = cmp.Or(c.Zone, self.Zone)
 	g := &Group{
@@ -127,6 +134,7 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 		stats:       Stats{Name: c.Name},
 	}
 	if err := attach.Set(node.AttachPoint(), c.key("status"), g.own); err != nil {
+		joinedGroups(node).Delete(c.Name)
 		return nil, fmt.Errorf("shard: join %q: %w", c.Name, err)
 	}
 	g.registry.isSingleProcess = g.isSingleProcess()
@@ -142,20 +150,26 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	return g, nil
 }
 
+// groupNames has the names of the groups that a node has joined, and not closed.
+type groupNames struct{ sync.Map }
+
+func joinedGroups(node *nekton.Node) *groupNames {
+	return attach.State(node.AttachPoint(), func() *groupNames { return new(groupNames) })
+}
+
 func (c Config) validate(node *nekton.Node, leases *lease.Leases) error {
 	if node == nil || leases == nil {
 		return fmt.Errorf("%w: the node or its Leases is nil", ErrConfig)
 	}
-	self, _ := node.Member(node.Name())
-	switch _, err := nekton.Get[status](self, c.key("status")); {
+	switch {
 	case len(node.VoterList().Names) == 0:
 		return fmt.Errorf("%w: the node has no voters: set nekton.Config.Voters", ErrConfig)
 	case len(c.Name) > maxGroupName:
 		return fmt.Errorf("%w: the name has %d bytes, the limit is %d", ErrConfig, len(c.Name), maxGroupName)
 	case c.Grace < 0:
 		return fmt.Errorf("%w: Grace %v is negative", ErrConfig, c.Grace)
-	case err == nil:
-		return fmt.Errorf("%w: the node has already joined this group", ErrConfig)
+	case c.CancelRequestsAfter < 0:
+		return fmt.Errorf("%w: CancelRequestsAfter %v is negative", ErrConfig, c.CancelRequestsAfter)
 	}
 	return Member{Name: node.Name(), Zone: c.Zone, Weight: c.Weight}.validate()
 }
@@ -183,6 +197,7 @@ func (g *Group) Close() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		_ = attach.Delete(g.node.AttachPoint(), g.config.key("status")) // fails only if the node is closed
+		joinedGroups(g.node).Delete(g.config.Name)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,7 @@ func TestInvalidArgumentsAreErrors(t *testing.T) {
 		g := join(t, node, leases, Config{Name: "taken"})
 		for _, c := range []Config{
 			{Name: "taken"}, {Name: strings.Repeat("n", 201)}, {Zone: strings.Repeat("z", 256)}, {Weight: -1}, {Weight: 101}, {Grace: -1},
+			{CancelRequestsAfter: -1},
 		} {
 			if _, err := Join(node, leases, c); !errors.Is(err, ErrConfig) {
 				t.Errorf("%+v: %v", c, err)
@@ -63,6 +65,30 @@ func TestInvalidArgumentsAreErrors(t *testing.T) {
 		for i, err := range []error{withoutLeases, withoutFunc, tooMany, twice, withoutVoters} {
 			if !errors.Is(err, ErrConfig) {
 				t.Errorf("case %d: %v", i, err)
+			}
+		}
+	})
+}
+
+func TestOneOfConcurrentJoinsSucceeds(t *testing.T) {
+	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
+		for range 200 {
+			joined := make(chan *Group, 8)
+			var joins sync.WaitGroup
+			for range cap(joined) {
+				joins.Go(func() {
+					if g, err := Join(node, leases, Config{}); !errors.Is(err, ErrConfig) {
+						joined <- g
+					}
+				})
+			}
+			joins.Wait()
+			close(joined)
+			if len(joined) != 1 {
+				t.Errorf("%d calls have succeeded", len(joined))
+			}
+			for g := range joined {
+				g.Close()
 			}
 		}
 	})

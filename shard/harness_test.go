@@ -47,7 +47,8 @@ type setup struct {
 
 	adjust func(name string, s *setup) // changes the setup for one member
 
-	stopTime time.Duration // how long every canceled call takes to return
+	cancelRequestsAfter time.Duration
+	stopTime            time.Duration // how long every canceled call takes to return
 }
 
 type callRecord struct {
@@ -126,7 +127,8 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	s := w.setupOf(c.Name)
 	isAgent := s.hasAgents && strings.Contains("abc", c.Name)
 	if !isAgent {
-		a.group, err = Join(node, lease.New(node), Config{Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3)})
+		config := Config{Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3), CancelRequestsAfter: s.cancelRequestsAfter}
+		a.group, err = Join(node, lease.New(node), config)
 		if err != nil {
 			return nil, err
 		}

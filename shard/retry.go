@@ -13,6 +13,9 @@ const (
 	minBackoff = time.Second
 	maxBackoff = 30 * time.Second // a call that has run for so long starts the backoff anew
 
+	// newTokenEvery limits the rosters that are issued only for failing keys, because every member has to acknowledge each.
+	newTokenEvery = maxBackoff
+
 	// errorsPerMinute limits the log. Keys share its slots by hash, so that one that always fails does not hide the errors of all others.
 	errorsPerMinute = 8
 )
@@ -31,6 +34,17 @@ func (r retry) next(now time.Time, ran time.Duration) retry {
 	}
 	wait := backoff/2 + rand.N(backoff/2) // keys that failed together do not all return together
 	return retry{backoff: backoff, due: now.Add(wait)}
+}
+
+// hasFailedToken reports whether a call has failed with the roster's number as its token. Storage may have rejected that, and only another
+// roster gives the key a higher one.
+func (v *view) hasFailedToken() bool {
+	for _, p := range v.peers {
+		if p.Serves && p.FailedToken == v.Number {
+			return true
+		}
+	}
+	return false
 }
 
 // reportFailure counts and logs the error of a call of Serve.

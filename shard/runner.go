@@ -35,11 +35,12 @@ type runner struct {
 	calls   map[string]*call // by key, until a call has ended
 
 	// What follows belongs to the loop.
-	keys    *keyList         // the latest that it has applied
-	roster  roster           // likewise
-	term    term             // likewise
-	owned   map[string]bool  // by those keys and that roster
-	retries map[string]retry // of the owned keys that have failed
+	keys        *keyList         // the latest that it has applied
+	roster      roster           // likewise
+	term        term             // likewise
+	owned       map[string]bool  // by those keys and that roster
+	retries     map[string]retry // of the owned keys that have failed
+	failedToken int64            // see status
 }
 
 func (g *Group) newRunner(f keyFunc, stop func()) *runner {
@@ -80,6 +81,7 @@ func (g *Group) end(r *runner) {
 		own.Term = term{}
 		own.Busy = nil
 		own.List = 0
+		own.FailedToken = 0
 		if own.Leaving { // unlike a Drain, that ends with the session
 			own.Leaving = false
 			own.Draining = false
@@ -143,6 +145,7 @@ func (r *runner) acknowledge(v *view, busy []uint32) {
 		own.Seen = v.Number
 		own.Busy = busy
 		own.List = r.keys.hash
+		own.FailedToken = r.failedToken
 		r.stats.Owned = len(r.owned)
 		r.stats.Running = len(r.calls) - len(busy)
 	})
@@ -233,6 +236,7 @@ func (r *runner) maybeStop(key string, c *call, l listing, isAdmitted bool) {
 func (r *runner) remove(key string, c *call, failure error) {
 	if failure != nil && r.owned[key] {
 		r.retries[key] = r.retries[key].next(time.Now(), time.Since(c.began))
+		r.failedToken = max(r.failedToken, c.token)
 	}
 	r.callsMu.Lock()
 	defer r.callsMu.Unlock()
@@ -273,7 +277,8 @@ func (r *runner) startOwned(v *view, t *tenure) (isBackingOff bool) {
 
 func (r *runner) start(key string, token int64, t *tenure) {
 	ctx, cancel := context.WithCancelCause(t.ctx)
-	c := &call{token: token, tenure: t, began: time.Now(), ctx: ctx, cancel: cancel, wake: r.wake}
+	c := &call{token: token, tenure: t, began: time.Now(), cancel: cancel, wake: r.wake, cancelRequestsAfter: r.config.CancelRequestsAfter}
+	c.requestCtx, c.cancelRequests = context.WithCancelCause(ctx)
 	r.callsMu.Lock()
 	r.calls[key] = c
 	r.callsMu.Unlock()

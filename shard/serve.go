@@ -31,7 +31,8 @@ const (
 // crashes the process, as in any goroutine.
 //
 // The token is a fencing token for the key, and is below 2^53. It never falls, and rises with each change of owner. A key that restarts on
-// the same node waits until its previous call has returned, but may get the same token, which does not fence that call's late writes.
+// the same node waits until its previous call has returned, but may get the same token, which does not fence that call's late writes. A
+// key that keeps failing gets a higher token within 65 s, so return an error when storage rejects one.
 //
 // When ctx ends or the group is closed, Serve hands its keys over, and runs them until they move. That usually takes about 2 s. It waits
 // for a successor for at most 20 s, or 5 s if no other member could become one. Then it cancels the remaining calls.

@@ -317,6 +317,72 @@ func TestARequestHoldsBackAPlannedMove(t *testing.T) {
 	})
 }
 
+func TestARequestThatHoldsBackAStopIsCanceledInTime(t *testing.T) {
+	const limit = 2 * time.Second
+	for want, stop := range map[error]func(*world){
+		ErrMoved:   func(w *world) { go w.group("d").Drain(w.t.Context()) },
+		ErrRemoved: func(w *world) { _ = w.group("d").SetKeys(nil) },
+	} {
+		t.Run(want.Error(), func(t *testing.T) {
+			play(t, setup{members: 4, serves: true, cancelRequestsAfter: limit}, func(w *world) {
+				g, key := w.group("d"), w.keysOf("d")[0]
+				err := g.Do(w.t.Context(), key, func(ctx context.Context, _ int64) error {
+					time.Sleep(2 * limit) // that does not count, since nothing waits
+					stop(w)
+					poll(ctx, func() bool { return g.Do(ctx, key, func(context.Context, int64) error { return nil }) != nil })
+					refused := time.Now()
+					pause(ctx, 2*limit)
+					if held := time.Since(refused); held > limit || held < limit-handoverPoll {
+						w.t.Errorf("the request has held back the stop for %v", held)
+					}
+					time.Sleep(ttl)
+					if got := w.keysOf("d"); !slices.Equal(got, []string{key}) {
+						w.t.Errorf("d runs %v before the request has returned", got)
+					}
+					return context.Cause(ctx)
+				})
+				if err != want {
+					w.t.Errorf("the cause is %v", err)
+				}
+				w.await("the end of the call", time.Second, func() bool { return len(w.keysOf("d")) == 0 })
+			})
+		})
+	}
+}
+
+// Storage has seen a token that the group has not issued, as after a stray process has used it.
+func TestAKeyWhoseTokenIsRejectedGetsAHigherOne(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 4, serves: true, hasAgents: true}, func(w *world) {
+		g := w.group("d")
+		w.locked(func() { w.broken["bad"] = true })
+		_ = g.SetKeys(slices.Concat(w.keys, []string{"bad"}))
+		time.Sleep(time.Second)
+		rosters := map[int64]bool{}
+		began := time.Now()
+		for range 4 {
+			var rejected int64
+			w.locked(func() { rejected = w.calls["bad"].token })
+			w.await("a higher token", 65*time.Second, func() (isHigher bool) { // as in the documentation of Serve
+				rosters[g.view.Load().Number] = true
+				w.locked(func() { isHigher = w.calls["bad"].token > rejected })
+				return isHigher
+			})
+		}
+		if took := time.Since(began); len(rosters) > 2+int(took/newTokenEvery) {
+			w.t.Errorf("%d rosters in %v", len(rosters), took)
+		}
+		w.locked(func() { clear(w.broken) })
+		time.Sleep(2 * maxBackoff)
+		last := g.view.Load().Number
+		time.Sleep(2 * maxBackoff)
+		if g.view.Load().Number != last {
+			w.t.Error("rosters are issued although no key fails")
+		}
+		w.expect(0, 0)
+	})
+}
+
 func TestARequestEndsWithTheTenure(t *testing.T) {
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		err := w.group("d").Do(w.t.Context(), w.keysOf("d")[0], func(ctx context.Context, _ int64) error {

@@ -31,6 +31,7 @@ type state struct {
 }
 
 func newService(node *nekton.Node, c shard.Config, storage storage) (*service, error) {
+	c.CancelRequestsAfter = 5 * time.Second // no request holds back a move for longer
 	group, err := shard.Join(node, lease.New(node), c)
 	if err != nil {
 		return nil, err
@@ -70,7 +71,7 @@ func (s *service) own(ctx context.Context, key string, token int64) error {
 func (s *service) handle(m nekton.Message) (response []byte, err error) {
 	user := string(m.Body)
 	key := shardOf(user)
-	err = s.group.Do(context.Background(), key, func(_ context.Context, token int64) error {
+	err = s.group.Do(m.Context(), key, func(_ context.Context, token int64) error {
 		value, ok := s.loaded.Load(key)
 		if !ok {
 			return shard.ErrNotRunning // it is still loading

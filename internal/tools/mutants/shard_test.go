@@ -49,7 +49,7 @@ var shardMutants = []mutant{
 	{"rule M3: a call ends while a request runs", "shard.TestARequestHoldsBack", "shard/call.go",
 		"c.requests > 0 || !c.hasReturned", "!c.hasReturned"},
 	{"rule M3: a request outlives the tenure", "shard.TestARequestEndsWith", "shard/call.go",
-		"cancel(context.Cause(c.ctx))", ""},
+		"cancel(context.Cause(c.requestCtx))", ""},
 	{"a call is canceled before its requests have returned", "shard.TestARequestHoldsBack", "shard/runner.go",
 		"c.stop(ErrMoved)", "c.abort(ErrMoved)"},
 	{"a leaving member drops its keys without a successor", "shard.TestADeploymentCostsNo", "shard/serve.go",
@@ -83,5 +83,5 @@ var shardMutants = []mutant{
 	{"all calls get the same token, in the simulation", "chaos.TestShardGuarantees", "shard/runner.go",
 		"r.f(ctx, key, token)", "r.f(ctx, key, 1)"},
 	{"no second roster is issued, in the simulation", "chaos.TestShardGuarantees", "shard/coordinator.go",
-		"isOutdated || isFirst", "(isOutdated || isFirst) && v.Number == 0"},
+		"(isOutdated || isFirst || needsNewToken)", "(isOutdated || isFirst || needsNewToken) && v.Number == 0"},
 }
