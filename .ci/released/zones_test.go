@@ -11,7 +11,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Released nodes have no zone. They skip the zones in acks, and the others stop routing by zone for as long as one is a member.
+// Nodes before 0.5 have no zone. They skip the zones in acks, and the others stop routing by zone for as long as one is a member.
 func TestZonesOutliveAnUpgradeAndARollback(t *testing.T) {
 	play(t, func(c *cluster) {
 		c.network.Delay(nektontest.Link{}, time.Millisecond, 2*time.Millisecond)
@@ -23,7 +23,7 @@ func TestZonesOutliveAnUpgradeAndARollback(t *testing.T) {
 			changing := c.startWith(r, today.Config{Name: "changing", Zone: "zone-1"})
 			c.agree()
 			time.Sleep(10 * time.Second)
-			if m, _ := observer.Member("changing"); (m.Zone == "zone-1") != (r == current) {
+			if m, _ := observer.Member("changing"); (m.Zone == "zone-1") != hasZones(r) {
 				c.Errorf("as %s release, the member has the zone %q", r, m.Zone)
 			}
 			for _, sender := range []node{c.nodes[fmt.Sprint("n", step)], changing} {

@@ -84,7 +84,7 @@ var below = map[string][]string{
 	},
 	"internal/leak":          {},
 	"internal/tools/apitest": {}, "internal/tools/chaos": {}, "internal/tools/lint": {}, "internal/tools/mutants": {},
-	"internal/tools/perftest": {},
+	"internal/tools/perftest": {}, "internal/tools/released": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.
