@@ -1,10 +1,10 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants alone compat released lab picture pins release
+.PHONY: help demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants safety-mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
 SEEDS ?= 100000
-FROM ?= 1
+FROM ?= $(shell .ci/seed)
 DURATION ?= 20m
 
 help: ## list the targets
@@ -31,14 +31,17 @@ test: ## run all tests, also those that the README's short command leaves out
 race: ## run all tests under the race detector
 	go test -race -cpu 1 -tags examples ./... ./cmd/... ./memberlist/... ./metrics/...
 
-random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM
+random: ## check the protocol invariants in SEEDS random simulations, starting at seed FROM; by default, one derived from the commit
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
 chaos: ## run the whole-library simulations for DURATION each, starting at seed FROM
 	go test ./internal/tools/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
 mutants: ## run the mutation tests: each injected bug must fail the test named with it
-	NEKTON_MUTANTS=1 go test -count=1 -timeout 60m -v ./internal/tools/mutants
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 -v ./internal/tools/mutants
+
+safety-mutants: ## inject only the bugs in the safety rules of lease and shard
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 ./internal/tools/mutants -run 'Noticed/^(candidate|rule_..):'
 
 fuzz: ## run every fuzz target for FUZZTIME
 	@git grep --untracked -o '^func Fuzz\w*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \
@@ -87,5 +90,5 @@ compat: ## run the tests of serf, Alertmanager and others on nekton, or on membe
 released: ## check API and wire compatibility with the released commits
 	.ci/released/run
 
-ci: ## run every check that a change must pass
+ci: ## run the checks that every change must pass; .ci/run full has all
 	.ci/run

@@ -1,4 +1,4 @@
-# The quick checks. The complete ones are in .ci/run: see CONTRIBUTING.md.
+# The quick checks. CONTRIBUTING.md describes the others, which full.yml runs.
 name: Check
 
 on:

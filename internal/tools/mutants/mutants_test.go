@@ -61,8 +61,8 @@ func plant(t *testing.T, root, path, code, by string) {
 	if slices.Contains([]string{"apitest", "chaos", "perftest"}, folder) {
 		folder = "internal/tools/" + folder
 	}
-	test := exec.Command("go", "test", "-overlay", overlay, "-failfast", "-timeout", "5m", "-run", "^"+name, "-skip",
-		"Stories/.*/trace", "./"+folder)
+	test := exec.Command("go", "test", "-overlay", overlay, "-vet", "off", "-failfast", "-timeout", "5m", "-run", "^"+name,
+		"-skip", "Stories/.*/trace", "./"+folder)
 	test.Dir = root
 	out, err := test.CombinedOutput()
 	switch {
