@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
 )
 
@@ -17,10 +16,9 @@ type candidate struct {
 	name, id string
 	ttl      time.Duration
 	token    int64
-	began    moment          // when it sent the requests that its quorum of grants answered
+	began    moment          // when it sent round 1, and after its election round 2
 	latency  time.Duration   // how long a quorum took to answer its poll; zero if none has
 	hasBegun bool            // it has begun round 1, so it may have grants
-	load     atomic.Int64    // its part of totalLoad
 	freeze   *freezeDetector // nil until it has a token
 }
 
@@ -31,12 +29,7 @@ var errNoVoters = fmt.Errorf("%w: the node has no voters: set Config.Voters", Er
 // usable is how long a holder relies on a grant. The rest of the TTL covers clock drift, and the time that the application needs to stop.
 func (c *candidate) usable() time.Duration { return c.ttl - c.ttl/10 }
 
-func (c *candidate) renewalInterval() time.Duration { return c.ttl / 4 }
-
-// left returns for how much longer the candidate can rely on its grants.
-func (c *candidate) left() time.Duration { return c.usable() - c.clock().since(c.began) }
-
-func (c *candidate) expired() bool { return c.left() <= 0 }
+func (c *candidate) expired() bool { return c.clock().since(c.began) >= c.usable() }
 
 // try makes one attempt. If it fails, it releases the grants that it may have collected. holder is the node that held the lease at the
 // previous attempt, or "".
@@ -61,13 +54,15 @@ func (c *candidate) try(ctx context.Context, holder string) error {
 	return err
 }
 
-// compete polls the voters and runs both rounds, once the node has capacity for that.
+// compete polls the voters and runs both rounds, once the node has capacity for that. An elected candidate stays part of the demand.
 func (c *candidate) compete(ctx context.Context, voters []string) error {
-	err := c.attempts.acquire(ctx)
+	leave, err := c.enter(ctx, c.attempts)
 	if err != nil {
 		return err
 	}
-	defer c.attempts.release()
+	defer leave()
+	c.totalDemand.Add(c.attemptDemand())
+	defer c.totalDemand.Add(-c.attemptDemand())
 	if err := c.checkLoad(voters); err != nil {
 		return err
 	}
@@ -75,12 +70,15 @@ func (c *candidate) compete(ctx context.Context, voters []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.checkLoad(voters); err != nil { // other attempts have added to it meanwhile
+	if err := c.checkLoad(voters); err != nil { // the poll has measured the latency
 		return err
 	}
 	c.hasBegun = true
-	c.setLoad(c.latency)
-	return c.runRounds(ctx, voters)
+	err = c.runRounds(ctx, voters)
+	if err == nil {
+		c.totalDemand.Add(c.demand())
+	}
+	return err
 }
 
 // tokenPause is how long a candidate waits before it uses its token. A token is one more than a clock reading in milliseconds, or than

@@ -3,10 +3,9 @@ package lease
 import (
 	"context"
 	"errors"
-	"slices"
+	"strings"
+	"sync"
 	"time"
-
-	"github.com/nekton-go/nekton/internal/attach"
 )
 
 // All leases of a node share a few dozen slots for requests, and a request's timeout runs while it waits for one. Without the limits of
@@ -19,12 +18,18 @@ const (
 	// maxWaitingPolls is how many may be polling one voter for a held lease. They have a limit of their own, so that those which wait for
 	// a silent voter do not delay attempts.
 	maxWaitingPolls = 16
+	// maxReleases is how many may be waiting for a quorum to answer their release. A handover must not wait behind attempts.
+	maxReleases = 32
 )
 
 var (
 	errQueued    = errors.New("still queued behind other calls on this node")
-	errSaturated = errors.New("this node cannot renew more leases in time; hold fewer, or use a longer TTL")
+	errSaturated = errors.New("this node cannot renew more leases in time; hold fewer, use a longer TTL, or upgrade the voters")
 )
+
+// isShardLease reports whether a lease belongs to package shard, which has two for each group. No key fails over without them, so
+// the limits on an application's leases do not apply to them.
+func isShardLease(name string) bool { return strings.HasPrefix(name, "nekton/shard/") }
 
 // A semaphore admits as many callers as its capacity, in order of arrival.
 type semaphore chan struct{}
@@ -46,28 +51,49 @@ func (s semaphore) acquire(ctx context.Context) error {
 
 func (s semaphore) release() { <-s }
 
-// oneSlot is the load of renewals that keep one slot busy for each voter.
-const oneSlot = 1_000_000
-
-// setLoad records how long the candidate's requests take, or with zero that it sends no more. By Little's law, its renewals occupy that
-// time divided by their interval, in slots.
-//
-// No request counts for longer than the poll took. Renewals that are due together wait for each other, and use no slot meanwhile.
-func (c *candidate) setLoad(latency time.Duration) {
-	load := int64(oneSlot * min(latency, c.latency) / c.renewalInterval())
-	previous := c.load.Swap(load)
-	c.totalLoad.Add(load - previous)
+// enter waits for the candidate's turn under one of the limits above. leave may be called more than once.
+func (c *candidate) enter(ctx context.Context, limit semaphore) (leave func(), err error) {
+	if isShardLease(c.name) {
+		return func() {}, nil
+	}
+	if err := limit.acquire(ctx); err != nil {
+		return nil, err
+	}
+	return sync.OnceFunc(limit.release), nil
 }
 
-// checkLoad returns nil if the node can renew one more lease. It leaves a quarter of the slots for releases, package shard and jitter.
-func (l *Leases) checkLoad(voters []string) error {
-	peers := len(voters)
-	if slices.Contains(voters, l.node.Name()) {
-		peers--
+// demand returns how many renewals per hour the lease needs from each voter. A backlog may stretch its four per TTL to three.
+func (c *candidate) demand() int64 { return int64(3 * time.Hour / c.ttl) }
+
+// attemptDemand is the same during an attempt: the renewals that will follow, and as much again for its own three requests.
+func (c *candidate) attemptDemand() int64 { return 2 * c.demand() }
+
+// checkLoad returns nil unless so many voters are fully loaded that the others are no quorum. In practice that takes voters without
+// support for batches.
+func (c *candidate) checkLoad(voters []string) error {
+	if isShardLease(c.name) {
+		return nil
 	}
-	slots := int64(attach.SlotsPerPeer(l.node.AttachPoint(), peers))
-	if l.totalLoad.Load() > slots*oneSlot*3/4 {
+	others := c.totalDemand.Load() - c.attemptDemand()
+	var full, failing int
+	for _, voter := range voters {
+		switch load, isFailing := c.outboxOf(voter).load(others); {
+		case isFailing:
+			failing++
+		case load >= maxInFlight:
+			full++
+		}
+	}
+	if full > 0 && len(voters)-full-failing < quorumOf(voters) {
 		return errSaturated
 	}
 	return nil
+}
+
+// load returns how many requests have to be in flight to the voter to meet a demand: their rate times their latency, by Little's law.
+// The latency includes the wait for the node's slots, so their number does not matter.
+func (o *outbox) load(demand int64) (requests float64, isFailing bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return float64(demand) * o.latency.Hours() / float64(o.batchSize()), o.isFailing
 }

@@ -3,14 +3,19 @@
 package lease
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton"
 )
 
 // A burst is many simultaneous calls of Hold with a TTL of one second, on a node that already holds another lease.
@@ -52,7 +57,7 @@ func (b burst) run(e *election) int {
 // With NEKTON_LONG it runs 2,000 calls on a fast network. Otherwise a slow one fills the slots with fewer.
 func TestManySimultaneousHoldsAllSucceed(t *testing.T) {
 	skipIfShort(t)
-	calls := 500
+	calls := 1000
 	if os.Getenv("NEKTON_LONG") != "" {
 		calls = 2000
 	}
@@ -79,15 +84,155 @@ func TestCallsForOneLeaseFollowEachOtherWithoutAGap(t *testing.T) {
 	})
 }
 
-// The node levels off at 40 to 60 leases, which takes longer than this test runs.
+func hideBatches(response []byte) []byte {
+	return bytes.Replace(response, []byte(`,"Batches":true`), nil, 1)
+}
+
+// withoutBatches makes voters answer as those of release 0.5 do.
+func (e *election) withoutBatches(voters ...string) {
+	for _, name := range voters {
+		node := e.Running()[name]
+		node.Handle(topic, func(m nekton.Message) ([]byte, error) {
+			response, err := node.handle(m)
+			return hideBatches(response), err
+		})
+		node.Handle(batchTopic, func(nekton.Message) ([]byte, error) {
+			e.t.Errorf("%s has got a batch", name)
+			return nil, nil
+		})
+	}
+}
+
+// A crowd counts the leases of calls that keep them.
+type crowd struct{ held, lost atomic.Int32 }
+
+// crowd starts calls of Hold for the leases prefix0, prefix1 and so on.
+func (e *election) crowd(ctx context.Context, name, prefix string, calls int, ttl time.Duration) *crowd {
+	c := &crowd{}
+	node := e.Running()[name]
+	for i := range calls {
+		e.holds.Go(func() {
+			err := node.Hold(ctx, fmt.Sprint(prefix, i), ttl, func(ctx context.Context, _ int64) error {
+				c.held.Add(1)
+				defer c.held.Add(-1)
+				<-ctx.Done()
+				return nil
+			})
+			if errors.Is(err, ErrLost) {
+				c.lost.Add(1)
+			}
+		})
+	}
+	return c
+}
+
+func (c *crowd) expect(t *testing.T, least, most int32) {
+	t.Helper()
+	if held, lost := c.held.Load(), c.lost.Load(); held < least || held > most || lost > 0 {
+		t.Errorf("%d leases are held and %d were lost, want %d to %d and none", held, lost, least, most)
+	}
+}
+
+// At four renewals per TTL, the node's slots carry 30 leases. The third voter would take batches, but the node cannot reach it.
 func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 	skipIfShort(t)
-	for _, node := range []string{"a", "w"} {
-		elect(t, "a b c", "a b c w", func(e *election) {
-			e.setRoundTrip(80 * time.Millisecond)
-			if got := (burst{node: node, calls: 120, leases: 120, hold: time.Hour, limit: 6 * time.Second}).run(e); got < 30 {
-				t.Errorf("%s holds only %d leases", node, got)
+	elect(t, "a b c", "a b c w", func(e *election) {
+		e.withoutBatches("a", "b")
+		e.Running()["c"].intercept(e.ctx.Done(), func(_, _ string, r request) (there, back time.Duration) {
+			if r.Renewal {
+				return rejected, 0
 			}
+			return 0, 0
+		})
+		e.setRoundTrip(160 * time.Millisecond)
+		c := e.crowd(e.ctx, "w", "", 120, time.Second)
+		time.Sleep(6 * time.Second)
+		c.expect(t, 30, 80)
+	})
+}
+
+func TestOneVoterWithoutBatchesDoesNotLimitANode(t *testing.T) {
+	skipIfShort(t)
+	elect(t, "a b c", "a b c", func(e *election) {
+		e.withoutBatches("c")
+		e.setRoundTrip(160 * time.Millisecond)
+		c := e.crowd(e.ctx, "a", "", 120, time.Second)
+		time.Sleep(6 * time.Second)
+		c.expect(t, 120, 120)
+	})
+}
+
+func TestAShortTTLDoesNotWaitBehindABacklogOfLongOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		holderOf := func(name string, ttl time.Duration) *holder { return newHolder(&candidate{name: name, ttl: ttl}) }
+		o := &outbox{isQueued: map[*holder]bool{}}
+		overdue, long, ended := holderOf("overdue", MaxTerm), holderOf("long", MaxTerm), holderOf("ended", MaxTerm)
+		o.add(nil, []*holder{overdue, ended})
+		ended.stop(nil)
+		time.Sleep(MaxTerm / 2)
+		o.add(nil, []*holder{long, overdue})
+		time.Sleep(time.Second)
+		o.add(nil, []*holder{holderOf("short", time.Second), holderOf("nekton/shard/", MaxTerm)})
+		var got []string
+		for _, h := range o.takeLocked(maxBatch) {
+			got = append(got, h.name)
+		}
+		if want := []string{"nekton/shard/", "overdue", "short", "long"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// Whichever limit an application's leases have reached, package shard gets a lease within a few round trips.
+func TestNoLimitDelaysALeaseOfPackageShard(t *testing.T) {
+	skipIfShort(t)
+	const roundTrip = 100 * time.Millisecond
+	fill := func(limit semaphore) {
+		for range cap(limit) {
+			limit <- struct{}{}
+		}
+	}
+	for name, reach := range map[string]func(e *election, a *elector){
+		"attempts":      func(_ *election, a *elector) { fill(a.attempts) },
+		"waiting polls": func(_ *election, a *elector) { fill(a.waitingPolls) },
+		"releases":      func(_ *election, a *elector) { fill(a.releases) },
+		"renewals": func(e *election, _ *elector) {
+			e.crowd(e.ctx, "a", "", 120, time.Second)
+			time.Sleep(3 * time.Second)
+		},
+		"slots, by simultaneous releases": func(e *election, a *elector) {
+			for i := range 600 {
+				go (&candidate{Leases: a.Leases, name: fmt.Sprint(i), id: newID(), ttl: MaxTerm}).release()
+			}
+		},
+		"grants": func(e *election, _ *elector) {
+			for _, voter := range e.Running() {
+				voter.mu.Lock()
+				for i := range maxGrants {
+					voter.lender.grants[leaseKey{name: fmt.Sprint(i)}] = grant{to: "x", until: time.Hour}
+				}
+				voter.mu.Unlock()
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			elect(t, "a b c", "a b c", func(e *election) {
+				e.withoutBatches("a", "b", "c")
+				e.setRoundTrip(roundTrip)
+				const lease = "nekton/shard/roster/"
+				_, release := e.take("b", lease, MaxTerm)
+				a := e.Running()["a"]
+				reach(e, a)
+				time.Sleep(roundTrip)
+				time.AfterFunc(5*roundTrip, release)
+				for _, limit := range []time.Duration{20 * roundTrip, 10 * roundTrip} { // after b's release, and after its own
+					ctx, cancel := context.WithTimeout(e.ctx, limit)
+					defer cancel()
+					if err := a.Hold(ctx, lease, 5*time.Second, holdFor(0)); err != nil {
+						t.Fatal(err)
+					}
+				}
+			})
 		})
 	}
 }
@@ -96,6 +241,7 @@ func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 func TestRenewalsThatComeInBurstsLeaveRoomForANewLease(t *testing.T) {
 	skipIfShort(t)
 	elect(t, "a b c", "a b c w", func(e *election) {
+		e.withoutBatches("a", "b", "c")
 		e.setRoundTrip(20 * time.Millisecond)
 		node := e.Running()["w"]
 		clock := node.clock

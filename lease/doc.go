@@ -70,5 +70,5 @@
 // the safety argument and describes the exhaustive check.
 //
 // To read the code beside it, begin with lender.go (a voter), candidate.go (an election), holder.go and restart.go (renewals). Polling,
-// wake-ups and the limits on capacity affect only liveness.
+// wake-ups, the schedule and queues of renewals, and the limits on capacity affect only liveness.
 package lease

@@ -367,7 +367,9 @@ func TestAHoldThatCannotSucceedLogsWhy(t *testing.T) {
 			e.t.Error("a warning while the lease is held")
 		}
 		for _, name := range []string{"a", "c"} {
-			e.Running()[name].Handle(topic, func(nekton.Message) ([]byte, error) { return nil, errors.New("out of order") })
+			for _, topic := range []string{topic, batchTopic} {
+				e.Running()[name].Handle(topic, func(nekton.Message) ([]byte, error) { return nil, errors.New("out of order") })
+			}
 		}
 		time.Sleep(4 * MaxTerm)
 		if e.log.count(warning) != 2 || e.log.count("error from c: out of order") != 2 {

@@ -215,7 +215,7 @@ func (e *explorer) expand(w world) {
 	}
 }
 
-// restart replaces a voter's process, and notes for each holder what [candidate.counts] works out from the uptime.
+// restart replaces a voter's process, and notes for each holder what [holder.countsLocked] works out from the uptime.
 func (e *explorer) restart(w *world, node int) {
 	w.restarts++
 	w.nodes[node].lender = e.lenders.started(0)
@@ -316,6 +316,12 @@ func (e *explorer) ask(w world, who, node int) {
 		return
 	}
 	out := e.lenders.answer(request)
+	if request.renewal { // V4: a batch leads to the same state, so the runs with batches are those without
+		request.inBatch = true
+		if batched := e.lenders.answer(request); batched != out {
+			e.fail(by, fmt.Sprintf("the outcome is %+v alone, but %+v in a batch", out, batched))
+		}
+	}
 	switch n.lender = out.lender; {
 	case !out.granted:
 	case c.phase == holding && out.isQuiet && !c.unbroken.has(node) && !e.countsAll:
@@ -365,7 +371,7 @@ func (e *explorer) beginHolding(w *world, who int, by step) {
 	w.lastToken = c.token
 }
 
-// countRenewal is the arithmetic of [candidate.watch].
+// countRenewal is the arithmetic of [holder.extend].
 func (c *modelCandidate) countRenewal(node int, list nodeSet) {
 	if c.list != list {
 		c.list, c.granted, c.renewed = list, 0, [maxNodes]uint8{}

@@ -42,8 +42,14 @@ type shared struct {
 	queues       queues
 	attempts     semaphore // see capacity.go
 	waitingPolls semaphore
-	totalLoad    atomic.Int64 // of all renewals: see oneSlot
+	releases     semaphore
+	totalDemand  atomic.Int64 // of all attempts and holders: see candidate.demand
 	olderPeer    sighting     // in a voter's response
+
+	// As a holder:
+	holders  *holders
+	outboxMu sync.Mutex         // guards outboxes
+	outboxes map[string]*outbox // by voter
 
 	// As a voter:
 	olderCandidate sighting   // in a request
@@ -67,6 +73,9 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 		queues:       queues{byLease: map[string]*queue{}},
 		attempts:     make(semaphore, maxAttempts),
 		waitingPolls: make(semaphore, maxWaitingPolls),
+		releases:     make(semaphore, maxReleases),
+		holders:      newHolders(),
+		outboxes:     map[string]*outbox{},
 		lender:       newLender(clock()),
 		waitlists:    waitlists{byLease: map[leaseKey]*waitlist{}},
 	}
@@ -76,6 +85,7 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 		node.Logger().Info("nekton: a new cluster holds its first election once a quorum of voters has run for the quiet period",
 			"quiet_period", MaxTerm)
 	}
+	node.Handle(batchTopic, l.handleBatch) // before any response announces it
 	node.Handle(topic, l.handle)
 	node.Handle(wakeTopic, l.queues.handleWake)
 	return l
@@ -90,33 +100,42 @@ func (l *Leases) handle(m nekton.Message) ([]byte, error) {
 	if err := json.Unmarshal(m.Body, &r); err != nil {
 		return nil, err
 	}
-	voters := l.node.VoterList()
+	response, err := l.answer(l.node.VoterList(), m.From, r)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(response)
+}
+
+// answer judges a node's request. The error is the refusal.
+func (l *Leases) answer(voters nekton.VoterList, node string, r request) (response, error) {
 	l.mu.Lock()
 	now := l.clock()
-	answer, err := l.lender.answer(now, voters, m.From, r)
+	answer, err := l.lender.answer(now, voters, node, r)
 	_, isHeld := err.(heldError)
-	waiting := l.waitlists.note(now.steady, m.From, r, isHeld)
+	waiting := l.waitlists.note(now.steady, node, r, isHeld)
 	l.mu.Unlock()
 	if !r.Wakes {
 		l.olderCandidate.note(now)
 	}
 	if err != nil {
-		return nil, err
+		return response{}, err
 	}
 	l.warnOfLead(now, answer.Number)
 	response := answer.withClock(now)
 	response.Wakes = !l.olderCandidate.isRecent(now)
+	response.Batches = true
 	response.Waiting = waiting
-	return json.Marshal(response)
+	return response, nil
 }
 
 // Hold acquires the named lease and calls f while this node holds it. Then it releases the lease and returns the error of f. It returns
 // [ErrLost] if the lease ended before f returned; [Leases.Campaign] then stands for election again. It returns [ErrConfig] at once if an
 // argument is invalid or the node has no voters, so do not call it in a loop that retries every error.
 //
-// The name is any string of at most 255 bytes. The TTL is from one second to [MaxTerm]. If the holder crashes, another
-// candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down when it has had no quorum of renewals
-// for nine tenths of the TTL.
+// The name is any string of at most 255 bytes; package shard uses those that begin with "nekton/shard/". The TTL is from one second to
+// [MaxTerm]. If the holder crashes, another candidate takes over within 1.5 TTL. A short TTL needs a good network: the holder steps down
+// when it has had no quorum of renewals for nine tenths of the TTL.
 //
 // The token passed to f is a fencing token. Store it before the first read, send it with every write, and have the storage system
 // reject any token lower than the highest it has seen.
@@ -164,6 +183,7 @@ func (l *Leases) holdOnce(ctx context.Context, name string, ttl time.Duration, f
 		return false, fmt.Errorf("lease: hold %q: %w", name, err)
 	}
 	defer c.release()
+	defer c.totalDemand.Add(-c.demand())
 	err, lost := c.hold(ctx, f)
 	switch {
 	case lost == nil:

@@ -53,6 +53,7 @@ type grant struct {
 
 const (
 	maxGrants     = 10_000      // at a time
+	shardGrants   = 10_000      // beyond maxGrants, only for package shard
 	maxReleased   = 64          // IDs
 	sweepInterval = time.Second // so that the cost of a request does not grow with the number of grants
 
@@ -114,10 +115,18 @@ func (l *lender) refuse(now moment, voters nekton.VoterList, key leaseKey, r req
 		return errors.New("the candidate has already released the lease")
 	case quiet > 0 && !l.mayRenewWhileQuiet(now, r): // V2
 		return fmt.Errorf("in the quiet period after its start or a voter change; it grants leases in %v", quiet.Round(time.Second/10))
-	case !isListed && len(l.grants) >= maxGrants:
-		return fmt.Errorf("this voter has granted %d leases, which is the limit", maxGrants)
+	case !isListed && len(l.grants) >= grantLimit(r.Lease):
+		return fmt.Errorf("this voter has granted %d leases, which is the limit", grantLimit(r.Lease))
 	}
 	return nil
+}
+
+// grantLimit returns the number of grants at which a voter takes on no further lease of that name.
+func grantLimit(lease string) int {
+	if isShardLease(lease) {
+		return maxGrants + shardGrants
+	}
+	return maxGrants
 }
 
 // mayRenewWhileQuiet reports whether a request is exempt from the quiet period, because it cannot elect a new holder.

@@ -3,7 +3,6 @@
 package lease
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -158,14 +157,22 @@ func TestGrantsAreLimitedAndSweptOncePerSecond(t *testing.T) {
 // A process may be paused until its lease has expired, while another node holds it and releases it. When it resumes, the answers to its
 // earlier renewals are waiting.
 func TestAHolderThatWakesTooLateHasLostTheLease(t *testing.T) {
-	c := &candidate{Leases: &Leases{clock: func() moment { return moment{steady: 4500 * time.Millisecond} }}, ttl: 5 * time.Second}
-	renewals := make(chan renewal, 1)
-	renewals <- renewal{voters: []string{"a"}, voter: "a", began: moment{steady: 4 * time.Second}}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if err := c.watch(ctx, renewals); err != ErrLost {
-		t.Error(err)
+	for _, hasReturned := range []bool{false, true} {
+		h := holderWith(func() moment { return moment{steady: 4500 * time.Millisecond} }, moment{})
+		if !hasReturned {
+			h.note([]string{"a"}, vote{voter: "a", sent: moment{steady: 4 * time.Second}})
+		}
+		h.stop(nil)
+		if err := h.watch(); err != ErrLost {
+			t.Errorf("the function has returned first: %v; got %v", hasReturned, err)
+		}
 	}
+}
+
+// holderWith returns a holder without a node, whose TTL is five seconds.
+func holderWith(clock func() moment, elected moment) *holder {
+	const ttl = 5 * time.Second
+	return newHolder(&candidate{Leases: &Leases{clock: clock}, ttl: ttl, began: elected, freeze: newFreezeDetector(ttl, nil, elected, 0)})
 }
 
 // Whatever requests arrive, a lease is granted to one candidate at a time, tokens never fall, and what the lender stores is bounded.

@@ -3,6 +3,7 @@
 package lease
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -61,6 +62,7 @@ type call struct {
 	stableFor, skew  uint8   // in ticks
 	candidate        uint8
 	release, renewal bool
+	inBatch          bool // for a renewal
 	token            int32
 }
 
@@ -112,11 +114,44 @@ func (m *lenders) answer(c call) outcome {
 			r.Term = 0
 		}
 		now := moment{modelNow, modelNow + time.Duration(c.skew)*m.tick}
-		reply, err := l.answer(now, nekton.VoterList{Names: c.voters.names(), StableFor: time.Duration(c.stableFor) * m.tick}, "", r)
-		out = outcome{m.intern(l), err == nil, reply.QuietFor > 0, int32(reply.Number)}
+		voters := nekton.VoterList{Names: c.voters.names(), StableFor: time.Duration(c.stableFor) * m.tick}
+		if c.inBatch {
+			v := answerInBatch(&l, now, voters, r)
+			out = outcome{m.intern(l), v.err == nil, v.quietFor > 0, int32(v.token)}
+		} else {
+			reply, err := l.answer(now, voters, "", r)
+			out = outcome{m.intern(l), err == nil, reply.QuietFor > 0, int32(reply.Number)}
+		}
 		m.answers[c] = out
 	}
 	return out
+}
+
+// answerInBatch sends a renewal between those of two other leases: one that the voter refuses, and one that it has granted.
+func answerInBatch(l *lender, now moment, voters nekton.VoterList, r request) vote {
+	refused, granted := leaseKey{name: "refused"}, leaseKey{name: "granted"}
+	l.grants[refused] = grant{to: "rival", until: now.steady + MaxTerm}
+	l.grants[granted] = grant{to: "neighbor", until: now.steady + MaxTerm, hasToken: true}
+	defer delete(l.grants, refused)
+	defer delete(l.grants, granted)
+	b := overTheWire(batch{Voters: r.Voters, Renewals: []renewal{
+		{Lease: refused.name, To: "neighbor", Term: time.Second, Number: 1},
+		renewalOf(r),
+		{Lease: granted.name, To: "neighbor", Term: time.Second, Number: 1},
+	}})
+	results := b.judge(func(r request) (response, error) {
+		reply, err := l.answer(now, voters, "", r)
+		return response{reply: reply}, err
+	})
+	return overTheWire(results)[1].vote("", now)
+}
+
+func overTheWire[T any](sent T) (received T) {
+	body, _ := json.Marshal(sent)
+	if err := json.Unmarshal(body, &received); err != nil {
+		panic(err)
+	}
+	return received
 }
 
 func (m *lenders) afterTick(id lenderID) lenderID {

@@ -23,11 +23,11 @@ func (c *candidate) pollAll(ctx context.Context, voters []string) error {
 // pollOne asks a single voter, which keeps waiting cheap while the lease is held. Only a prompt refusal of a held lease ends the attempt,
 // so a failed voter delays it little.
 func (c *candidate) pollOne(ctx context.Context, voters []string) error {
-	err := c.waitingPolls.acquire(ctx)
+	leave, err := c.enter(ctx, c.waitingPolls)
 	if err != nil {
 		return err
 	}
-	defer c.waitingPolls.release()
+	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, c.ttl/10)
 	defer cancel()
 	return c.poll(ctx, voters, []string{c.voterToPoll(voters)})

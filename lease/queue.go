@@ -58,10 +58,7 @@ func (qs *queues) handleWake(m nekton.Message) ([]byte, error) {
 	if q == nil || len(q.turn) == 0 {
 		return nil, errors.New("no candidate is waiting for the lease")
 	}
-	select {
-	case q.woken <- struct{}{}:
-	default:
-	}
+	signal(q.woken)
 	return nil, nil
 }
 

@@ -24,7 +24,6 @@ const wakeTopic = "nekton/lease/wake"
 // release tells the voters that the lease is free, and waits for at most a tenth of the TTL. The requests outlast that wait, because one
 // that is abandoned may never be handled, and its grant would block the lease until it expires.
 func (c *candidate) release() {
-	c.setLoad(0)
 	done := make(chan struct{})
 	started := attach.Go(c.node.AttachPoint(), func(ctx context.Context) {
 		defer close(done)
@@ -41,6 +40,13 @@ func (c *candidate) release() {
 
 // handOver releases the grants, and wakes a waiter as soon as a quorum can grant it the lease.
 func (c *candidate) handOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, c.usable())
+	defer cancel()
+	leave, err := c.enter(ctx, c.releases)
+	if err != nil {
+		return // the grants are about to expire
+	}
+	defer leave()
 	voters := c.node.VoterList().Names
 	var waiting, tried []string
 	released := 0
@@ -51,7 +57,11 @@ func (c *candidate) handOver(ctx context.Context) {
 		}
 		released++
 		waiting = append(waiting, v.waiting...)
-		if released < quorumOf(voters) || c.olderPeer.isRecent(c.clock()) {
+		if released < quorumOf(voters) {
+			continue
+		}
+		leave()
+		if c.olderPeer.isRecent(c.clock()) {
 			continue
 		}
 		for _, node := range inTurnAfter(c.node.Name(), waiting) {

@@ -148,7 +148,8 @@ func TestAReleaseReachesABusyVoter(t *testing.T) {
 			if json.Unmarshal(m.Body, &r) == nil && r.Renewal {
 				stallOnce.Do(func() { time.Sleep(ttl / 4) })
 			}
-			return voter.handle(m)
+			response, err := voter.handle(m)
+			return hideBatches(response), err // so that the release queues behind a renewal
 		})
 		if err := e.Running()["v"].Hold(e.ctx, "job", ttl, holdFor(100*time.Millisecond)); err != nil {
 			t.Fatal(err)

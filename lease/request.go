@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton"
 )
 
-// topic is the topic of all requests of this package.
+// topic is the topic of a single request. See also batchTopic and wakeTopic.
 const topic = "nekton/lease"
 
 // A request asks a voter to grant, renew or release a lease. It is sent as JSON, and other releases rely on the field names.
@@ -52,6 +52,8 @@ type response struct {
 
 	// Wakes says that the voter, and all nodes that have asked it lately, can be woken. Releases up to 0.4 do not send it.
 	Wakes bool `json:",omitempty"`
+	// Batches says that the voter serves batchTopic. Releases up to 0.5 do not send it.
+	Batches bool `json:",omitempty"`
 	// Waiting answers a holder's release with the nodes that wait for the lease.
 	Waiting []string `json:",omitempty"`
 }

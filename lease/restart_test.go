@@ -3,7 +3,6 @@
 package lease
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,21 +39,45 @@ func TestAHolderCountsARestartedVoterOnlyIfItsGrantWasStillValid(t *testing.T) {
 		{"it has never renewed", "d", 1000 * ms, 3000 * ms, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := &candidate{Leases: &Leases{clock: systemClock()}, ttl: 5 * time.Second}
-			c.began = c.clock()
-			ctx, cancel := context.WithTimeout(t.Context(), test.answered+4*time.Second)
-			defer cancel()
-			renewals := make(chan renewal, 100)
+			clock := systemClock()
+			h := holderWith(clock, clock())
+			time.AfterFunc(test.answered+4*time.Second, func() { h.stop(nil) })
 			renew := func(voter string, quietFor time.Duration) {
-				renewals <- renewal{[]string{"a", "b", "c", "d", "e"}, voter, c.clock(), quietFor}
+				h.note([]string{"a", "b", "c", "d", "e"}, vote{voter: voter, sent: clock(), quietFor: quietFor})
 			}
 			renew("b", 0)
 			time.AfterFunc(test.answered-600*ms, func() { renew("c", 0); renew("e", 0) })
 			time.AfterFunc(test.answered, func() { renew(test.voter, MaxTerm-(test.answered-test.started)); renew("a", 0) })
 			time.AfterFunc(2*time.Second, func() { renew("a", 0); renew("c", 0); renew("e", 0) })
 			time.AfterFunc(test.answered+100*ms, func() { renew("c", 0) })
-			if err := c.watch(ctx, renewals); (err == nil) != test.counts {
+			if err := h.watch(); (err == nil) != test.counts {
 				t.Errorf("%s: got %v", test.name, err)
+			}
+		})
+	}
+}
+
+// The holder's list changes from a, b, c to c, d, e. Renewals of a under the first and of d under the second are no quorum of either.
+func TestRenewalsUnderDifferentVoterListsDoNotAddUp(t *testing.T) {
+	before, after := []string{"a", "b", "c"}, []string{"c", "d", "e"}
+	for _, test := range []struct {
+		name   string
+		voters []string
+		voter  string
+		lasts  time.Duration
+	}{
+		{"one list", before, "c", 7500 * time.Millisecond},
+		{"a new voter", after, "d", 4500 * time.Millisecond},
+		{"a voter of both lists", after, "c", 4500 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := systemClock()
+			h := holderWith(clock, clock())
+			time.Sleep(3 * time.Second)
+			h.note(before, vote{voter: "a", sent: clock()})
+			h.note(test.voters, vote{voter: test.voter, sent: clock()})
+			if err := h.watch(); err != ErrLost || clock().steady != test.lasts {
+				t.Errorf("%s: %v after %v, want the end of the lease after %v", test.name, err, clock().steady, test.lasts)
 			}
 		})
 	}

@@ -20,6 +20,7 @@ const (
 )
 
 // intercept makes a voter's requests follow the route. Requests overtake each other, and arrive even if their sender has given up.
+// A batch takes the route of its first renewal.
 func (l *Leases) intercept(done <-chan struct{}, route route) {
 	arrives := func(delay time.Duration) bool {
 		select {
@@ -29,20 +30,30 @@ func (l *Leases) intercept(done <-chan struct{}, route route) {
 			return false
 		}
 	}
+	follow := func(m nekton.Message, r request, handle func(nekton.Message) ([]byte, error)) ([]byte, error) {
+		there, back := route(m.From, l.node.Name(), r)
+		if !arrives(there) {
+			return nil, errors.New("the request was lost")
+		}
+		answer, err := handle(m)
+		if !arrives(back) {
+			return nil, errors.New("the answer was lost")
+		}
+		return answer, err
+	}
 	l.node.HandleConcurrently(topic, 200, func(m nekton.Message) ([]byte, error) {
 		var r request
 		if err := json.Unmarshal(m.Body, &r); err != nil {
 			return nil, err
 		}
-		there, back := route(m.From, l.node.Name(), r)
-		if !arrives(there) {
-			return nil, errors.New("the request was lost")
+		return follow(m, r, l.handle)
+	})
+	l.node.HandleConcurrently(batchTopic, 200, func(m nekton.Message) ([]byte, error) {
+		var b batch
+		if err := json.Unmarshal(m.Body, &b); err != nil {
+			return nil, err
 		}
-		answer, err := l.handle(m)
-		if !arrives(back) {
-			return nil, errors.New("the answer was lost")
-		}
-		return answer, err
+		return follow(m, b.Renewals[0].request(b.Voters), l.handleBatch)
 	})
 }
 

@@ -22,6 +22,11 @@ type vote struct {
 	waiting  []string      // see response
 }
 
+// vote returns the grant of a request that was sent at that moment.
+func (r response) vote(voter string, sent moment) vote {
+	return vote{voter: voter, sent: sent, token: r.Number, wall: r.wall(), quietFor: r.QuietFor, waiting: r.Waiting}
+}
+
 // quorumOf returns the smallest majority of some voters.
 func quorumOf(voters []string) int { return len(voters)/2 + 1 }
 
@@ -56,9 +61,6 @@ func (c *candidate) ask(ctx context.Context, r request, asked []string) iter.Seq
 // In round 1, a candidate that is a voter asks itself when the request should reach the others, so that the earliest candidate is first
 // everywhere. Otherwise all that start within the one-way latency would get their own votes, and none a quorum.
 func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote {
-	if _, ok := c.node.Member(voter); !ok {
-		return vote{voter: voter, err: fmt.Errorf("voter %q is not a live member", voter)}
-	}
 	isFirstRound := r.Term == c.ttl && r.Number == 0
 	if isFirstRound && voter == c.node.Name() {
 		select {
@@ -67,19 +69,34 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 		}
 	}
 	sent := c.clock()
-	body, _ := json.Marshal(r) // a request can always be encoded
-	body, err := c.node.Ask(ctx, voter, topic, body)
 	var answer response
-	if err == nil {
-		err = json.Unmarshal(body, &answer)
-	}
+	instance, err := c.call(ctx, voter, topic, r, &answer)
 	if err != nil {
 		return vote{voter: voter, sent: sent, err: err}
 	}
 	if !answer.Wakes {
 		c.olderPeer.note(c.clock())
 	}
-	return vote{voter: voter, sent: sent, token: answer.Number, wall: answer.wall(), quietFor: answer.QuietFor, waiting: answer.Waiting}
+	if answer.Batches {
+		c.outboxOf(voter).batchesTo.Store(instance)
+	}
+	return answer.vote(voter, sent)
+}
+
+// call sends a request or a batch to a voter, and decodes the answer. The voter's process was that instance, or a later one.
+func (l *Leases) call(ctx context.Context, voter, topic string, question, answer any) (instance uint64, err error) {
+	m, ok := l.node.Member(voter)
+	if !ok {
+		return 0, fmt.Errorf("voter %q is not a live member", voter)
+	}
+	body, _ := json.Marshal(question) // both can always be encoded
+	began := time.Now()
+	body, err = l.node.Ask(ctx, voter, topic, body)
+	if err != nil {
+		return 0, err
+	}
+	l.outboxOf(voter).noteLatency(time.Since(began))
+	return m.Instance, json.Unmarshal(body, answer)
 }
 
 // collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.
@@ -115,4 +132,13 @@ func (c *candidate) collect(ctx context.Context, r request, asked []string, grac
 		}
 	}
 	return 0, cmp.Or(held, err)
+}
+
+// spawn runs f in a goroutine of a group.
+func spawn(group *sync.WaitGroup, f func()) {
+	group.Add(1)
+	go func() {
+		defer group.Done()
+		f()
+	}()
 }

@@ -38,7 +38,7 @@ func (w *waitlists) note(now time.Duration, node string, r request, isHeld bool)
 	}
 	list := w.byLease[r.key()]
 	if list == nil {
-		if !isHeld || len(w.byLease) >= maxGrants {
+		if !isHeld || len(w.byLease) >= grantLimit(r.Lease) {
 			return nil
 		}
 		list = &waitlist{refusedAt: map[string]time.Duration{}}

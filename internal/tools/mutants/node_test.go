@@ -100,7 +100,7 @@ var nodeMutants = []mutant{
 		"internal/node/voters/late.go",
 		"return isVoter[name] }", "return false }"},
 	{"a holder counts every renewal of a restarted voter", "lease.TestAHolderCountsARestartedVoterOnlyIf", "lease/holder.go",
-		" || !c.counts(r, renewed)", ""},
+		"!h.countsLocked(now, v)", "false"},
 	{"a restarted voter grants round 2", "lease.TestExhaustivelyOneHolder", "lease/lender.go", "r.Renewal &&", "r.Number != 0 &&"},
 	{"a non-member changes the voters", "internal/node.TestOnlyAListedLiveMemberChangesVoters", "internal/node/exchange.go",
 		"	if sender.State.Live() {", "	if true {"},

@@ -1,0 +1,80 @@
+//go:build go1.25 && !fc4bf6f && !c6911a8 && !702c98e7
+
+package released
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+// holdMany lets a node acquire leases one after another. It returns how many of them it holds, and a function that releases them.
+func (e *election) holdMany(name string, leases int, ttl, gap time.Duration) (held *atomic.Int64, release func()) {
+	ctx, cancel := context.WithCancel(e.Context())
+	held = new(atomic.Int64)
+	var calls sync.WaitGroup
+	k := e.candidates[name]
+	for i := range leases {
+		calls.Go(func() {
+			_ = k.leases.Hold(ctx, fmt.Sprint("lease-", i), ttl, func(ctx context.Context, _ int64) error {
+				held.Add(1)
+				defer held.Add(-1)
+				<-ctx.Done()
+				return nil
+			})
+		})
+		time.Sleep(gap)
+	}
+	return held, func() { cancel(); calls.Wait() }
+}
+
+// These voters take no batches. A node of release 0.4 holds about as many leases with them.
+func TestManyLeasesAreHeldWithReleasedVoters(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		leases         int
+		roundTrip, ttl time.Duration
+	}{{140, 200 * ms, 5 * time.Second}, {110, 100 * ms, 2 * time.Second}, {320, 100 * ms, 5 * time.Second}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			play(t, func(c *cluster) {
+				e := elect(c, current, old, old)
+				c.network.Delay(nektontest.Link{}, test.roundTrip/2, test.roundTrip/2)
+				held, release := e.holdMany("a", test.leases, test.ttl, test.roundTrip/2)
+				defer release()
+				time.Sleep(3 * test.ttl)
+				if got := int(held.Load()); got != test.leases {
+					c.Errorf("the node holds %d of %d leases", got, test.leases)
+				}
+			})
+		})
+	}
+}
+
+// Renewals go in batches, then singly, and then in batches again.
+func TestLeasesSurviveARollbackAndAnUpgradeOfTheVoters(t *testing.T) {
+	play(t, func(c *cluster) {
+		const leases = 20
+		c.faulty = true
+		e := elect(c, current, current, current, current)
+		c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+		held, end := e.holdMany("d", leases, ttl, 0)
+		defer end()
+		time.Sleep(ttl)
+		for _, r := range []release{old, current} {
+			for _, name := range e.voters {
+				e.kill(name)
+				e.join(r, name)
+				time.Sleep(lease.MaxTerm + ttl)
+				if got := held.Load(); got != leases {
+					c.Fatalf("%d of %d leases are left after %s has started with %s release", got, leases, name, r)
+				}
+			}
+		}
+	})
+}

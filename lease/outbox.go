@@ -1,0 +1,156 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nekton-go/nekton"
+)
+
+// maxInFlight is how many requests with renewals may be on their way to one voter. It is as many as the node has slots for, with one
+// peer. So a backlog stays in the outbox, where waiting does not yet count against a lease.
+const maxInFlight = 32
+
+// An outbox has the renewals that wait to be sent to one voter, so that a slow voter delays no other. It is safe for concurrent use.
+//
+// It has at most one renewal for each holder. A backlog therefore cannot grow without bound: it only stretches the time between renewals.
+type outbox struct {
+	*Leases
+	voter     string
+	batchesTo atomic.Uint64 // the Instance of the voter that has announced support for batches; zero if none has
+
+	mu        sync.Mutex // guards what follows
+	voters    []string   // the list to send, which includes voter
+	queue     []queued   // the most urgent first
+	isQueued  map[*holder]bool
+	inFlight  int
+	latency   time.Duration // the moving average of the time for a request
+	isFailing bool          // the latest renewal got no answer, or was refused for a reason that affects all leases
+}
+
+type queued struct {
+	*holder
+	sendBy time.Time
+}
+
+// outboxOf returns the outbox of a voter. That of a former voter stays, empty, since voters change rarely.
+func (l *Leases) outboxOf(voter string) *outbox {
+	l.outboxMu.Lock()
+	defer l.outboxMu.Unlock()
+	if l.outboxes[voter] == nil {
+		l.outboxes[voter] = &outbox{Leases: l, voter: voter, isQueued: map[*holder]bool{}}
+	}
+	return l.outboxes[voter]
+}
+
+// add queues a renewal for each of the holders that has none waiting.
+func (o *outbox) add(voters []string, holders []*holder) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.voters = voters
+	now := time.Now()
+	for _, h := range holders {
+		if o.isQueued[h] {
+			continue
+		}
+		o.isQueued[h] = true
+		q := queued{h, now.Add(h.ttl / 2)} // a short TTL cannot wait behind the backlog of long ones
+		if isShardLease(h.name) {
+			q.sendBy = time.Time{}
+		}
+		i := sort.Search(len(o.queue), func(i int) bool { return o.queue[i].sendBy.After(q.sendBy) })
+		o.queue = slices.Insert(o.queue, i, q)
+	}
+}
+
+// flush starts requests until the queue is empty or maxInFlight is reached. The end of each request flushes again.
+func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for o.inFlight < maxInFlight && ctx.Err() == nil {
+		size := o.batchSize()
+		holders := o.takeLocked(size)
+		if len(holders) == 0 {
+			return
+		}
+		o.inFlight++
+		voters := o.voters
+		spawn(requests, func() {
+			o.send(ctx, voters, holders, size > 1)
+			o.flush(ctx, requests)
+		})
+	}
+}
+
+// batchSize returns how many renewals the voter takes in one request. After a restart it may run an earlier release.
+func (o *outbox) batchSize() int {
+	m, isMember := o.node.Member(o.voter)
+	if isMember && m.Instance == o.batchesTo.Load() {
+		return maxBatch
+	}
+	return 1
+}
+
+// takeLocked removes up to n renewals from the queue, and drops those of holders that have stopped.
+func (o *outbox) takeLocked(n int) (holders []*holder) {
+	for len(o.queue) > 0 && len(holders) < n {
+		h := o.queue[0].holder
+		o.queue[0] = queued{}
+		o.queue = o.queue[1:]
+		delete(o.isQueued, h)
+		if h.held.Err() == nil {
+			holders = append(holders, h)
+		}
+	}
+	return holders
+}
+
+// send makes one request, and hands each holder its answer.
+func (o *outbox) send(ctx context.Context, voters []string, holders []*holder, isBatch bool) {
+	var timeout time.Duration
+	for _, h := range holders {
+		timeout = max(timeout, h.usable())
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var votes []vote
+	if isBatch {
+		votes = o.askBatch(ctx, o.voter, voters, holders)
+	} else {
+		h := holders[0]
+		r := h.request(voters, h.ttl)
+		r.Renewal = true
+		votes = []vote{h.askVoter(ctx, r, o.voter)}
+	}
+	o.endRequest(votes[0].err)
+	if isBatch && errors.Is(votes[0].err, nekton.ErrNoHandler) { // the voter was rolled back while the request was on its way
+		o.batchesTo.Store(0)
+		o.add(voters, holders)
+		return
+	}
+	for i, h := range holders {
+		h.note(voters, votes[i])
+	}
+}
+
+func (o *outbox) endRequest(err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.inFlight--
+	o.isFailing = err != nil && !isHeld(err)
+}
+
+// noteLatency takes the time in which the voter has answered a request of any kind.
+func (o *outbox) noteLatency(took time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.latency = cmp.Or(o.latency, took)
+	o.latency += (took - o.latency) / 8
+	o.isFailing = false
+}
