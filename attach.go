@@ -3,6 +3,7 @@ package nekton
 import (
 	"context"
 	"errors"
+	"iter"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ func (n *Node) initAttachments() {
 		SharedSlots:   internalShared,
 		SingleProcess: n.config.SingleProcess,
 		MayVoteFor:    n.mayVoteFor,
+		ChangedKeys:   changedKeys,
 	})
 	n.leases = hints.NewAnnouncer(hints.Node{
 		Point:       n.attached,
@@ -44,6 +46,17 @@ func (n *Node) spawnIfRunning(f func(context.Context)) (started bool) {
 	}
 	n.spawn(func() { f(n.ctx) })
 	return true
+}
+
+// changedKeys implements attach.ChangedKeys.
+func changedKeys(e Event) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for key := range e.Member.values.Changed(e.Was.values) {
+			if !yield(string(key)) {
+				return
+			}
+		}
+	}
 }
 
 // memberWithout returns a live peer that has not announced a feature, if there is one.

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
@@ -38,6 +39,8 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 		case node.Status:
 			n.logQuorum(us)
 			n.cluster.setMajority(us.Quorum.InQuorum())
+		case node.NewVoters:
+			attach.NoteNewVoters(n.attached)
 		case node.Message:
 			if m, ok := unpack(e.Name, e.Text); ok {
 				n.enqueueBroadcast(m)

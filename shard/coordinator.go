@@ -19,11 +19,15 @@ import (
 // knows the members' history.
 func (g *Group) serveAsVoter() {
 	for g.ctx.Err() == nil {
+		newVoters := attach.NewVoters(g.node.AttachPoint())
 		if g.isVoter(g.node.Name()) {
 			g.judgeMembers()
 			_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
 		}
-		pause(g.ctx, ttl/4)
+		select {
+		case <-newVoters:
+		case <-g.ctx.Done():
+		}
 	}
 }
 

@@ -39,11 +39,12 @@ type world struct {
 }
 
 type setup struct {
-	members   int // a, b, c and so on; the first three are the voters
-	grace     time.Duration
-	routers   string // the members that own no keys
-	serves    bool   // the others call Serve, and not Run
-	hasAgents bool   // the voters only call Vote
+	members     int // a, b, c and so on; the first three are the voters
+	grace       time.Duration
+	routers     string // the members that own no keys
+	serves      bool   // the others call Serve, and not Run
+	hasAgents   bool   // the voters only call Vote
+	spareAgents string // other members that only call Vote
 
 	adjust func(name string, s *setup) // changes the setup for one member
 
@@ -125,7 +126,7 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	alive, stop := context.WithCancel(context.Background())
 	a := &app{Node: node, stop: stop, done: make(chan struct{})}
 	s := w.setupOf(c.Name)
-	isAgent := s.hasAgents && strings.Contains("abc", c.Name)
+	isAgent := s.hasAgents && strings.Contains("abc", c.Name) || strings.Contains(s.spareAgents, c.Name)
 	if !isAgent {
 		config := Config{Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3), CancelRequestsAfter: s.cancelRequestsAfter}
 		a.group, err = Join(node, lease.New(node), config)

@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// gatherTime is how long a member waits for calls that are stopping before it publishes their keys.
+// gatherTime is how long a node collects changes that come in a burst, such as calls that stop, before it acts on them.
 const gatherTime = 20 * time.Millisecond
 
 type keyFunc = func(ctx context.Context, key string, token int64) error
@@ -29,7 +29,8 @@ type runner struct {
 	done    chan struct{} // closed when that has ended
 
 	wantedKeys atomic.Pointer[keyList]
-	retirement atomic.Pointer[error] // if set, all calls stop with this cause, and none starts
+	isLeaving  atomic.Bool           // Serve is ending, so no call starts
+	retirement atomic.Pointer[error] // if set, all calls stop with this cause
 
 	callsMu sync.RWMutex     // guards calls. Only the loop changes it, so the loop reads it without the lock
 	calls   map[string]*call // by key, until a call has ended
@@ -246,7 +247,7 @@ func (r *runner) remove(key string, c *call, failure error) {
 // startOwned starts the keys of this node that no other session can be running. It reports whether a key waits for its retry.
 func (r *runner) startOwned(v *view, t *tenure) (isBackingOff bool) {
 	_, isAdmitted := v.admission(r.term)
-	if !isAdmitted || r.retirement.Load() != nil {
+	if !isAdmitted || r.isLeaving.Load() {
 		return false
 	}
 	isBusy := map[uint32]bool{}

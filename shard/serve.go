@@ -34,8 +34,9 @@ const (
 // the same node waits until its previous call has returned, but may get the same token, which does not fence that call's late writes. A
 // key that keeps failing gets a higher token within 65 s, so return an error when storage rejects one.
 //
-// When ctx ends or the group is closed, Serve hands its keys over, and runs them until they move. That usually takes about 2 s. It waits
-// for a successor for at most 20 s, or 5 s if no other member could become one. Then it cancels the remaining calls.
+// When ctx ends or the group is closed, Serve hands its keys over, and runs them until they move. That usually takes about 2 s, and no
+// key starts here meanwhile. It waits for a successor while it has quorum, for at most 20 s, or 5 s if no other member could become one.
+// Then it cancels the remaining calls.
 //
 // Serve returns when all calls and requests have returned. The error is nil if ctx has ended. Otherwise it wraps [net.ErrClosed] if the
 // group or the node is closed, or [ErrConfig]. A Group runs one Serve or Run at a time.
@@ -79,6 +80,7 @@ func (r *runner) serve(staying context.Context) {
 	var session sync.WaitGroup
 	spawn(&session, func() { r.run(running) })
 	<-staying.Done()
+	r.isLeaving.Store(true)
 	cause := context.Cause(staying)
 
 	handover, cancel := context.WithTimeout(r.Group.ctx, maxHandover)
@@ -114,7 +116,7 @@ func (r *runner) awaitSuccessor(ctx context.Context) (hasMoved bool) {
 func (r *runner) shouldAwaitSuccessor(waited time.Duration) bool {
 	v := r.view.Load()
 	hasKeys := v.placement.has(r.node.Name()) && r.tenure.Load().check()
-	if !hasKeys || r.isSingleProcess() {
+	if !hasKeys || r.isSingleProcess() || !r.node.InMajority() { // without quorum, the rest of the tenure is better spent on flushing
 		return false
 	}
 	for _, p := range v.peers {

@@ -177,6 +177,33 @@ func TestTheWaitForASuccessorIsBounded(t *testing.T) {
 	})
 }
 
+func TestAScaleDownToZeroStartsNoKey(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 7, serves: true, hasAgents: true}, func(w *world) {
+		for _, name := range []string{"d", "e", "f", "g"} {
+			w.Running()[name].stop()
+			time.Sleep(300 * time.Millisecond)
+		}
+		w.stopWithin(2*lastHandover, "d", "e", "f", "g")
+		w.expect(0, 0)
+	})
+}
+
+// The calls would otherwise run until the tenure ends, and then have half a second.
+func TestCallsCanFlushWhenTheVotersStopToo(t *testing.T) {
+	play(t, setup{members: 4, serves: true, hasAgents: true}, func(w *world) {
+		w.Running()["d"].stop()
+		_ = w.Stop("a")
+		_ = w.Stop("b")
+		w.await("the end of the calls", time.Second, func() bool { return len(w.keysOf("")) == 0 })
+		w.locked(func() {
+			if cause := w.causes[w.keys[0]]; cause != context.Canceled {
+				w.t.Errorf("the cause is %v", cause)
+			}
+		})
+	})
+}
+
 func TestTheKeysOfACrashedMemberRunWithinSevenSeconds(t *testing.T) {
 	skipIfShort(t)
 	for name, fault := range map[string]func(*world){

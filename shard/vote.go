@@ -11,12 +11,16 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/lease"
 )
 
 // MaxGroups is the highest number of groups that [Vote] serves at a time.
 const MaxGroups = 64
+
+// sweepEvery is how often Vote drops the groups that have long had no members, and repeats its warning about those that it refuses.
+const sweepEvery = time.Minute
 
 // Vote makes a node a voter of all groups that other members have joined, without being told their names. It is for a process that only
 // votes, such as nekton agent, which must not call [Join] as well. It does nothing while the node is not a voter.
@@ -29,14 +33,17 @@ func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
 	if node == nil || leases == nil {
 		return fmt.Errorf("shard: vote: %w: the node or its Leases is nil", ErrConfig)
 	}
-	v := &voter{node: node, leases: leases, joined: map[string][]string{}, seats: map[string]*seat{}}
+	v := &voter{
+		node:    node,
+		leases:  leases,
+		seats:   map[string]*seat{},
+		changed: make(chan struct{}, 1),
+		joined:  map[string]map[string]bool{},
+		rosters: map[string]heardRoster{},
+	}
 	voting, stop := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
-	spawn(&tasks, func() {
-		for pause(voting, ttl/4) {
-			v.reconcile()
-		}
-	})
+	spawn(&tasks, func() { v.run(voting) })
 	for e := range node.Events(ctx) {
 		v.note(e)
 	}
@@ -51,81 +58,140 @@ func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
 
 // A voter is the state of Vote. Each group that it joins gets a new registry, so rule V2 covers the check-ins that it has forgotten.
 type voter struct {
-	node   *nekton.Node
-	leases *lease.Leases
-	pace   logs.Pace
-	seats  map[string]*seat // by group
+	node    *nekton.Node
+	leases  *lease.Leases
+	pace    logs.Pace
+	seats   map[string]*seat // by group
+	changed chan struct{}    // a member has joined or left a group; capacity 1
 
-	mu     sync.Mutex          // guards joined
-	joined map[string][]string // the groups that each live member has joined with Join
+	mu      sync.Mutex                 // guards what follows
+	joined  map[string]map[string]bool // the groups that each live member has joined with Join
+	rosters map[string]heardRoster     // by group
 }
 
 // A seat is a group that Vote has joined.
 type seat struct {
-	group    *Group
-	lastUsed time.Time
+	group       *Group
+	unusedSince time.Time // zero while the group has members
 }
 
-// note finds a member's groups in its metadata.
+// A heardRoster is the latest that a node has seen while it was no voter. If it replaces the voters, its first roster has to follow from
+// theirs, or it would admit every tenure anew, and all calls would end.
+type heardRoster struct {
+	roster
+	at time.Time
+}
+
+// note follows the metadata of package shard. It decodes no other.
 func (v *voter) note(e nekton.Event) {
-	var groups []string
-	for key := range e.Member.Values() {
-		name, isStatus := strings.CutPrefix(key, Config{}.key("status"))
-		if !isStatus {
-			continue
+	if e.Kind == nekton.Gone {
+		v.forgetMember(e.Member.Name)
+		return
+	}
+	for key := range attach.ChangedKeys(v.node.AttachPoint(), e) {
+		if group, isStatus := strings.CutPrefix(key, Config{}.key("status")); isStatus {
+			v.noteStatus(e.Member, group)
 		}
-		if s, err := nekton.Get[status](e.Member, key); err == nil && !s.Automatic {
-			groups = append(groups, name)
+		if group, isRoster := strings.CutPrefix(key, Config{}.key("roster")); isRoster {
+			v.noteRoster(e.Member, group)
 		}
 	}
+}
+
+func (v *voter) forgetMember(name string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if e.Kind == nekton.Gone {
-		delete(v.joined, e.Member.Name)
-	} else {
-		v.joined[e.Member.Name] = groups
+	if len(v.joined[name]) > 0 {
+		signal(v.changed)
+	}
+	delete(v.joined, name)
+}
+
+func (v *voter) noteStatus(m nekton.Member, group string) {
+	s, err := nekton.Get[status](m, Config{Name: group}.key("status"))
+	hasJoined := err == nil && !s.Automatic
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case hasJoined == v.joined[m.Name][group]:
+		return
+	case !hasJoined:
+		delete(v.joined[m.Name], group)
+	case v.joined[m.Name] == nil:
+		v.joined[m.Name] = map[string]bool{group: true}
+	default:
+		v.joined[m.Name][group] = true
+	}
+	signal(v.changed)
+}
+
+func (v *voter) noteRoster(m nekton.Member, group string) {
+	voters := v.node.VoterList().Names
+	if slices.Contains(voters, v.node.Name()) || !slices.Contains(voters, m.Name) {
+		return
+	}
+	r, err := nekton.Get[roster](m, Config{Name: group}.key("roster"))
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if err == nil && r.Number > v.rosters[group].Number {
+		v.rosters[group] = heardRoster{roster: r, at: time.Now()}
 	}
 }
 
-// groupsInUse returns the names in order, so that voters with too many groups choose the same ones.
+// run reconciles whenever the groups in use or the voters change.
+func (v *voter) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		newVoters := attach.NewVoters(v.node.AttachPoint())
+		v.reconcile()
+		select {
+		case <-v.changed:
+			pause(ctx, gatherTime) // groups that appear together are joined in order
+		case <-newVoters:
+		case <-time.After(sweepEvery):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// groupsInUse returns the names in order, so that voters with too many groups choose the same ones. It forgets old rosters of the others.
 func (v *voter) groupsInUse() []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	names := slices.Concat(slices.Collect(maps.Values(v.joined))...)
-	slices.Sort(names)
-	return slices.Compact(names)
+	isUsed := map[string]bool{}
+	for _, groups := range v.joined {
+		maps.Copy(isUsed, groups)
+	}
+	maps.DeleteFunc(v.rosters, func(group string, r heardRoster) bool { return !isUsed[group] && time.Since(r.at) >= forgetAfter })
+	return slices.Sorted(maps.Keys(isUsed))
 }
 
 // reconcile joins the groups that are in use, and leaves the others.
 func (v *voter) reconcile() {
-	now := time.Now()
-	var missing []string
-	for _, name := range v.groupsInUse() {
-		if s := v.seats[name]; s != nil {
-			s.lastUsed = now
-		} else {
-			missing = append(missing, name)
+	inUse := v.groupsInUse()
+	for name, s := range v.seats {
+		if _, isUsed := slices.BinarySearch(inUse, name); isUsed {
+			s.unusedSince = time.Time{}
+		} else if s.unusedSince.IsZero() {
+			s.unusedSince = time.Now()
 		}
 	}
+	missing := slices.DeleteFunc(inUse, func(name string) bool { return v.seats[name] != nil })
 	needsRoom := len(v.seats)+len(missing) > MaxGroups
 	v.leave(func(s *seat) bool {
-		if needsRoom {
-			return s.lastUsed.Before(now)
-		}
-		return now.Sub(s.lastUsed) >= forgetAfter
+		return !s.unusedSince.IsZero() && (needsRoom || time.Since(s.unusedSince) >= forgetAfter)
 	})
 	if !slices.Contains(v.node.VoterList().Names, v.node.Name()) {
 		return
 	}
 	for _, name := range missing {
-		err := v.join(name, now)
+		err := v.join(name)
 		if err != nil && v.pace.Due("refused") {
 			v.node.Logger().Warn("nekton: cannot vote for a shard group", "group", name, "error", err)
 		}
 	}
 }
 
-func (v *voter) join(name string, now time.Time) error {
+func (v *voter) join(name string) error {
 	if len(v.seats) >= MaxGroups {
 		return fmt.Errorf("this node already votes for %d groups, which is the limit", MaxGroups)
 	}
@@ -133,8 +199,19 @@ func (v *voter) join(name string, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	v.seats[name] = &seat{group: g, lastUsed: now}
+	v.seats[name] = &seat{group: g}
+	if r, ok := v.takeRoster(name); ok {
+		_ = g.adopt(r) // if it is invalid, the group logs that when it reads the voter's metadata
+	}
 	return nil
+}
+
+func (v *voter) takeRoster(group string) (roster, bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	r, ok := v.rosters[group]
+	delete(v.rosters, group)
+	return r.roster, ok
 }
 
 // leave closes some groups, all at once because each may have to release a lease.

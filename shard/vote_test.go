@@ -4,7 +4,9 @@ package shard
 
 import (
 	"fmt"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -76,5 +78,57 @@ func TestAgentsRefuseGroupsBeyondTheLimit(t *testing.T) {
 			w.t.Error("a new registry answers a census")
 		}
 		w.expect(0, 0)
+	})
+}
+
+// Check-ins last 4.5 s, and come every 1.25 s.
+func TestAQuickRestartOfMostAgentsStopsNoKey(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 5, hasAgents: true, serves: true}, func(w *world) {
+		for range 5 { // at several points between two check-ins
+			w.Crash("a")
+			w.Crash("b")
+			time.Sleep(2 * time.Second)
+			w.Start("a")
+			w.Start("b")
+			time.Sleep(2*ttl + 750*time.Millisecond)
+		}
+		w.expect(0, 0)
+	})
+}
+
+func TestReplacingAllAgentsStopsNoKey(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 8, hasAgents: true, spareAgents: "def", serves: true}, func(w *world) {
+		if values := w.Running()["d"].Members()[3].Values(); len(values) > 0 {
+			w.t.Errorf("an agent that is no voter publishes %v", values)
+		}
+		if err := w.Running()["a"].ChangeVoters(w.t.Context(), "d", "e", "f"); err != nil {
+			w.t.Fatal(err)
+		}
+		for _, name := range []string{"a", "b", "c"} {
+			_ = w.Stop(name)
+		}
+		time.Sleep(lease.MaxTerm + 2*ttl)
+		w.expect(0, 0)
+		w.stopWithin(ttl, "g")
+		w.expectNoGap()
+	})
+}
+
+func TestVoteDecodesNoMetadataOfTheApplication(t *testing.T) {
+	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
+		go Vote(t.Context(), node, leases)
+		const entries = 10_000
+		_ = node.Set("table", slices.Repeat([]string{"entry"}, entries))
+		load := 0
+		allocations := testing.AllocsPerRun(5, func() {
+			load++
+			_ = node.Set("load", load)
+			synctest.Wait()
+		})
+		if allocations > entries/10 {
+			t.Errorf("a change of another value costs %v allocations", allocations)
+		}
 	})
 }

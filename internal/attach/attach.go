@@ -6,6 +6,7 @@ package attach
 
 import (
 	"context"
+	"iter"
 	"reflect"
 	"sync"
 )
@@ -17,6 +18,9 @@ type state struct {
 	Node
 
 	states sync.Map // a func() T for each reflect.Type T: see State
+
+	mu        sync.Mutex    // guards newVoters
+	newVoters chan struct{} // see NewVoters
 }
 
 // A Node is what a node provides for the functions of this package.
@@ -28,10 +32,11 @@ type Node struct {
 	SharedSlots   int // for requests on internal topics
 	SingleProcess bool
 	MayVoteFor    func(sender string) error
+	ChangedKeys   any // a func(E) iter.Seq[string], where E is nekton.Event
 }
 
 // New returns the Point of a new node.
-func New(n Node) Point { return Point{&state{Node: n}} }
+func New(n Node) Point { return Point{&state{Node: n, newVoters: make(chan struct{})}} }
 
 // IsSingleProcess reports whether the node has Config.SingleProcess. Such a voter has no quiet period.
 func IsSingleProcess(p Point) bool { return p.state.SingleProcess }
@@ -39,6 +44,27 @@ func IsSingleProcess(p Point) bool { return p.state.SingleProcess }
 // MayVoteFor returns the refusal for a request to this node as a voter, or nil. Only a node with Config.SingleProcess refuses: all
 // requests of peers, and its own once its voter list has changed.
 func MayVoteFor(p Point, sender string) error { return p.state.MayVoteFor(sender) }
+
+// NewVoters returns a channel that is closed when the node's voter list next changes. Call it before reading the list.
+func NewVoters(p Point) <-chan struct{} {
+	p.state.mu.Lock()
+	defer p.state.mu.Unlock()
+	return p.state.newVoters
+}
+
+// NoteNewVoters is how the node says that its voter list has changed.
+func NoteNewVoters(p Point) {
+	p.state.mu.Lock()
+	defer p.state.mu.Unlock()
+	close(p.state.newVoters)
+	p.state.newVoters = make(chan struct{})
+}
+
+// ChangedKeys yields the metadata keys that e, which must be a nekton.Event, has added, changed or deleted. For an event other than
+// Updated, those are all keys of its member. It decodes no value.
+func ChangedKeys[E any](p Point, e E) iter.Seq[string] {
+	return p.state.ChangedKeys.(func(E) iter.Seq[string])(e)
+}
 
 // Handle registers h, which must be a valid nekton.Handler, in place of any previous handler of the topic.
 //

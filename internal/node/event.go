@@ -24,6 +24,7 @@ const (
 	Rejected                  // metadata or a broadcast was not accepted. Err
 	Missed                    // a departure that this node has learned from a peer: see Node.Missed
 	Skipped                   // broadcasts of a member are lost for this node. Count
+	NewVoters                 // this node has another voter list
 )
 
 // An Event is something that has happened. Events are reported in order.

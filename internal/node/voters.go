@@ -63,6 +63,7 @@ func (n *Node) followVoting(now time.Duration) {
 			updates[types.NodeId(name)] = types.NodeUpdate{QuorumMember: true}
 		}
 		n.SetVoters(now, updates)
+		n.emit(now, Event{Kind: NewVoters})
 	}
 	if out.Recount {
 		n.recountAt = now
