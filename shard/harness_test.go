@@ -33,7 +33,8 @@ type world struct {
 	handoff time.Duration // the longest time from a call's return to the key's start on another member
 	slow    map[string]time.Duration
 	sick    map[string]bool
-	broken  map[string]bool  // the keys whose calls fail
+	broken  map[string]bool  // the keys and members whose calls fail
+	changed chan struct{}    // closed and replaced by setBroken
 	causes  map[string]error // by key: why its latest call was canceled
 	logs    bytes.Buffer
 }
@@ -85,6 +86,7 @@ func play(t *testing.T, s setup, test func(w *world)) {
 		w := &world{t: t, setup: s, calls: map[string]*callRecord{}, slow: map[string]time.Duration{}, sick: map[string]bool{}}
 		w.causes = map[string]error{}
 		w.broken = map[string]bool{}
+		w.changed = make(chan struct{})
 		for i := range 60 {
 			w.keys = append(w.keys, fmt.Sprint("key-", i))
 		}
@@ -200,12 +202,18 @@ func (w *world) begin(member, key string, token int64) (returned func()) {
 func (w *world) work(ctx, alive context.Context, member, key string, token int64) error {
 	returned := w.begin(member, key, token)
 	defer returned()
-	var isBroken bool
-	w.locked(func() { isBroken = w.broken[key] })
-	if isBroken {
-		return errors.New("no such table")
+	for ctx.Err() == nil {
+		var isBroken bool
+		var changed chan struct{}
+		w.locked(func() { isBroken, changed = w.broken[key] || w.broken[member], w.changed })
+		if isBroken {
+			return errors.New("no such table")
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
 	}
-	<-ctx.Done()
 	w.mu.Lock()
 	if alive.Err() == nil {
 		w.stops++
@@ -216,6 +224,17 @@ func (w *world) work(ctx, alive context.Context, member, key string, token int64
 	w.mu.Unlock()
 	time.Sleep(max(slow, w.stopTime))
 	return nil
+}
+
+// setBroken makes the calls of keys or members fail, also those that are running, or repairs them.
+func (w *world) setBroken(isBroken bool, names ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range names {
+		w.broken[name] = isBroken
+	}
+	close(w.changed)
+	w.changed = make(chan struct{})
 }
 
 func (w *world) locked(f func()) {

@@ -52,6 +52,7 @@ func (j *judge) observe(v *view, voters []string, seen checkIns) *verdict {
 		r.examine(v, seen)
 		j.applyPolicy(r)
 	}
+	j.followOutcomes(v)
 	isCommon := j.isMostlyFaulty() || j.areMostPlacedFaulty()
 	for _, r := range j.records {
 		r.charge(isCommon)
@@ -59,10 +60,7 @@ func (j *judge) observe(v *view, voters []string, seen checkIns) *verdict {
 	next := j.schedule(v, j.decide(v))
 	next.voterGraces = j.voterGraces.configured()
 	next.shouldYield = j.shouldYield(v)
-	maps.DeleteFunc(j.records, func(_ string, r *record) bool {
-		isOver := r.isDraining || r.absent >= forgetAfter
-		return isOver && !r.isPlaced
-	})
+	maps.DeleteFunc(j.records, func(_ string, r *record) bool { return r.isOver() })
 	return next
 }
 
@@ -144,7 +142,7 @@ func (j *judge) situation() situation {
 	group := situation{isMostlyFaulty: j.isMostlyFaulty(), hasNoHealthy: j.count(healthy, away, awayFromServe, leaving) == 0}
 	for _, r := range j.records {
 		s := r.standing()
-		mayLoseKeys := r.isPlaced && (s == gone || s == unfit)
+		mayLoseKeys := r.isPlaced && (s == gone || s == unfit || s == broken)
 		if mayLoseKeys && !ownsKeys(s, group) {
 			group.isFailingOver = true
 		}
@@ -165,8 +163,12 @@ func (j *judge) decide(v *view) *verdict {
 		case ownsKeys(r.standing(), group):
 			r.reason = ""
 			next.members = append(next.members, r.Member)
+		case v.Excluded[name] != "" && r.isOnProbation(): // even if it stops as planned
+			next.excluded[name] = v.Excluded[name]
 		case r.isDraining:
 		case r.isStopped && r.downtime < r.grace:
+		case r.isPlaced && r.isBroken():
+			next.excluded[name] = keysFail
 		case r.isPlaced || v.Excluded[name] != "":
 			r.reason = cmp.Or(v.Excluded[name], r.reason, r.fault, "it has been down repeatedly")
 			next.excluded[name] = r.reason

@@ -21,6 +21,7 @@ func TestEveryCellOfTheTable(t *testing.T) {
 			ailing:        true,
 			unfit:         group.isMostlyFaulty,
 			neverHealthy:  group.hasNoHealthy,
+			broken:        group.hasNoHealthy,
 			away:          true,
 			awayFromServe: !group.isFailingOver,
 			gone:          false,

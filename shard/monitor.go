@@ -14,8 +14,8 @@ import (
 // sampleEvery is how often a monitor looks at the keys.
 const sampleEvery = time.Second
 
-// A monitor finds the keys that do not run, for the node's log, metrics and reports. It affects no key, and gossips only whether a
-// wait is overdue.
+// A monitor finds the keys that do not run, for the node's log, metrics and reports. It gossips only whether a wait is overdue, and the
+// member's outcome.
 type monitor struct {
 	group   *Group
 	overdue atomic.Int64 // the longest overdue wait, as a time.Duration
@@ -34,8 +34,11 @@ func (g *Group) monitorKeys() {
 		s := m.sample()
 		longest := s.longestOverdue()
 		m.overdue.Store(int64(max(longest.For, s.overdueElsewhere)))
-		if longest.Overdue != s.own.Overdue {
-			g.publish(func(own *status) { own.Overdue = longest.Overdue })
+		if o := s.outcome(); o != s.own.Outcome || longest.Overdue != s.own.Overdue {
+			g.publish(func(own *status) {
+				own.Outcome = o
+				own.Overdue = longest.Overdue
+			})
 		}
 		if longest.Overdue && g.pace.Due("waiting") {
 			g.log.Warn("nekton: shard keys do not run", "cause", longest.Cause, "member", longest.Member, "waiting", longest.String())

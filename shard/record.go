@@ -20,7 +20,7 @@ type record struct {
 	isPlaced   bool   // the roster has it among its members
 	isDraining bool   // it has called Drain, or is leaving
 	isLeaving  bool   // its Serve is ending
-	wasHealthy bool   // it has been without a fault, or placed, at some time
+	wasHealthy bool   // it has been without a fault, or placed, since it last drained
 	session    uint64 // the latest that could run keys
 	admitted   term   // its latest tenure that a roster has admitted
 	fault      string // what is wrong with it now, or empty
@@ -34,6 +34,16 @@ type record struct {
 	outage    time.Duration // what its current absence will add to the downtime, unless that turns out to be planned
 	downtime  time.Duration // the sum of its faults since it was last well for the probation
 	well      time.Duration
+
+	keys keyHistory
+}
+
+func (r *record) isOnProbation() bool { return r.downtime >= r.grace || r.isBroken() }
+
+// isOver reports whether the record can go. That of a member which has left stays if it has faults, or a restart would erase them.
+func (r *record) isOver() bool {
+	isClean := r.downtime == 0 && r.keys == keyHistory{}
+	return !r.isPlaced && (r.isDraining && isClean || r.absent >= forgetAfter)
 }
 
 // standing names the member's state.
@@ -46,6 +56,8 @@ func (r *record) standing() standing {
 		return draining
 	case r.absent > 0:
 		return r.standingWhileAbsent()
+	case r.isBroken():
+		return broken
 	case r.downtime >= r.grace:
 		return unfit
 	case r.fault == "":
@@ -76,7 +88,7 @@ func (r *record) standingWhileAbsent() standing {
 func (r *record) examine(v *view, seen checkIns) {
 	p := v.peers[r.Name]
 	isPlaced := v.placement.has(r.Name)
-	if isPlaced && !r.isPlaced {
+	if isPlaced && !r.isPlaced && r.downtime >= r.grace {
 		r.downtime = 0 // the coordinator has ended its probation, which may have begun later on this voter
 	}
 	r.isPlaced = isPlaced
@@ -95,7 +107,12 @@ func (r *record) examine(v *view, seen checkIns) {
 	} else {
 		r.noteAbsence()
 	}
-	if r.fault == "" || r.isPlaced {
+	switch {
+	case r.isPlaced:
+		r.wasHealthy = true
+	case r.isDraining: // its next process may be of another version
+		r.wasHealthy = false
+	case r.absent == 0 && r.fault == "":
 		r.wasHealthy = true
 	}
 }

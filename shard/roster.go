@@ -56,8 +56,9 @@ type status struct {
 	Overdue   bool          `msgpack:",omitempty"` // it has an overdue wait, likewise
 
 	// Release 0.5 neither sends nor reads what follows.
-	ShowsGrace  bool  `msgpack:",omitempty"` // a Grace of zero is that of its Config
-	FailedToken int64 `msgpack:",omitempty"` // the highest token with which a call has returned an error
+	ShowsGrace  bool    `msgpack:",omitempty"` // a Grace of zero is that of its Config
+	FailedToken int64   `msgpack:",omitempty"` // the highest token with which a call has returned an error
+	Outcome     outcome `msgpack:",omitempty"`
 }
 
 func (s status) policy() policy { return policy{Serves: s.Serves, Grace: s.Grace} }

@@ -8,6 +8,7 @@ const (
 	ailing                        // it is placed and can run keys, but has had a fault for less than Grace
 	unfit                         // it can run keys, but is on probation, or has a fault and is not placed
 	neverHealthy                  // it can run keys, but is not placed, and has had a fault since it was first seen
+	broken                        // it can run keys, but they have all failed while those of another member worked
 	away                          // it is placed, calls Run, and has been unable to run keys for less than Grace
 	awayFromServe                 // the same, but it calls Serve
 	gone                          // it cannot run keys, and is not placed or has used up its Grace
@@ -17,7 +18,7 @@ const (
 
 // A situation is the state of the group as a whole.
 type situation struct {
-	isMostlyFaulty bool // most members that can run keys have a fault or are on probation, leaving out the never healthy
+	isMostlyFaulty bool // most members that can run keys have a fault or are on probation, leaving out the never healthy and the broken
 	hasNoHealthy   bool // no member is healthy, away or leaving
 	hasSuccessor   bool // a member that is not leaving can run keys, and belongs in the next placement
 	isFailingOver  bool // a placed member is about to lose its keys without having drained
@@ -30,6 +31,7 @@ type situation struct {
 //	ailing          always
 //	unfit           if most members are faulty [1]
 //	neverHealthy    if no member is healthy [2]
+//	broken          the same
 //	away            always
 //	awayFromServe   unless the group is failing over [3]
 //	gone            never
@@ -46,7 +48,7 @@ func ownsKeys(s standing, group situation) bool {
 		return true
 	case unfit:
 		return group.isMostlyFaulty
-	case neverHealthy:
+	case neverHealthy, broken:
 		return group.hasNoHealthy
 	case awayFromServe:
 		return !group.isFailingOver

@@ -28,7 +28,7 @@ const (
 //
 // If f returns an error early, only that key is affected. Its requests are canceled, the error is logged and counted, and f is called again
 // after a backoff that grows from 1 s to 30 s. If f returns nil early, the key stays with this node and accepts requests. A panic in f
-// crashes the process, as in any goroutine.
+// crashes the process, as in any goroutine. If all of this node's keys keep failing while those of another member work, they move.
 //
 // The token is a fencing token for the key, and is below 2^53. It never falls, and rises with each change of owner. A key that restarts on
 // the same node waits until its previous call has returned, but may get the same token, which does not fence that call's late writes. A

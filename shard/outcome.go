@@ -1,0 +1,130 @@
+package shard
+
+// This file takes the keys from a member on which they all fail, as with a broken disk or a bad version. The fault may instead be that of
+// a key, or of something that all members use. So it takes two failing keys, and another member whose keys work.
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/report"
+)
+
+const (
+	// minFailing is how long all keys of a member must fail. One whose keys have worked has its Grace, if that is longer, because a shared
+	// fault may reach the others later.
+	minFailing = 2 * ttl
+	// maxDoublings limits the probation. Only giving a member keys shows whether they work, so each further attempt comes twice as late.
+	maxDoublings = 3
+
+	// keysFail is the reason for such an exclusion. Voters recognize it in a roster, so it is the same in all releases.
+	keysFail = "all its keys fail, while those of another member work"
+)
+
+// An outcome is how a member's calls fare. Members publish the number.
+type outcome int
+
+const (
+	undecided outcome = iota
+	working           // a call has run for maxAttempt, and most keys have not failed for seriesGap, which outlasts the others' backoff
+	failing           // it calls Serve, has several keys, and each has a series of errors
+)
+
+func (s *sample) outcome() outcome {
+	if s.runner == nil {
+		return undecided
+	}
+	own := s.shares[s.self]
+	var failed, broken int
+	for key, f := range s.failures {
+		if !s.list.has(key) || s.view.placement.owner(key).Name != s.self {
+			continue
+		}
+		failed++
+		if f.count >= minSeries && s.ownKeyState(key).State != report.KeyRunning {
+			broken++
+		}
+	}
+	switch {
+	case s.runner.serves && broken > 1 && broken == len(own):
+		return failing
+	case 2*failed < len(own) && s.runner.hasCallSince(s.at.Add(-maxAttempt)):
+		return working
+	}
+	return undecided
+}
+
+func (r *runner) hasCallSince(t time.Time) bool {
+	r.callsMu.RLock()
+	defer r.callsMu.RUnlock()
+	for _, c := range r.calls {
+		if c.began.After(t) {
+			continue
+		}
+		if p, _ := c.state(); p == serving {
+			return true
+		}
+	}
+	return false
+}
+
+// A keyHistory is the part of a member's record that follows its outcome.
+type keyHistory struct {
+	hasWorked  bool          // since it was last placed
+	failing    time.Duration // rises while its keys fail and those of another member work, and falls otherwise
+	excluded   time.Duration // for how long the roster has excluded it for that
+	exclusions int           // since its keys last worked
+}
+
+func (j *judge) followOutcomes(v *view) {
+	outcomeOf := func(r *record) outcome {
+		if !r.isPlaced || r.absent > 0 {
+			return undecided
+		}
+		return v.peers[r.Name].Outcome
+	}
+	isAnyWorking := j.anyPlaced(func(r *record) bool { return outcomeOf(r) == working })
+	for _, r := range j.records {
+		r.noteOutcome(outcomeOf(r), isAnyWorking)
+		r.keys.noteExclusion(v.Excluded[r.Name] == keysFail)
+	}
+}
+
+func (r *record) noteOutcome(o outcome, isAnyWorking bool) {
+	switch {
+	case o == working:
+		r.keys = keyHistory{hasWorked: true}
+	case o == failing && isAnyWorking:
+		r.keys.failing = min(r.keys.failing+tick, r.failingLimit())
+	default:
+		r.keys.failing = max(r.keys.failing-tick, 0)
+		r.keys.hasWorked = r.keys.hasWorked && r.isPlaced
+	}
+}
+
+// noteExclusion counts by the roster, so that a voter which has just started agrees with the others.
+func (h *keyHistory) noteExclusion(isExcluded bool) {
+	if !isExcluded {
+		h.excluded = 0
+		return
+	}
+	if h.excluded == 0 {
+		h.exclusions++
+		h.failing = 0
+	}
+	h.excluded += tick
+}
+
+func (r *record) failingLimit() time.Duration {
+	if r.keys.hasWorked {
+		return max(r.grace, minFailing)
+	}
+	return minFailing
+}
+
+// isBroken reports whether the member's keys have failed for too long, or it is still on probation for that.
+func (r *record) isBroken() bool {
+	if r.keys.excluded > 0 {
+		return r.keys.excluded < probation<<min(r.keys.exclusions-1, maxDoublings)
+	}
+	return r.keys.failing >= r.failingLimit()
+}
