@@ -23,7 +23,6 @@ func (n *Node) initAttachments() {
 		Go:            n.spawnIfRunning,
 		Set:           n.set,
 		Delete:        n.delete,
-		SharedSlots:   internalShared,
 		SingleProcess: n.config.SingleProcess,
 		MayVoteFor:    n.mayVoteFor,
 		ChangedKeys:   changedKeys,

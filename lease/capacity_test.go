@@ -54,14 +54,14 @@ func (b burst) run(e *election) int {
 	return int(acquired.Load())
 }
 
-// With NEKTON_LONG it runs 2,000 calls on a fast network. Otherwise a slow one fills the slots with fewer.
+// Without NEKTON_LONG, the case with a silent voter has fewer calls, on a slower network.
 func TestManySimultaneousHoldsAllSucceed(t *testing.T) {
 	skipIfShort(t)
-	calls := 1000
-	if os.Getenv("NEKTON_LONG") != "" {
-		calls = 2000
-	}
 	for _, silent := range []string{"", "c"} {
+		calls := 2000
+		if silent != "" && os.Getenv("NEKTON_LONG") == "" {
+			calls = 500
+		}
 		elect(t, "a b c", "a b c", func(e *election) {
 			e.setRoundTrip(40 * time.Second / time.Duration(calls))
 			if silent != "" {

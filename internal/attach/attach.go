@@ -29,7 +29,6 @@ type Node struct {
 	Go            func(func(context.Context)) bool
 	Set           func(key string, value any) error
 	Delete        func(key string) error
-	SharedSlots   int // for requests on internal topics
 	SingleProcess bool
 	MayVoteFor    func(sender string) error
 	ChangedKeys   any // a func(E) iter.Seq[string], where E is nekton.Event
@@ -82,10 +81,6 @@ func State[T any](p Point, create func() T) T {
 
 // Go calls f in a goroutine, unless the node is closed. Closing the node ends the context of f, and waits for it.
 func Go(p Point, f func(context.Context)) (started bool) { return p.state.Go(f) }
-
-// SlotsPerPeer returns how many requests of one internal topic can be in flight to each of so many peers, if no other topic has any.
-// That follows from the rule of slots.Limiter.
-func SlotsPerPeer(p Point, peers int) int { return p.state.SharedSlots / (peers + 2) }
 
 // Set is the node's Set, but accepts reserved keys.
 func Set(p Point, key string, value any) error { return p.state.Set(key, value) }
