@@ -44,7 +44,7 @@ type Fault struct {
 	// reordered.
 	Delay time.Duration
 	// Rate limits a host's TCP bandwidth in each direction, in bytes per second over all its connections. Zero means
-	// unlimited.
+	// unlimited. Of several limits on a link, the lowest applies.
 	Rate int
 }
 
@@ -134,7 +134,7 @@ func (n *Network) shuts(from, to *Host) bool {
 func (n *Network) book(h hop, bytes int) (took time.Duration) {
 	rate := 0
 	for _, f := range n.faults {
-		if f.Rate > 0 && f.concerns(h) {
+		if f.Rate > 0 && (rate == 0 || f.Rate < rate) && f.concerns(h) {
 			rate = f.Rate
 		}
 	}
