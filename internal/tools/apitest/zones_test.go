@@ -248,6 +248,17 @@ func TestZonesAreRolledOutNodeByNode(t *testing.T) {
 	})
 }
 
+func TestANewcomerWithoutAZoneTurnsRoutingByZoneOff(t *testing.T) {
+	inZones(t, "aabb", func(c *zonedCluster) {
+		c.broadcast(c.nodes[0], noRepair)
+		c.startIn("")
+		c.settle()
+		for _, n := range c.nodes {
+			c.broadcast(n, noRepair)
+		}
+	})
+}
+
 func TestAMemberJoinsWithItsZone(t *testing.T) {
 	zone := strings.Repeat("z", 63)
 	for what, cut := range map[string]nektontest.Link{

@@ -8,5 +8,7 @@ var zoneMutants = []mutant{
 	{"zones: an edge has one carrier", "apitest.TestAZoneDependsOnNoSingleMember", "swim/gossip/zones.go",
 		"carriersPerEdge = 2", "carriersPerEdge = 1"},
 	{"zones: a member without one is left out", "apitest.TestZonesAreRolledOutNodeByNode", "swim/member/zones.go", "z.complete && ", ""},
+	{"zones: a newcomer without one goes unnoticed", "apitest.TestANewcomerWithoutAZoneTurnsRoutingByZoneOff", "swim/member/zones.go",
+		"m.Name)\n\t}\n\tt.zones.all = nil\n", "m.Name)\n\t}\n"},
 	{"zones: acks have no room for them", "internal/node.TestAFullAckHasRoom", "swim/zones.go", "len(c.view.OwnZone())", "0"},
 }
