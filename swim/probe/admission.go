@@ -138,7 +138,7 @@ func (a *admission) noteOpened(q *probe) {
 }
 
 func (a *admission) noteFinished(q *probe) {
-	if q.why.IsStranger() {
+	if q.why.IsStranger() && !q.isSearch {
 		a.probing--
 	}
 }

@@ -26,12 +26,12 @@ const (
 	oneRelayAbove = 32
 )
 
-// preferredRelays returns how many relays to ask, and at most one that must be among them.
-func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []member.Member) {
+// countRelays returns how many relays to ask in the next round.
+func (p *Prober) countRelays(q *probe, view member.View) int {
 	if p.isPlain(q) {
-		return p.cfg.IndirectProbes, nil
+		return p.cfg.IndirectProbes
 	}
-	k = max(2*q.detour.k, p.cfg.IndirectProbes)
+	k := max(2*q.detour.k, p.cfg.IndirectProbes)
 	barred := view.Get(q.target.Name).Addr != q.target.Addr
 	neighborsAskToo := q.why == StreamEnded && view.Live() > oneRelayAbove
 	switch {
@@ -41,17 +41,22 @@ func (p *Prober) preferredRelays(q *probe, view member.View) (k int, relays []me
 		k = min(k, 1)
 	}
 	q.detour = detour{k: k, wanted: q.relays + k, barred: barred}
+	return k
+}
+
+// preferredRelays returns at most one relay that must be among the k.
+func (p *Prober) preferredRelays(q *probe, k int, view member.View) []member.Member {
 	last := view.Get(p.detours.lastRelay)
 	isUsable := q.canUseRelay(&last) && last.Name != view.Self().Name
-	if k > 0 && isUsable {
-		relays = append(relays, last)
+	if k == 0 || !isUsable || p.isPlain(q) {
+		return nil
 	}
-	return k, relays
+	return []member.Member{last}
 }
 
 // wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
 func (q *probe) wantsMoreRelays(view member.View) bool {
-	awaitsAdmission := q.why.IsStranger() && !q.addrs.vouched
+	awaitsAdmission := q.why.IsStranger() && !q.addrs.vouched && !q.isSearch
 	canAskMore := !q.detour.barred && q.relays >= q.detour.wanted
 	if !awaitsAdmission || !canAskMore {
 		return false

@@ -32,6 +32,7 @@ type Prober struct {
 	crashes   crashes
 	detours   detours
 	schedule  schedule
+	searches  searches
 	timing    timing
 }
 
@@ -72,6 +73,7 @@ type probe struct {
 	relays   int           // ping-reqs sent
 	nacks    int           // nacks received
 	inWindow bool          // queued probes may be waiting for its ack (window.go)
+	isSearch bool          // it follows a failed admission probe (search.go)
 
 	addrs   otherAddrs
 	detour  detour
@@ -99,6 +101,7 @@ func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 	}
 	if p.cfg.Rules == member.Nekton {
 		p.probeOnSchedule(now, wall, view)
+		p.continueSearches(now, view)
 	} else {
 		p.probeRoundRobin(now, view)
 	}
@@ -107,7 +110,7 @@ func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 
 // Next returns when Tick has work to do.
 func (p *Prober) Next() time.Duration {
-	next := min(p.roundRobin.due, p.nextOnSchedule(), p.nextQueued())
+	next := min(p.roundRobin.due, p.nextOnSchedule(), p.nextQueued(), p.searches.nextRound())
 	for _, q := range p.probes {
 		next = min(next, q.next)
 	}
@@ -155,6 +158,7 @@ func (p *Prober) timeOut(now time.Duration, q *probe, view member.View) {
 		p.probeIndirectly(now, q, view) // detour.go: the target has refuted, so some member can reach it
 	case q.stage == indirect || periodIsOver:
 		q.expireVouch(view)
+		p.maybeBeginSearch(now, q)
 		p.fail(q)
 	default:
 		extended := p.maybeExtendDirectStage(now, q) // retry.go: up to two more pings, and one over TCP
@@ -170,7 +174,12 @@ func (p *Prober) probeIndirectly(now time.Duration, q *probe, view member.View) 
 	q.next = q.deadline
 	p.prepareIndirectStage(now, q) // retry.go: the relays get at least two fifths of the timeout
 	p.pingOtherAddrs(q, view)
-	k, relays := p.preferredRelays(q, view) // detour.go: the last relay that has succeeded is one of the k
+	p.askRelays(now, q, p.countRelays(q, view), view)
+	p.maybeFailEarly(q) // crash.go: refused connections leave nothing to wait for
+}
+
+func (p *Prober) askRelays(now time.Duration, q *probe, k int, view member.View) {
+	relays := p.preferredRelays(q, k, view) // detour.go: the last relay that has succeeded is one of the k
 	random := view.Pick(p.rng, k-len(relays), func(m member.Member) bool {
 		isChosen := len(relays) > 0 && m.Name == relays[0].Name
 		return q.canUseRelay(&m) && !isChosen
@@ -181,7 +190,6 @@ func (p *Prober) probeIndirectly(now time.Duration, q *probe, view member.View) 
 		p.out.send(Peer{relay.Name, relay.Addr}, q.pingReq(now))
 		p.probeRelay(now, q, relay.Claim) // reason.go: if no relay responds either, this node is the one at fault
 	}
-	p.maybeFailEarly(q) // crash.go: refused connections leave nothing to wait for
 }
 
 func (q *probe) canUseRelay(m *member.Member) bool {

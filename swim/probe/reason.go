@@ -17,7 +17,7 @@ import (
 //	Meet, Learn, Join           1       one, k for a suspect      no                  no                        yes
 //	Farewell, Command           3       if time remains           no                  no                        yes
 //
-// detour.go has the exact numbers of relays.
+// detour.go has the exact numbers of relays, and search.go asks more of them after a failed admission.
 
 // A Reason says why a member is probed.
 type Reason uint8
@@ -103,7 +103,7 @@ func (q *probe) targets(c *member.Claim) bool {
 
 // maybeMerge updates the target of an equivalent probe in progress, and reports whether there is one.
 func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
-	i := slices.IndexFunc(p.probes, func(q *probe) bool { return q.why.hasPurposeOf(why) && q.targets(&target) })
+	i := slices.IndexFunc(p.probes, func(q *probe) bool { return q.why.hasPurposeOf(why) && q.targets(&target) && !q.isSearch })
 	if i < 0 {
 		return false
 	}

@@ -101,6 +101,8 @@ var swimMutants = []mutant{
 		"\t\td.lastRelay = from.Name\n", ""},
 	{"detour: a refuting suspect gets one relay", "perftest.TestAMemberReachableOnlyIndirectlyStaysAlive", "swim/probe/detour.go",
 		"view.Get(q.target.Name).Addr != q.target.Addr", "q.why.IsStranger()"},
+	{"search: it ends after one round", "apitest.TestAMemberIsListedAcrossAOneWayCutOfAZone", "swim/probe/search.go",
+		"m.rounds == searchRounds", "m.rounds == 1"},
 	{"duplicates: they are not counted", "swim/gossip.TestDuplicatesCountTowardTheLimit", "swim/gossip/duplicates.go", "return d.count",
 		"return 0"},
 	{"duplicates: a change costs more in a large group", "swim/gossip.TestFrequentItems", "swim/gossip/duplicates.go",

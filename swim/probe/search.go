@@ -1,0 +1,88 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: searches. An admission probe asks one relay at most, which in a partial partition may not reach the candidate either. So
+// after it has failed, this node asks k relays, then 2k, and so on, in rounds that are far enough apart for a relay to admit the candidate
+// itself. Relays ping only members that they list, so a search for an invented candidate sends nothing to its address.
+type searches struct {
+	missing []missing
+	next    time.Duration // when the next round is due, if any candidate is missing
+}
+
+// missing is a candidate whose admission probe has failed.
+type missing struct {
+	target member.Claim
+	rounds int // so far
+}
+
+const (
+	searchRounds   = 5   // with k = 3, the last one asks 48 relays
+	searchTimeouts = 2   // between two rounds, in units of ProbeTimeout
+	searchRequests = 256 // ping-reqs in one round, for all candidates together
+	maxMissing     = 128 // candidates, so that each gets a random relay besides the last successful one; a push-pull repeats the others
+)
+
+// maybeBeginSearch starts to search for the target of a failed admission probe. It does not on memberlist's wire protocol, whose relays
+// ping any address.
+func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
+	s := &p.searches
+	if p.cfg.Rules != member.Nekton || q.life == (member.Life{}) || q.isSearch {
+		return
+	}
+	if len(s.missing) == 0 {
+		s.next = now + p.cfg.ProbeTimeout
+	}
+	i := slices.IndexFunc(s.missing, func(m missing) bool { return m.target.Name == q.target.Name && m.target.Stamp.Life == q.life })
+	if i >= 0 {
+		s.missing[i].target = q.target
+	} else if len(s.missing) < maxMissing {
+		s.missing = append(s.missing, missing{target: q.target})
+	}
+}
+
+func (s *searches) nextRound() time.Duration {
+	if len(s.missing) == 0 {
+		return member.Never
+	}
+	return s.next
+}
+
+// continueSearches runs a round if one is due. It waits for the end of a mass start, in which most candidates are merely slow.
+func (p *Prober) continueSearches(now time.Duration, view member.View) {
+	s := &p.searches
+	if now < s.nextRound() {
+		return
+	}
+	s.next = now + searchTimeouts*p.cfg.ProbeTimeout
+	if p.IsCrowded() {
+		return
+	}
+	s.missing = slices.DeleteFunc(s.missing, func(m missing) bool { return m.isOver(view) })
+	for i := range s.missing {
+		m := &s.missing[i]
+		p.search(now, m.target, min(p.cfg.IndirectProbes<<m.rounds, searchRequests/len(s.missing)), view)
+		m.rounds++
+	}
+}
+
+// isOver reports whether the rounds are used up, or the candidate or its successor has been listed or has left.
+func (m *missing) isOver(view member.View) bool {
+	entry := view.Get(m.target.Name)
+	isSettled := entry.State.Live() || entry.State == member.Left
+	return m.rounds == searchRounds || isSettled && entry.Stamp.Life.Compare(m.target.Stamp.Life) >= 0
+}
+
+// search starts an admission probe that has only the indirect stage.
+func (p *Prober) search(now time.Duration, target member.Claim, k int, view member.View) {
+	q := &probe{target: target, life: target.Stamp.Life, why: Meet, seq: p.rng.Uint32(), stage: indirect, start: now, isSearch: true}
+	q.deadline = now + max(p.cfg.ProbeTimeout, p.timing.shortestStage())
+	q.next = q.deadline
+	p.probes = append(p.probes, q)
+	p.askRelays(now, q, k, view)
+}
