@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/hints"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/types"
@@ -25,6 +26,7 @@ func (n *Node) initAttachments() {
 		Delete:        n.delete,
 		SingleProcess: n.config.SingleProcess,
 		MayVoteFor:    n.mayVoteFor,
+		IsUndelivered: isUndelivered,
 		ChangedKeys:   changedKeys,
 	})
 	n.leases = hints.NewAnnouncer(hints.Node{
@@ -45,6 +47,15 @@ func (n *Node) spawnIfRunning(f func(context.Context)) (started bool) {
 	}
 	n.spawn(func() { f(n.ctx) })
 	return true
+}
+
+// isUndelivered implements attach.IsUndelivered.
+func isUndelivered(err error) bool {
+	var unsent *engine.UnsentError
+	if errors.Is(err, ErrMaybeHandled) {
+		return false
+	}
+	return errors.Is(err, ErrNoMember) || errors.Is(err, ErrBusy) || errors.Is(err, engine.ErrAnother) || errors.As(err, &unsent)
 }
 
 // changedKeys implements attach.ChangedKeys.

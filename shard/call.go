@@ -12,29 +12,46 @@ import (
 var ErrNotRunning = errors.New("the key does not run on this node")
 
 // Do runs a request under this node's ownership of a key. If the key runs here, Do calls f with the key's fencing token, and returns the
-// error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning]: send the request to the owner in [Group.Placement], or
-// try again shortly. Requests for one key may run concurrently.
+// error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning]: [Group.Route] then finds the owner, or
+// tries again shortly. Requests for one key may run concurrently.
 //
 // A request holds back a planned move or removal of its key: the key accepts no further requests, and its call is canceled only when those
 // in progress have returned. So keep requests short, and set [Config.CancelRequestsAfter]: without it, a request that waits for another
 // request to the same key can hold back a move forever. The context of f ends with ctx, with that of the key's call, or after that time.
 // If the cause is [ErrLost], f has half a second to return.
 //
-// A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there.
+// A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there. Never return it
+// once the request has had an effect.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
 	if f == nil {
 		return fmt.Errorf("shard: key %.200q: %w: the function is nil", key, ErrConfig)
 	}
 	c := g.findCall(key)
 	if c == nil || !c.beginRequest() {
-		return fmt.Errorf("shard: key %.200q: %w", key, ErrNotRunning)
+		return &refusal{key}
 	}
 	defer c.endRequest()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(c.requestCtx, func() { cancel(context.Cause(c.requestCtx)) })()
-	return f(ctx, c.token)
+	err := f(ctx, c.token)
+	if inner := (*refusal)(nil); errors.As(err, &inner) {
+		return &nestedRefusal{err}
+	}
+	return err
 }
+
+// A refusal is the error of Do for a key that does not run. Route recognizes its text, so that is the same in all releases.
+type refusal struct{ key string }
+
+func (r *refusal) Error() string { return fmt.Sprintf("shard: key %.200q: %v", r.key, ErrNotRunning) }
+func (r *refusal) Unwrap() error { return ErrNotRunning }
+
+// A nestedRefusal is the error of a request that has run, and has passed on the refusal of another. Route must not repeat it.
+type nestedRefusal struct{ err error }
+
+func (r *nestedRefusal) Error() string { return "in a nested request: " + r.err.Error() }
+func (r *nestedRefusal) Unwrap() error { return r.err }
 
 func (g *Group) findCall(key string) *call {
 	r := g.runner.Load()

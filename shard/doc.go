@@ -16,7 +16,8 @@
 // [Group.Serve] retries a key that fails, and hands its keys over when ctx ends. [Group.Do] runs a request under a key's ownership.
 // [Group.Run] is for members that keep their keys through a restart. Every voter calls [Join] too, or [Vote], as nekton agent does.
 //
-// Any node finds a key's owner and replicas with [Group.Placement]. [NewPlacement] is the same rule as a pure function, without voters.
+// Any node sends a request to a key's owner with [Group.Route], and finds the owner and replicas with [Group.Placement]. [NewPlacement] is
+// the same rule as a pure function, without voters.
 //
 // # Safety
 //

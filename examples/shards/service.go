@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"log"
@@ -67,7 +66,7 @@ func (s *service) own(ctx context.Context, key string, token int64) error {
 	return nil
 }
 
-// handle counts a request if its shard runs here. An empty response means that it does not.
+// handle counts a request if its shard runs here. Otherwise it returns the error of Do unchanged, which Route recognizes.
 func (s *service) handle(m nekton.Message) (response []byte, err error) {
 	user := string(m.Body)
 	key := shardOf(user)
@@ -86,26 +85,14 @@ func (s *service) handle(m nekton.Message) (response []byte, err error) {
 		response = fmt.Appendf(nil, "%d on %s", state.counts[user], s.node.Name())
 		return nil
 	})
-	if errors.Is(err, shard.ErrNotRunning) {
-		return nil, nil
-	}
 	return response, err
 }
 
-// increment routes a request to the owner, and retries while that cannot count it twice.
-func (s *service) increment(ctx context.Context, user string) ([]byte, error) {
-	for {
-		owners := s.group.Placement().Owners(shardOf(user), 1)
-		if len(owners) > 0 && !owners[0].Down {
-			response, err := s.node.Ask(ctx, owners[0].Name, "increment", []byte(user))
-			if len(response) > 0 || errors.Is(err, nekton.ErrMaybeHandled) {
-				return response, err
-			}
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, fmt.Errorf("shard %s has no reachable owner: %w", shardOf(user), ctx.Err())
-		}
-	}
+// increment sends a request to the owner of the user's shard. It is never counted twice.
+func (s *service) increment(ctx context.Context, user string) (response []byte, err error) {
+	err = s.group.Route(ctx, shardOf(user), func(ctx context.Context, owner string) error {
+		response, err = s.node.Ask(ctx, owner, "increment", []byte(user))
+		return err
+	})
+	return response, err
 }

@@ -31,6 +31,7 @@ type Node struct {
 	Delete        func(key string) error
 	SingleProcess bool
 	MayVoteFor    func(sender string) error
+	IsUndelivered func(error) bool
 	ChangedKeys   any // a func(E) iter.Seq[string], where E is nekton.Event
 }
 
@@ -43,6 +44,9 @@ func IsSingleProcess(p Point) bool { return p.state.SingleProcess }
 // MayVoteFor returns the refusal for a request to this node as a voter, or nil. Only a node with Config.SingleProcess refuses: all
 // requests of peers, and its own once its voter list has changed.
 func MayVoteFor(p Point, sender string) error { return p.state.MayVoteFor(sender) }
+
+// IsUndelivered reports whether an error is one of the node's Ask for a request that has not reached a handler, but might next time.
+func IsUndelivered(p Point, err error) bool { return p.state.IsUndelivered(err) }
 
 // NewVoters returns a channel that is closed when the node's voter list next changes. Call it before reading the list.
 func NewVoters(p Point) <-chan struct{} {
