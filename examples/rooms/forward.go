@@ -1,0 +1,50 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/shard"
+)
+
+// forward sends a client's request to the room's owner, and copies the response, which may be a stream.
+func (s *server) forward(w http.ResponseWriter, r *http.Request, body []byte) error {
+	return s.group.Route(r.Context(), keyOf(r.PathValue("room")), func(ctx context.Context, owner string) error {
+		member, _ := s.node.Member(owner)
+		address, err := nekton.Get[string](member, "http")
+		if err != nil {
+			return fmt.Errorf("%w: %w", shard.ErrNotRunning, err)
+		}
+		request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+address+"/owner"+r.URL.RequestURI(), bytes.NewReader(body))
+		if err != nil {
+			return err
+		}
+		response, err := s.client.Do(request)
+		if failed := new(net.OpError); errors.As(err, &failed) && failed.Op == "dial" {
+			return fmt.Errorf("%w: %w", shard.ErrNotRunning, err)
+		} else if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode == http.StatusMisdirectedRequest {
+			return shard.ErrNotRunning
+		}
+		w.WriteHeader(response.StatusCode)
+		_, _ = io.Copy(flusher{w}, response.Body) // a stream that breaks just ends
+		return nil
+	})
+}
+
+// statusOf tells a request that was not handled from one that may have been.
+func statusOf(err error) int {
+	if errors.Is(err, shard.ErrNotRunning) {
+		return http.StatusMisdirectedRequest
+	}
+	return http.StatusInternalServerError
+}
