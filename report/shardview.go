@@ -37,6 +37,9 @@ const (
 	ListsDiffer      = "key lists differ"      // the member has another list of keys than the reporting node
 )
 
+// groupRefused is the cause with which a voter reports a group beyond its limit. Package shard has the same text.
+const groupRefused = "group refused"
+
 // WaitExamples is how many keys a [Wait] names.
 const WaitExamples = 3
 
@@ -53,6 +56,9 @@ type Wait struct {
 
 // String describes the wait, as in "2 keys (a,b) for 50 s: calls on web-1 fail: no such table".
 func (w *Wait) String() string {
+	if w.Keys == 0 && (w.Cause == ListsDiffer || w.Cause == groupRefused) { // all keys may run
+		return fmt.Sprintf("for %s, %s", w.duration(), w.reason())
+	}
 	keys := "an unknown number of keys"
 	switch {
 	case w.Keys == 1:
@@ -98,7 +104,10 @@ func explainCause(cause string) (reason, remedy string) {
 	case FailingKey:
 		return "calls on MEMBER fail", "fix the cause of the error, or remove the key from the list"
 	case ListsDiffer:
-		return "MEMBER has another key list", "give all members the same list: finish or undo the rollout, or check the calls of SetKeys"
+		return "MEMBER has another key list", "give all members the same list: finish or undo the rollout, or check the calls of SetKeys. " +
+			"If data is hashed onto the keys, their number cannot change in a rollout"
+	case groupRefused:
+		return "the voter MEMBER refuses the group", "use fewer groups, or voters that call shard.Join, which have no limit"
 	}
 	return logs.Sentence(cause), ""
 }

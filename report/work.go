@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/nekton-go/nekton/internal/logs"
 )
 
 const (
@@ -18,6 +20,7 @@ func (s *survey) workFindings() []Finding {
 	list := s.leaseVoterFindings()
 	for _, views := range s.groupViews() {
 		list = append(list, s.groupVoterFindings(views)...)
+		list = append(list, views.refusalFindings()...)
 		list = append(list, views.waitFindings()...)
 	}
 	return list
@@ -58,6 +61,25 @@ func (s *survey) idleVoterFindings(voters []string, service, remedy string) []Fi
 	return []Finding{{Kind: idleVoter, Members: voters, What: what, Do: remedy}}
 }
 
+// refusalFindings reports the voters that refuse a group because they serve too many.
+func (views groupViews) refusalFindings() []Finding {
+	var voters []string
+	var detail string
+	for _, w := range views.waits() {
+		if w.Cause == groupRefused && w.Overdue {
+			voters = add(voters, w.Member)
+			detail = w.Detail
+		}
+	}
+	if len(voters) == 0 {
+		return nil
+	}
+	what := fmt.Sprintf("Voter not serving: %s %s the %s. The reason: %s",
+		commaList(voters), verb(voters, "refuses", "refuse"), groupTitle(views[0].Group), logs.Sentence(detail))
+	_, remedy := explainCause(groupRefused)
+	return []Finding{{Kind: idleVoter, Members: voters, What: what, Do: remedy}}
+}
+
 // waitFindings returns a finding for each cause of overdue waits.
 func (views groupViews) waitFindings() (list []Finding) {
 	waits := views.waits()
@@ -79,7 +101,11 @@ func (views groupViews) waitFindings() (list []Finding) {
 			members = views.candidates()
 		}
 		_, remedy := explainCause(cause)
-		what := fmt.Sprintf("%s in the %s. Not running: %s", capitalize(cause), groupTitle(views[0].Group), strings.Join(texts, "; "))
+		effect := "Not running"
+		if cause == ListsDiffer {
+			effect = "A key runs only if its owner lists it"
+		}
+		what := fmt.Sprintf("%s in the %s. %s: %s", capitalize(cause), groupTitle(views[0].Group), effect, strings.Join(texts, "; "))
 		list = append(list, Finding{Kind: cause, Members: members, What: what, Do: remedy})
 	}
 	return list

@@ -91,6 +91,8 @@ type Group struct {
 	failures  failureLog
 	failedRun atomic.Pointer[failedRun] // until the next Serve or Run begins
 
+	hasCalledServe, hasCheckedIn atomic.Bool // at any time
+
 	isAutomatic bool // Vote has joined the group, and not the application
 
 	mu      sync.Mutex // guards what follows, and orders changes of view and of the metadata
@@ -146,7 +148,7 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	spawn(&g.tasks, g.follow)
 	spawn(&g.tasks, g.refreshViews)
 	spawn(&g.tasks, g.serveAsVoter)
-	spawn(&g.tasks, g.monitorKeys)
+	g.startMonitor()
 	return g, nil
 }
 

@@ -14,7 +14,7 @@ import (
 // sampleEvery is how often a monitor looks at the keys.
 const sampleEvery = time.Second
 
-// A monitor finds the keys that do not run, for the node's log, metrics and reports. It gossips only whether a wait is overdue, and the
+// A monitor finds the keys that do not run, for the node's log, metrics and reports. It gossips what other monitors cannot see, and the
 // member's outcome.
 type monitor struct {
 	group   *Group
@@ -24,24 +24,37 @@ type monitor struct {
 	latest *sample
 }
 
-// monitorKeys runs the group's monitor until the group ends.
-func (g *Group) monitorKeys() {
+// startMonitor lists the group's monitor, and runs it until the group ends.
+func (g *Group) startMonitor() {
 	m := &monitor{group: g, latest: &sample{view: &view{}}}
 	list := groups.Of(g.node.AttachPoint())
 	list.Add(m)
-	defer list.Remove(m)
+	spawn(&g.tasks, func() {
+		defer list.Remove(m)
+		m.run()
+	})
+}
+
+func (m *monitor) run() {
+	g := m.group
 	for pause(g.ctx, sampleEvery) {
 		s := m.sample()
 		longest := s.longestOverdue()
 		m.overdue.Store(int64(max(longest.For, s.overdueElsewhere)))
-		if o := s.outcome(); o != s.own.Outcome || longest.Overdue != s.own.Overdue {
+		o := s.outcome()
+		if o != s.own.Outcome || longest.Overdue != s.own.Overdue || s.ownsWholeList() != s.own.OwnsList {
 			g.publish(func(own *status) {
 				own.Outcome = o
+				own.OwnsList = s.ownsWholeList()
 				own.Overdue = longest.Overdue
 			})
 		}
 		if longest.Overdue && g.pace.Due("waiting") {
-			g.log.Warn("nekton: shard keys do not run", "cause", longest.Cause, "member", longest.Member, "waiting", longest.String())
+			message := "nekton: shard keys do not run"
+			if longest.Cause == report.ListsDiffer {
+				message = "nekton: shard members have different key lists; the number of keys cannot change in a rollout if data is hashed onto them"
+			}
+			g.log.Warn(message, "cause", longest.Cause, "member", longest.Member, "waiting", longest.String())
 		}
 	}
 }
@@ -56,6 +69,12 @@ func (m *monitor) sample() *sample {
 // Overdue is part of [groups.Group].
 func (m *monitor) Overdue() (string, time.Duration) {
 	return m.group.config.Name, time.Duration(m.overdue.Load())
+}
+
+// AwaitsCheckIn is part of [groups.Group]. A voter does not wait, because the others may start only once it is ready.
+func (m *monitor) AwaitsCheckIn() bool {
+	g := m.group
+	return g.hasCalledServe.Load() && !g.hasCheckedIn.Load() && !g.isVoter(g.node.Name())
 }
 
 // Describe is part of [groups.Group].

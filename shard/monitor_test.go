@@ -5,7 +5,9 @@ package shard
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -55,6 +57,11 @@ func (w *world) expectKey(key, want string) {
 func (w *world) expectAlarm(node, cause string) {
 	w.t.Helper()
 	w.expectLog(overdueWarning, "node="+node, cause)
+	w.expectOverdue()
+}
+
+func (w *world) expectOverdue() {
+	w.t.Helper()
 	for name, a := range w.Running() {
 		if wait := a.Stats().OverdueShards[""]; wait < overdueAfter {
 			w.t.Errorf("%s exports a wait of %v", name, wait)
@@ -174,11 +181,33 @@ func TestAStalledRolloutOfAListIsReported(t *testing.T) {
 		w.expectNoAlarm()
 		time.Sleep(40 * time.Second)
 		w.expectFindings("g has another key list: it differs from that of f, and its length is 1")
-		w.expectAlarm("g", report.ListsDiffer)
+		w.expectLog("node=g", "different key lists", "cannot change in a rollout")
+		w.expectOverdue()
 		all := w.keys[1:60]
 		missing := slices.IndexFunc(all, func(key string) bool { return w.group("g").Placement().owner(key).Name == "g" })
 		w.expectKey(all[missing], "it lacks this key, which d has")
 	})
+}
+
+func TestListsOfOwnKeysRaiseNothing(t *testing.T) {
+	skipIfShort(t)
+	play(t, setup{members: 3, serves: true}, func(w *world) {
+		for name, a := range w.Running() {
+			_ = a.group.SetKeys(w.keysOf(name))
+		}
+		time.Sleep(listsOverdueAfter + ttl)
+		w.await("all keys", 0, w.allRun)
+		w.expectNoAlarm()
+	})
+}
+
+func TestALongErrorIsCutInTheLog(t *testing.T) {
+	var log strings.Builder
+	g := &Group{log: slog.New(slog.NewTextHandler(&log, nil))}
+	g.reportFailure("key", errors.New(strings.Repeat("x", 1<<20)))
+	if log.Len() < maxLoggedError || log.Len() > 2*maxLoggedError {
+		t.Errorf("the line has %d bytes", log.Len())
+	}
 }
 
 func TestListsThatKeepChangingRaiseNothing(t *testing.T) {

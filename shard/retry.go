@@ -18,6 +18,7 @@ const (
 
 	// errorsPerMinute limits the log. Keys share its slots by hash, so that one that always fails does not hide the errors of all others.
 	errorsPerMinute = 8
+	maxLoggedError  = 1000 // bytes
 )
 
 // A retry says when a key that has failed may start again. The zero value allows that at once.
@@ -53,6 +54,7 @@ func (g *Group) reportFailure(key string, err error) {
 	g.stats.Failures++
 	g.mu.Unlock()
 	if g.pace.Due(fmt.Sprint("key ", member.Hash(key)%errorsPerMinute)) {
-		g.log.Warn("nekton: shard key failed, and will be retried", "key", logs.Cut(key, maxShown), "error", err)
+		text := logs.Cut(fmt.Sprint(err), maxLoggedError)
+		g.log.Warn("nekton: shard key failed, and will be retried", "key", logs.Cut(key, maxShown), "error", text)
 	}
 }

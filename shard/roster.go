@@ -58,6 +58,7 @@ type status struct {
 	// Release 0.5 neither sends nor reads what follows.
 	ShowsGrace  bool    `msgpack:",omitempty"` // a Grace of zero is that of its Config
 	FailedToken int64   `msgpack:",omitempty"` // the highest token with which a call has returned an error
+	OwnsList    bool    `msgpack:",omitempty"` // it owns every key of its list, for diagnosis only
 	Outcome     outcome `msgpack:",omitempty"`
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/lease"
 )
@@ -25,8 +26,8 @@ const sweepEvery = time.Minute
 // Vote makes a node a voter of all groups that other members have joined, without being told their names. It is for a process that only
 // votes, such as nekton agent, which must not call [Join] as well. It does nothing while the node is not a voter.
 //
-// The first keys of a group start [lease.MaxTerm] after its first member has joined. Groups beyond [MaxGroups] are refused with a warning.
-// A group without members is dropped after ten minutes, or when another needs its place.
+// The first keys of a group start [lease.MaxTerm] after its first member has joined. Groups beyond [MaxGroups] are refused, which the
+// node logs and reports. A group without members is dropped after ten minutes, or when another needs its place.
 //
 // Vote returns nil when ctx has ended. Otherwise the error wraps [net.ErrClosed] if the node is closed, or [ErrConfig].
 func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
@@ -37,6 +38,7 @@ func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
 		node:    node,
 		leases:  leases,
 		seats:   map[string]*seat{},
+		refused: map[string]*refusedGroup{},
 		changed: make(chan struct{}, 1),
 		joined:  map[string]map[string]bool{},
 		rosters: map[string]heardRoster{},
@@ -50,6 +52,7 @@ func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
 	stop()
 	tasks.Wait()
 	v.leave(func(*seat) bool { return true })
+	v.reportRefused(nil)
 	if ctx.Err() == nil {
 		return fmt.Errorf("shard: vote: %w", net.ErrClosed)
 	}
@@ -61,8 +64,9 @@ type voter struct {
 	node    *nekton.Node
 	leases  *lease.Leases
 	pace    logs.Pace
-	seats   map[string]*seat // by group
-	changed chan struct{}    // a member has joined or left a group; capacity 1
+	seats   map[string]*seat         // by group
+	refused map[string]*refusedGroup // likewise; at most MaxGroups of them, which bounds the node's reports
+	changed chan struct{}            // a member has joined or left a group; capacity 1
 
 	mu      sync.Mutex                 // guards what follows
 	joined  map[string]map[string]bool // the groups that each live member has joined with Join
@@ -158,8 +162,8 @@ func (v *voter) groupsInUse() []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	isUsed := map[string]bool{}
-	for _, groups := range v.joined {
-		maps.Copy(isUsed, groups)
+	for _, joined := range v.joined {
+		maps.Copy(isUsed, joined)
 	}
 	maps.DeleteFunc(v.rosters, func(group string, r heardRoster) bool { return !isUsed[group] && time.Since(r.at) >= forgetAfter })
 	return slices.Sorted(maps.Keys(isUsed))
@@ -181,8 +185,10 @@ func (v *voter) reconcile() {
 		return !s.unusedSince.IsZero() && (needsRoom || time.Since(s.unusedSince) >= forgetAfter)
 	})
 	if !slices.Contains(v.node.VoterList().Names, v.node.Name()) {
-		return
+		missing = nil
 	}
+	room := min(MaxGroups-len(v.seats), len(missing))
+	v.reportRefused(missing[room:])
 	for _, name := range missing {
 		err := v.join(name)
 		if err != nil && v.pace.Due("refused") {
@@ -191,9 +197,27 @@ func (v *voter) reconcile() {
 	}
 }
 
+// reportRefused replaces the groups that the node reports as refused. The names are sorted.
+func (v *voter) reportRefused(names []string) {
+	names = names[:min(len(names), MaxGroups)]
+	list := groups.Of(v.node.AttachPoint())
+	for name, r := range v.refused {
+		if _, stays := slices.BinarySearch(names, name); !stays {
+			list.Remove(r)
+			delete(v.refused, name)
+		}
+	}
+	for _, name := range names {
+		if v.refused[name] == nil {
+			v.refused[name] = &refusedGroup{node: v.node, name: name, since: time.Now()}
+			list.Add(v.refused[name])
+		}
+	}
+}
+
 func (v *voter) join(name string) error {
 	if len(v.seats) >= MaxGroups {
-		return fmt.Errorf("this node already votes for %d groups, which is the limit", MaxGroups)
+		return fmt.Errorf("%w; use fewer groups, or voters that call Join", errTooManyGroups)
 	}
 	g, err := newGroup(v.node, v.leases, Config{Name: name}, true)
 	if err != nil {

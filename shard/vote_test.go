@@ -4,13 +4,17 @@ package shard
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/report"
 )
 
 func TestAgentsUseTheGraceOfTheMembers(t *testing.T) {
@@ -78,6 +82,51 @@ func TestAgentsRefuseGroupsBeyondTheLimit(t *testing.T) {
 			w.t.Error("a new registry answers a census")
 		}
 		w.expect(0, 0)
+	})
+}
+
+func TestARefusedGroupIsReported(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t}
+		nodes := nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) {
+			c.Voters = []string{"agent"}
+			c.Logger = slog.New(slog.NewTextHandler(w, nil))
+			return nekton.Start(c)
+		}, "agent", "worker").Running()
+		agent, worker := nodes["agent"], nodes["worker"]
+		go Vote(t.Context(), agent, lease.New(agent))
+		var other *Group
+		for i := range MaxGroups {
+			other = join(t, worker, lease.New(worker), Config{Name: fmt.Sprint(i)})
+		}
+		time.Sleep(time.Second)
+		go join(t, worker, lease.New(worker), Config{Name: "late"}).Run(t.Context(), []string{"key"}, idle)
+		voterFindings := func() (texts []string) {
+			cluster, err := report.AskShards(t.Context(), agent, "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, f := range cluster.Findings(nil) {
+				if strings.HasPrefix(f.What, "Voter not serving") {
+					texts = append(texts, f.What+": "+f.Do)
+				}
+			}
+			return texts
+		}
+		time.Sleep(overdueAfter + 3*sampleEvery)
+		w.expectLog("cannot vote for a shard group", "group=late", "use fewer groups")
+		if got := voterFindings(); len(got) != 1 || !strings.Contains(got[0], "64 groups") || !strings.Contains(got[0], "use fewer groups") {
+			t.Errorf("the findings are %q", got)
+		}
+		if wait := agent.Stats().OverdueShards["late"]; wait < overdueAfter {
+			t.Errorf("the agent exports a wait of %v", wait)
+		}
+		other.Close()
+		time.Sleep(time.Second)
+		if got := voterFindings(); len(got) > 0 {
+			t.Errorf("there is room, and the findings are %q", got)
+		}
 	})
 }
 

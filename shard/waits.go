@@ -194,6 +194,7 @@ func (s *sample) checkFailedRuns() {
 
 // checkLists reports this node's list if another is at least as common among the placed members. The time counts anew whenever the list
 // changes or a placed member is replaced, because lists differ throughout a rollout, and may always differ if they change often.
+// Nothing is wrong if each member lists only keys that it owns.
 func (s *sample) checkLists() {
 	if s.own.List == 0 || !s.view.placement.has(s.self) {
 		return
@@ -202,9 +203,11 @@ func (s *sample) checkLists() {
 	holders := map[uint64]int{}
 	var rival string // a member with the most common other list
 	var rivals int
+	allOwnTheirLists := true
 	for _, m := range s.view.Members {
 		p := s.view.peers[m.Name]
 		c.version ^= p.Term.Session
+		allOwnTheirLists = allOwnTheirLists && p.OwnsList
 		holders[p.List]++
 		differs := p.List != 0 && p.List != s.own.List
 		if differs && holders[p.List] > rivals {
@@ -212,7 +215,7 @@ func (s *sample) checkLists() {
 			rivals = holders[p.List]
 		}
 	}
-	if rivals == 0 || rivals < holders[s.own.List] {
+	if rivals == 0 || rivals < holders[s.own.List] || allOwnTheirLists {
 		return
 	}
 	s.hold(c)
@@ -220,6 +223,8 @@ func (s *sample) checkLists() {
 	detail := fmt.Sprintf("it differs from that of %s, and its length is %d", rival, len(s.keys()))
 	s.add(report.Wait{Cause: report.ListsDiffer, Member: s.self, Detail: detail, For: age, Overdue: age >= listsOverdueAfter})
 }
+
+func (s *sample) ownsWholeList() bool { return s.list != nil && len(s.shares[s.self]) == len(s.keys()) }
 
 // checkVoters finds the live voters that have not joined the group.
 func (s *sample) checkVoters() {

@@ -39,12 +39,13 @@ func main() {
 	grace := flag.Duration("grace", 0, "how long a member may be down before its shards move")
 	data := flag.String("data", filepath.Join(os.TempDir(), "nekton-shards"), "`directory` for the counters, shared by all members")
 	keyFile := flag.String("keys", "", "`file` with encryption keys")
-	probes := flag.String("probes", "", "`address` on which to serve /live and /ready")
+	probes := flag.String("probes", "", "`address` on which to serve /live, /ready and /serving")
 	flag.Parse()
 	log.SetFlags(log.LstdFlags | log.Lmicroseconds) // a handoff takes milliseconds
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	config := nekton.Config{Name: *name, Cluster: *cluster, Listen: *listen, Join: flag.Args(), Voters: strings.Split(*voters, ",")}
+	config.Zone = *zone // package shard uses it too
 	if *keyFile != "" {
 		keys, err := readKeys(*keyFile)
 		if err != nil {
@@ -60,14 +61,14 @@ func main() {
 	if *keyFile != "" {
 		go followKeys(node, *keyFile)
 	}
-	if *probes != "" {
-		go serveProbes(node, *probes)
-	}
-	s, err := newService(node, shard.Config{Zone: *zone, Grace: *grace}, storage(*data))
+	s, err := newService(node, shard.Config{Grace: *grace}, storage(*data))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer s.group.Close()
+	if *probes != "" {
+		go serveProbes(node, *probes) // only now, because /serving waits for the voters from the call of Serve on
+	}
 	go sendRequests(ctx, s)
 	if err := s.run(ctx); err != nil {
 		log.Print(err)
@@ -81,8 +82,9 @@ func serveProbes(node *nekton.Node, address string) {
 	}
 	log.Printf("probes are on http://%v", listener.Addr())
 	mux := http.NewServeMux()
-	mux.Handle("/live", status.Handler(node))
-	mux.Handle("/ready", status.Handler(node))
+	for _, probe := range []string{"/live", "/ready", "/serving"} {
+		mux.Handle(probe, status.Handler(node))
+	}
 	log.Fatal(http.Serve(listener, mux))
 }
 

@@ -1,4 +1,4 @@
-// Package groups lists the shard groups of a node for its reports and metrics. Package nekton cannot import package shard.
+// Package groups lists the shard groups of a node for its reports, metrics and probes. Package nekton cannot import package shard.
 package groups
 
 import (
@@ -16,6 +16,8 @@ type Group interface {
 	Describe(report.Question) report.ShardView
 	// Overdue returns the group's name, and its longest overdue wait or zero.
 	Overdue() (name string, wait time.Duration)
+	// AwaitsCheckIn reports whether the node has called Serve and is no voter, and no quorum has accepted a check-in of it yet.
+	AwaitsCheckIn() bool
 }
 
 // A List has the groups that a node has joined. It is safe for concurrent use.
