@@ -7,7 +7,7 @@
 #   kubectl exec nekton-0 -- /nekton doctor -keys /etc/nekton/keys localhost
 #
 # To run your own application, replace the worker's image and args. Set Config.Join to "nekton", Config.Voters to the names below, and
-# Config.Keys with nekton.ParseKeys. Package status serves /live and /ready, and package metrics provides the collector for /metrics.
+# Config.Keys with nekton.ParseKeys. Package status serves /live and /serving, and package metrics provides the collector for /metrics.
 #
 # Scale and update the workers freely. All voters must be ready before an update of the StatefulSet. docs/operations.md has the steps for
 # that, for a voter on a dead host, and for growing to five voters.
@@ -161,7 +161,7 @@ spec:
           livenessProbe:
             httpGet: {path: /live, port: http}
           readinessProbe:
-            httpGet: {path: /ready, port: http}
+            httpGet: {path: /serving, port: http} # a wrong -voters stops the rollout
             periodSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false

@@ -43,7 +43,7 @@ func (s *survey) checkSettings(note noter) {
 			}
 		}
 	}
-	differ("Voters", "give all nodes the same list with Node.ChangeVoters; votes count only between nodes with the same list",
+	differ("Voters", correctVoters+"; votes count only between nodes with the same list",
 		func(a *Answer) string { return strings.Join(a.Voters, ",") })
 	differ("the list of key fingerprints", "deploy the same key file to all nodes",
 		func(a *Answer) string { return strings.Join(a.Keys, ",") })

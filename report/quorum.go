@@ -22,6 +22,9 @@ const (
 	QuorumAtRisk = "quorum at risk"
 )
 
+// correctVoters is the remedy for voter lists that differ. The setting comes first, because a node restarts with it.
+const correctVoters = "correct Config.Voters where it is wrong, and restart those nodes; or repeat an interrupted Node.ChangeVoters"
+
 // A group is a set of nodes that are on the same side of any partition, have the same voter list, and agree on whether they have quorum.
 type group struct {
 	names            []string
@@ -157,13 +160,26 @@ func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 		case len(sidesWithQuorum) == 0:
 			problems = append(problems, s.quorumLost(g, g.missing))
 		case sidesWithQuorum[g.side]: // on other sides, the partition explains it
-			problems = append(problems, s.quorumLost(g, g.names))
+			f := s.quorumLost(g, g.names)
+			f.Do = cmp.Or(wrongListRemedy(g, groups), f.Do)
+			problems = append(problems, f)
 		}
 	}
 	if f, found := s.partition(groups); found && (len(groups) > 0 || earlier == nil || earlier.isSplit()) {
 		problems = append(problems, f)
 	}
 	return problems, notes
+}
+
+// wrongListRemedy returns the remedy for a group without quorum if nodes beside it have quorum with another list, and otherwise "".
+func wrongListRemedy(g *group, groups []*group) string {
+	for _, other := range groups {
+		if other.quorum && other.side == g.side && !slices.Equal(other.voters, g.voters) {
+			return fmt.Sprintf("set Config.Voters on %s to the member names {%s}, which have quorum, and restart", commaList(g.names),
+				commaList(other.voters))
+		}
+	}
+	return ""
 }
 
 func (s *survey) quorumAtRisk(g *group) Finding {
@@ -180,7 +196,7 @@ func conflictingLists(g *group, groups []*group) Finding {
 	const what = "Quorum lost on %s: conflicting Voters. The list there is {%s}, but {%s} has a quorum of live members"
 	f := Finding{
 		Kind: QuorumLost, Members: g.names, What: fmt.Sprintf(what, commaList(g.names), commaList(g.voters), commaList(g.rival)),
-		Do: "give all nodes the same list: call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters",
+		Do: cmp.Or(wrongListRemedy(g, groups), correctVoters),
 	}
 	otherGoesOn := slices.ContainsFunc(groups, func(other *group) bool { return other.quorum && slices.Equal(other.voters, g.rival) })
 	switch {

@@ -110,8 +110,11 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	if a := w.anyApp(); a != nil {
 		c.Voters = a.VoterList().Names
 	}
-	if c.Name == "stray" {
+	switch c.Name {
+	case "stray":
 		c.Voters = []string{c.Name}
+	case "typo":
+		c.Voters = []string{"a", " b", " c"}
 	}
 	c.Check = func(context.Context) error {
 		w.mu.Lock()

@@ -50,6 +50,7 @@ func (g *Group) Serve(ctx context.Context, f func(ctx context.Context, key strin
 		return fmt.Errorf("shard: serve %q: %w", g.config.Name, err)
 	}
 	defer g.end(r)
+	g.hasCalledServe.Store(true)
 	defer context.AfterFunc(g.ctx, r.stop)()
 	if r.awaitKeys(staying) {
 		r.serve(staying)

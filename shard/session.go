@@ -72,6 +72,7 @@ func (s *session) keep(ctx, parent context.Context) {
 				return
 			}
 			s.failingSince.Store(nil)
+			s.hasCheckedIn.Store(true)
 			select {
 			case accepted <- sent:
 			case <-ctx.Done():

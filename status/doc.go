@@ -20,6 +20,7 @@
 //	/cluster/report.json   this node's view, as a [report.Answer]
 //	/cluster/live          liveness probe
 //	/cluster/ready         readiness probe
+//	/cluster/serving       readiness probe for a worker of package shard
 //
 // live returns 200 while the node is running, and 503 once it is closed, for example because another process has taken its name. It
 // does not depend on other members, so a network partition does not make Kubernetes restart pods.
@@ -30,11 +31,15 @@
 // StatefulSet only when the first is ready. Set publishNotReadyAddresses on the headless service in Config.Join, or the pods cannot
 // discover each other.
 //
+// serving is ready, but on a node that has called shard.Group.Serve it also returns 503 until a quorum of voters has accepted the node for
+// the first time. So a wrong Config.Voters stops a rollout. A later loss of quorum does not matter, and voters do not wait. The handler's
+// source must be the node itself.
+//
 // # Security
 //
 // The handler does no authentication: any client that reaches the server can read the members' metadata. Scripts on other websites
 // cannot. To prevent DNS rebinding, the handler responds with 421 unless the Host header is an IP address, localhost, or one of the
-// hosts passed to [Handler]; live and ready are exempt. Metadata is always rendered as text, and the dashboard loads nothing from
+// hosts passed to [Handler]; the probes are exempt. Metadata is always rendered as text, and the dashboard loads nothing from
 // other origins.
 //
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config

@@ -15,7 +15,9 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/drawing"
+	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )
@@ -63,6 +65,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case "ready":
 		h.ready(w, r)
+		return
+	case "serving":
+		h.serving(w, r)
 		return
 	}
 	if !h.knows(r.Host) {
@@ -159,6 +164,18 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 		health(w, false, "the node has not joined yet")
 	default:
 		health(w, self.Check == "", "Config.Check has not passed")
+	}
+}
+
+func (h *handler) serving(w http.ResponseWriter, r *http.Request) {
+	node, isLocal := h.all.from.(interface{ AttachPoint() attach.Point })
+	switch {
+	case !isLocal:
+		health(w, false, "this probe needs a status.Handler of the node itself")
+	case slices.ContainsFunc(groups.Of(node.AttachPoint()).All(), groups.Group.AwaitsCheckIn):
+		health(w, false, "no quorum of voters has accepted this shard member yet: check Config.Voters, and that SetKeys is called")
+	default:
+		h.ready(w, r)
 	}
 }
 

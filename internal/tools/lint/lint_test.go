@@ -67,7 +67,7 @@ var below = map[string][]string{
 	"sim": {"types", "quorum", "store", "swim", "swim/member", "swim/probe", "internal/node", "internal/wirev1",
 		"internal/wirev2", "transport/network"},
 	"internal/drawing":        {},
-	"status":                  {"report", "internal/drawing", "internal/logs"},
+	"status":                  {"report", "internal/attach", "internal/drawing", "internal/groups", "internal/logs"},
 	"internal/tools/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
 	"nektontest":              {"", "transport/network", "transport"},

@@ -1,0 +1,56 @@
+//go:build go1.25
+
+package shard
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	probes "github.com/nekton-go/nekton/status"
+)
+
+func (w *world) expectProbe(name, path string, want bool) {
+	w.t.Helper()
+	response := httptest.NewRecorder()
+	probes.Handler(w.Running()[name].Node).ServeHTTP(response, httptest.NewRequest("GET", path, nil))
+	if got := response.Code == http.StatusOK; got != want {
+		w.t.Errorf("%s of %s: %d %s", path, name, response.Code, response.Body)
+	}
+}
+
+func TestAWorkerWithWrongVotersIsNotServing(t *testing.T) {
+	play(t, setup{members: 4, hasAgents: true, serves: true}, func(w *world) {
+		w.Start("e")
+		w.Start("typo")
+		time.Sleep(time.Second)
+		w.expectProbe("e", "/serving", true)
+		time.Sleep(2 * ttl)
+		w.expectProbe("typo", "/serving", false)
+		w.expectProbe("typo", "/ready", true)
+		findings := w.survey("").Findings(nil)
+		if len(findings) == 0 || !strings.HasPrefix(findings[0].Do, "set Config.Voters on typo to the member names {a,b,c}") {
+			w.t.Errorf("the findings are %v", findings)
+		}
+	})
+}
+
+func TestOnlyANewWorkerThatIsNoVoterWaitsForQuorum(t *testing.T) {
+	play(t, setup{members: 4, routers: "f", serves: true}, func(w *world) {
+		for _, name := range []string{"a", "b", "c"} {
+			w.Crash(name)
+		}
+		for _, name := range []string{"a", "e", "f"} {
+			w.Start(name)
+		}
+		time.Sleep(2 * ttl)
+		for name, want := range map[string]bool{"a": true, "d": true, "e": false, "f": true} {
+			w.expectProbe(name, "/serving", want)
+		}
+		w.Start("b")
+		time.Sleep(ttl)
+		w.expectProbe("e", "/serving", true)
+	})
+}
