@@ -198,8 +198,9 @@ func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 		args = append(args, cmp.Or(here[arg], arg))
 	}
 	worker := launchWorker(t, args...)
-	checkProbes(worker.line(`probes are on (\S+)`), template.LivenessProbe, template.ReadinessProbe)
-	worker.line(`user-\d+: 1 on worker`)
+	probes := worker.line(`probes are on (\S+)`)
+	worker.line(`user-\d+: 1 on worker`) // it is ready only when the voters have accepted it
+	checkProbes(probes, template.LivenessProbe, template.ReadinessProbe)
 
 	scale(5)
 	writeVoters(`["nekton-0", "nekton-1", "nekton-2", "nekton-3", "nekton-4"]`)
