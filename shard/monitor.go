@@ -11,13 +11,19 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-// sampleEvery is how often a monitor looks at the keys.
-const sampleEvery = time.Second
+const (
+	// sampleEvery is how often a monitor looks at the keys.
+	sampleEvery = time.Second
+	// serveExpected is how long after Join a node may be about to call Serve. A probe can overtake the goroutine that does, and one answer is
+	// enough for a rollout to go on.
+	serveExpected = time.Second
+)
 
 // A monitor finds the keys that do not run, for the node's log, metrics and reports. It gossips what other monitors cannot see, and the
 // member's outcome.
 type monitor struct {
 	group   *Group
+	began   time.Time
 	overdue atomic.Int64 // the longest overdue wait, as a time.Duration
 
 	mu     sync.Mutex // guards latest; taken before all other locks of the package
@@ -26,7 +32,7 @@ type monitor struct {
 
 // startMonitor lists the group's monitor, and runs it until the group ends.
 func (g *Group) startMonitor() {
-	m := &monitor{group: g, latest: &sample{view: &view{}}}
+	m := &monitor{group: g, began: time.Now(), latest: &sample{view: &view{}}}
 	list := groups.Of(g.node.AttachPoint())
 	list.Add(m)
 	spawn(&g.tasks, func() {
@@ -74,7 +80,8 @@ func (m *monitor) Overdue() (string, time.Duration) {
 // AwaitsCheckIn is part of [groups.Group]. A voter does not wait, because the others may start only once it is ready.
 func (m *monitor) AwaitsCheckIn() bool {
 	g := m.group
-	return g.hasCalledServe.Load() && !g.hasCheckedIn.Load() && !g.isVoter(g.node.Name())
+	mayServe := g.hasCalledServe.Load() || time.Since(m.began) < serveExpected
+	return mayServe && !g.hasCheckedIn.Load() && !g.isVoter(g.node.Name())
 }
 
 // Describe is part of [groups.Group].

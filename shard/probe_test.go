@@ -54,3 +54,15 @@ func TestOnlyANewWorkerThatIsNoVoterWaitsForQuorum(t *testing.T) {
 		w.expectProbe("e", "/serving", true)
 	})
 }
+
+func TestAProbeDoesNotOvertakeServe(t *testing.T) {
+	play(t, setup{members: 3, routers: "typo", serves: true}, func(w *world) {
+		g := w.Start("typo").group
+		time.Sleep(serveExpected / 2)
+		w.expectProbe("typo", "/ready", true)
+		w.expectProbe("typo", "/serving", false)
+		go g.Serve(w.t.Context(), idle)
+		time.Sleep(ttl)
+		w.expectProbe("typo", "/serving", false)
+	})
+}

@@ -32,8 +32,8 @@
 // discover each other.
 //
 // serving is ready, but on a node that has called shard.Group.Serve it also returns 503 until a quorum of voters has accepted the node for
-// the first time. So a wrong Config.Voters stops a rollout. A later loss of quorum does not matter, and voters do not wait. The handler's
-// source must be the node itself.
+// the first time. So a wrong Config.Voters stops a rollout. A later loss of quorum does not matter, and voters do not wait. Serve has to
+// follow shard.Join within a second, for which any node waits. The handler's source must be the node itself.
 //
 // # Security
 //

@@ -67,7 +67,7 @@ func main() {
 	}
 	defer s.group.Close()
 	if *probes != "" {
-		go serveProbes(node, *probes) // only now, because /serving waits for the voters from the call of Serve on
+		go serveProbes(node, *probes) // only now, because /serving passes on a node without a group
 	}
 	go sendRequests(ctx, s)
 	if err := s.run(ctx); err != nil {

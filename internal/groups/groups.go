@@ -16,7 +16,7 @@ type Group interface {
 	Describe(report.Question) report.ShardView
 	// Overdue returns the group's name, and its longest overdue wait or zero.
 	Overdue() (name string, wait time.Duration)
-	// AwaitsCheckIn reports whether the node has called Serve and is no voter, and no quorum has accepted a check-in of it yet.
+	// AwaitsCheckIn reports whether the node is no voter, calls Serve or may be about to, and has had no check-in accepted yet.
 	AwaitsCheckIn() bool
 }
 
