@@ -18,7 +18,7 @@ import (
 type Event struct {
 	Kind   EventKind
 	Member Member    // the member after the event; this node for MajorityGained and MajorityLost
-	Time   time.Time // when this node learned of the change
+	Time   time.Time // when this node learned of the change; for the first events of a loop, when the loop began
 	Was    Member    `json:"-"` // for Updated, the member as this loop last saw it
 }
 
@@ -163,14 +163,16 @@ type backlog struct {
 
 // A change is what a loop needs besides the current state of a member.
 type change struct {
-	told *Member // as it was last reported; nil unless it was live
-	gone *Member // if it has failed or left since then, as it was at that time
+	told *Member   // as it was last reported; nil unless it was live
+	gone *Member   // if it has failed or left since then, as it was at that time
+	at   time.Time // of the join that is still to be reported, or else of the latest change
 }
 
 // tell notes in all loops that a member has changed from was to m, and wakes them. It is called with the lock held.
 func (c *cluster) tell(was, m *Member) {
+	now := time.Now()
 	for l := range c.loops {
-		l.add(was, m)
+		l.add(was, m, now)
 		c.prune(l)
 		select {
 		case l.wake <- struct{}{}:
@@ -194,13 +196,17 @@ func (c *cluster) prune(l *loop) {
 	l.pruned = len(l.waiting)
 }
 
-func (b *backlog) add(was, m *Member) {
+func (b *backlog) add(was, m *Member, now time.Time) {
 	if b.changes == nil {
 		b.changes = map[string]change{}
 	}
 	pending, waits := b.changes[m.Name]
 	if !waits {
 		b.waiting = append(b.waiting, m.Name)
+	}
+	followsJoin := waits && living(*was) && (pending.told == nil || pending.gone != nil)
+	if !followsJoin {
+		pending.at = now
 	}
 	if !waits && living(*was) {
 		pending.told = was
@@ -253,10 +259,11 @@ func (c *cluster) enter() *loop {
 		return l
 	}
 	var none Member
+	now := time.Now()
 	for m := range c.list().All() {
-		l.add(&none, m)
+		l.add(&none, m, now)
 	}
-	l.add(&none, &none)
+	l.add(&none, &none, now)
 	c.loops[l] = struct{}{}
 	return l
 }
@@ -289,27 +296,27 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 		name := l.waiting[0]
 		pending := l.changes[name]
 		if pending.gone != nil {
-			l.changes[name] = change{} // it may have rejoined
+			l.changes[name] = change{at: pending.at} // it may have rejoined
 			return Event{Kind: Gone, Member: *pending.gone, Time: pending.gone.Since}, true
 		}
 		l.done()
 		switch m := c.list().Get(name); {
 		case name == "" && l.inMajor != c.majority.Load():
 			l.inMajor = !l.inMajor
-			return c.quorumEvent(l.inMajor, self), true
+			return c.quorumEvent(l.inMajor, self, pending.at), true
 		case m == nil: // it joined and went between two events, or Gone was delivered already
 		case pending.told == nil:
-			return Event{Kind: Joined, Member: *m, Time: time.Now()}, true
+			return Event{Kind: Joined, Member: *m, Time: pending.at}, true
 		case !isSame(pending.told, m): // not if it was only Suspect in between, for example
-			return Event{Kind: Updated, Member: *m, Time: time.Now(), Was: *pending.told}, true
+			return Event{Kind: Updated, Member: *m, Time: pending.at, Was: *pending.told}, true
 		}
 	}
 	return Event{}, false
 }
 
 // quorumEvent is called with the lock held.
-func (c *cluster) quorumEvent(gained bool, self string) Event {
-	e := Event{Kind: MajorityLost, Member: *c.find(self), Time: time.Now()}
+func (c *cluster) quorumEvent(gained bool, self string, at time.Time) Event {
+	e := Event{Kind: MajorityLost, Member: *c.find(self), Time: at}
 	if gained {
 		e.Kind = MajorityGained
 	}

@@ -331,3 +331,38 @@ func TestQuorumIsUpToDateWhenAVoterJoinsOrLeaves(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEventHasTheTimeOfItsChange(t *testing.T) {
+	virtual(t, 3, func(config *nekton.Config) { config.Voters = []string{"n0", "n2"} }, func(c *cluster) {
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		var got []string
+		for e := range c.nodes[0].Events(c.Context()) {
+			got = append(got, fmt.Sprint(e.Member.Name, " ", e.Kind, " ", e.Time.Sub(began).Round(time.Second)))
+			if e.Kind == nekton.MajorityLost {
+				break
+			}
+			if e.Kind != nekton.MajorityGained {
+				continue
+			}
+			for _, change := range []func(){ // while the loop is busy
+				func() { _ = c.nodes[1].Set("load", 1) },
+				func() { _ = c.nodes[1].Set("load", 2) },
+				func() { c.start(nil) },
+				func() { _ = c.nodes[3].Set("load", 1) },
+				func() { _ = c.nodes[2].Close() },
+			} {
+				time.Sleep(time.Second)
+				change()
+			}
+			time.Sleep(time.Minute)
+		}
+		want := []string{
+			"n0 joined 0s", "n1 joined 0s", "n2 joined 0s", "n0 gained the majority 0s",
+			"n1 updated 2s", "n3 joined 3s", "n2 gone 5s", "n0 lost the majority 5s",
+		}
+		if !slices.Equal(got, want) {
+			c.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
