@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inbox"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/triage"
 )
 
@@ -48,7 +49,7 @@ func (n *Node) serve(ctx context.Context, request engine.Request) ([]byte, error
 		return nil, net.ErrClosed // the engine then sends no response
 	}
 	if !isInternal(m.Topic) {
-		n.hasCallers.Store(true)
+		n.requests.Add(1)
 	}
 	r, err := n.awaitHandler(ctx, m, request.Due)
 	switch {
@@ -153,7 +154,8 @@ func (n *Node) refuseRequests() {
 }
 
 // A request that meets a closed socket cannot be retried safely, so a node that has left goes on refusing requests for a while. The leave
-// needs a few hops to reach every caller, and one that has just begun to connect needs three round trips.
+// needs a few hops to reach every caller, and one that has just begun to connect needs three round trips. The wait starts again if
+// a request has arrived meanwhile, since its caller may have missed the leave.
 const (
 	lingerRoundTrips = 5
 	lingerSlack      = 20 * time.Millisecond // for scheduling delays
@@ -161,11 +163,22 @@ const (
 
 // finishRequests waits until the requests that are running or in transit have their responses, or ctx ends.
 func (n *Node) finishRequests(ctx context.Context, roundTrip time.Duration) {
-	if n.hasCallers.Load() {
+	for seen := uint64(0); n.requests.Load() > seen && ctx.Err() == nil; {
+		seen = n.requests.Load()
 		select {
 		case <-time.After(lingerRoundTrips*roundTrip + lingerSlack):
 		case <-ctx.Done():
 		}
 	}
 	n.engine.Responses.Wait(ctx)
+}
+
+// longestRoundTrip returns the round-trip time to the most distant live member. The acks of a leave come from the nearest ones.
+func (n *Node) longestRoundTrip() (longest time.Duration) {
+	n.engine.Do(func(_ time.Duration, us *node.Node) {
+		for m := range n.EachMember() {
+			longest = max(longest, us.Core().RoundTrip(m.Name))
+		}
+	})
+	return longest
 }

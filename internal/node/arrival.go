@@ -8,7 +8,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// holdEvents holds back the events of a member until it has arrived: see values.Arrival.
+// holdEvents holds back the events of a member until it has arrived or departed: see package values.
 func (n *Node) holdEvents(name string) {
 	if n.heldEvents == nil {
 		n.heldEvents = map[string][]Event{}
@@ -23,17 +23,22 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 	resumed, _ := n.core.LastStall()
 	arrived, next := n.values.EndArrivals(now, resumed, n.core.View())
 	for _, a := range arrived {
-		events := n.heldEvents[a.Name]
-		delete(n.heldEvents, a.Name)
-		for _, e := range events {
-			e.Left = a.Left
-			n.emit(now, e)
-		}
+		n.releaseEvents(now, a.Name, a.Left)
 	}
+	return next
+}
+
+// releaseEvents emits the held events of a member. left is their field Left.
+func (n *Node) releaseEvents(now time.Duration, name string, left bool) {
+	events := n.heldEvents[name]
+	delete(n.heldEvents, name)
 	if len(n.heldEvents) == 0 {
 		n.heldEvents = nil // a map never shrinks
 	}
-	return next
+	for _, e := range events {
+		e.Left = left
+		n.emit(now, e)
+	}
 }
 
 // Meeting reports whether there are members that have not answered yet, or whose metadata is still in transit.

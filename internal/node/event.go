@@ -62,24 +62,35 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 			delete(n.announced.known, m.Name) // there is no instance ID that would tell its successor from it
 		}
 	}
+	if m.State == member.Left && c.Was.Live() && !self {
+		n.holdLeave(now, m.Name)
+	}
 	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
+	overtakesLeave := begins && n.dropHeldLeave(now, m.Name)
 	if begins && !self {
 		n.holdEvents(m.Name)
 		n.broadcasts.Joined(now, n.core.View(), c)
 		n.Voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
+	if overtakesLeave {
+		c.Was = member.Alive // as the owner has last seen it
+	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
 	if begins {
 		n.applyValues(now, n.values.Begin(now, n.core.View(), &m, c.Restarted && c.Was.Live()))
 	}
+	if overtakesLeave {
+		n.values.PredecessorLeft(m.Name)
+	}
 }
 
-// emit reports an event to the owner, and joins and departures to the quorum machine. The events of an arriving member are held back.
+// emit reports an event to the owner, and joins and departures to the quorum machine. Those of an arriving or departing member are
+// held back.
 func (n *Node) emit(now time.Duration, e Event) {
 	if e.Kind == Changed {
 		n.recountAt = now // the member may be suspect, or have another voter list
 	}
-	if held, arriving := n.heldEvents[e.Name]; arriving {
+	if held, isHeld := n.heldEvents[e.Name]; isHeld {
 		n.heldEvents[e.Name] = append(held, e)
 		return
 	}

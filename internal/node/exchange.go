@@ -83,6 +83,7 @@ func (n *Node) handlePing(now time.Duration, f, answer *swim.Frame) {
 		return
 	}
 	n.readAccount(now, f)
+	n.applyValues(now, n.values.ServePing(now, n.core.View(), f, answer))
 	if sender.State.Live() {
 		answer.State = append(answer.State, n.Voting.HandlePing(now, n.core.View(), f.State)...)
 	}
@@ -103,10 +104,12 @@ func (n *Node) readAccount(now time.Duration, f *swim.Frame) {
 func (n *Node) Broken(now time.Duration, dial *swim.Dial, connRefused bool) {
 	if connRefused {
 		n.core.Refused(now, dial)
+		n.values.Refused(dial.Name)
 	}
 	n.idle.settle(&dial.First, nil, nil)
 	n.Voting.CallFailed(now, dial.First.Seq)
 	n.broadcasts.CallEnded(now, dial.First.Seq, false)
+	n.values.CallEnded(now, dial.First.Seq)
 	if dial.First.Kind == swim.FrameOpen && !n.memberlist {
 		n.values.PushPullFailed(now, n.core.View(), dial)
 	}

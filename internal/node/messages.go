@@ -19,13 +19,6 @@ func (n *Node) Broadcast(now time.Duration, text []byte) (ok bool) {
 // Unsent returns how many of this node's messages are still queued.
 func (n *Node) Unsent() int { return n.broadcasts.Unsent() }
 
-// Departed is swim.Core.Departed, but done also waits for the broadcasts that depend on this node. If no member has acknowledged the
-// leave, there is none to send them to.
-func (n *Node) Departed() (heard, missed int, done bool) {
-	heard, missed, done = n.core.Departed()
-	return heard, missed, done && (heard == 0 || n.broadcasts.IsFlushed())
-}
-
 // sendBroadcasts adds the packets of the broadcaster to r, and emits the messages that are due.
 func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 	out := n.broadcasts.Ready(now, n.core.View())

@@ -10,6 +10,9 @@ import (
 func (n *Node) Publish() {
 	if n.open && !n.memberlist {
 		n.applyValues(0, n.values.Publish()) // only what peers have sent needs the time
+		if n.HasLeft() {
+			n.values.GiveUpHandover() // members take no change that follows the leave
+		}
 	}
 	n.events = append(n.events, Event{Kind: Published, Name: n.cfg.Name})
 }

@@ -100,7 +100,7 @@ type run struct {
 	announced  announcements
 	idle       idleRing
 	goodbyes   map[string]goodbye
-	heldEvents map[string][]Event // of the members that are arriving
+	heldEvents map[string][]Event // of the members that are arriving or departing
 	sweepAt    time.Duration
 
 	wire        Wire
@@ -269,6 +269,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.followCore(now)
 	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
 	r.Next = min(r.Next, n.endArrivals(now))
+	n.continueLeaves(now, r)
 	calls, next := n.Voting.Continue(now, n.core.View(), n.announced.appendOwn)
 	r.Dials, r.Next = append(r.Dials, calls...), min(r.Next, next)
 	n.openIdle(now, r)

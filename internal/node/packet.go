@@ -50,6 +50,7 @@ func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
 		p.Probe.Payload = n.announced.payloadOf(&p.Probe, n.Voting.Version())
 	}
 	addGoodbyes(p, n.goodbyes, n.wire)
+	n.values.PiggybackOnLeaves(p)
 	added := n.values.PiggybackOnClaims(p)
 	n.valuesFirst = !n.valuesFirst // so that neither kind starves the other
 	if n.valuesFirst {

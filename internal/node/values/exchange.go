@@ -24,6 +24,11 @@ const (
 // of a push-pull it adds the metadata itself, if that is small.
 func (r *Replicator) Introduce(f *swim.Frame) {
 	r.addDigest(&f.From)
+	for i := range f.Rows {
+		if f.Rows[i].State == member.Left {
+			r.addDigest(&f.Rows[i])
+		}
+	}
 	limit := r.cfg.Budget
 	switch {
 	case f.Kind != swim.FrameOpen && f.Kind != swim.FrameAnswer:
@@ -64,7 +69,12 @@ func (r *Replicator) Frame(now time.Duration, view member.View, dial *swim.Dial,
 			answer.Kind, answer.From = swim.FrameState, repair.Row{Claim: view.Self().Claim}
 		}
 	case swim.FrameAck:
-		r.mergeState(now, view, f, answer, true)
+		if _, hasOffered := entries.Find(dial.First.State, entries.Delta); hasOffered {
+			r.continueHandover(view, f)
+		} else {
+			r.mergeState(now, view, f, answer, true)
+		}
+		r.CallEnded(now, dial.First.Seq)
 	}
 	return requested, r.flush()
 }
@@ -113,9 +123,9 @@ func (r *Replicator) PushPullFailed(now time.Duration, view member.View, dial *s
 	}
 }
 
-// addDigest adds to a row the digest of a live member's metadata, or the one received for a process that is not listed yet.
+// addDigest adds to a row the digest of a member's metadata, unless it has failed, or the one received for a process that is not listed yet.
 func (r *Replicator) addDigest(row *repair.Row) {
-	if row.State.Live() {
+	if row.State != member.Dead {
 		row.Values = r.store.AppendDigest(nil, types.NodeId(row.Name))
 	}
 	if len(row.Values) == 0 {
@@ -125,15 +135,15 @@ func (r *Replicator) addDigest(row *repair.Row) {
 
 // expect notes which version of a member's metadata exists, by the digest in a peer's row.
 func (r *Replicator) expect(now time.Duration, view member.View, row *repair.Row) {
-	if !row.State.Live() || len(row.Values) == 0 || row.Name == r.self {
+	if row.State == member.Dead || len(row.Values) == 0 || row.Name == r.self {
 		return
 	}
 	m := view.Get(row.Name)
 	switch order := row.Stamp.Life.Compare(m.Stamp.Life); {
-	case !m.State.Live() || order > 0:
-		r.early.keep(row.Name, earlyPiece{piece: row.Values, isDigest: true, since: now})
-	case order == 0:
+	case order == 0 && r.isReplicated(&m):
 		r.store.Expect(types.NodeId(row.Name), m.Stamp.Life, row.Values)
+	case row.State.Live() && (!m.State.Live() || order > 0):
+		r.early.keep(row.Name, earlyPiece{piece: row.Values, isDigest: true, since: now})
 	}
 }
 

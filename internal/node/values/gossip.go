@@ -13,6 +13,7 @@ import (
 
 // Receive merges a piece of a packet that the member from has sent.
 func (r *Replicator) Receive(now time.Duration, view member.View, from string, piece []byte) Outcome {
+	r.checkEcho(view, from, piece)
 	r.merge(now, view, from, piece, true)
 	return r.flush()
 }

@@ -6,6 +6,8 @@
 //	pull.go      large values are fetched in batches
 //	early.go     metadata that arrives before its member is listed is kept
 //	arrival.go   a new member is reported only when its metadata is here
+//	leave.go     a leave is reported only when the member's final metadata is here
+//	handover.go  a node that leaves waits until another has its metadata
 package values
 
 import (
@@ -23,15 +25,17 @@ import (
 
 // A Replicator keeps a store in step with those of the other members, for one run of a node. It is not safe for concurrent use.
 type Replicator struct {
-	cfg      swim.Config
-	self     string
-	store    *store.Store
-	rng      *rand.Rand
-	queue    *gossip.Queue[string] // members whose changes are still to be gossiped
-	early    early
-	pull     pull
-	arrivals map[string]*arrival // nil if there are none, because a map never shrinks
-	out      Outcome             // of the current input
+	cfg        swim.Config
+	self       string
+	store      *store.Store
+	rng        *rand.Rand
+	queue      *gossip.Queue[string] // members whose changes are still to be gossiped
+	early      early
+	pull       pull
+	arrivals   map[string]*arrival   // nil if there are none, because a map never shrinks
+	departures map[string]*departure // likewise
+	handover   handover
+	out        Outcome // of the current input
 }
 
 // An Outcome is what the caller has to do after an input. It is valid until the next input.
@@ -70,6 +74,7 @@ func (r *Replicator) flush() Outcome {
 // Begin starts the metadata of a process that has just been listed, which may be this one. replaces says that the member's previous
 // process was listed as alive. A peer is arriving from now on: see EndArrivals.
 func (r *Replicator) Begin(now time.Duration, view member.View, m *member.Member, replaces bool) Outcome {
+	delete(r.departures, m.Name)
 	r.store.Begin(types.NodeId(m.Name), m.Stamp.Life)
 	r.noteUpdate(Update{Name: m.Name}, true)
 	if m.Name != r.self {
@@ -110,7 +115,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	}
 	m := view.Get(string(id))
 	switch order := life.Compare(m.Stamp.Life); {
-	case !m.State.Live() || order > 0: // that process is not listed yet
+	case !r.isReplicated(&m) || order > 0: // that process is not listed yet
 		r.early.keep(string(id), earlyPiece{from: from, piece: delta, forward: forward, since: now})
 		return
 	case order < 0:
@@ -122,7 +127,11 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 		r.out.Updates = append(r.out.Updates, Update{Name: string(merged.ID), Err: err})
 	}
 	r.out.Renew = r.out.Renew || merged.Invented
-	if sender := view.Get(from); merged.More && !r.pull.isBusy(now) && sender.State.Live() && from != r.self {
+	switch sender, d := view.Get(from), r.departures[m.Name]; {
+	case !merged.More || !sender.State.Live() || from == r.self:
+	case d != nil:
+		d.noteSource(from)
+	case !r.pull.isBusy(now):
 		r.out.Missing = sender.Addr
 	}
 	if merged.News {

@@ -41,7 +41,7 @@ var engineMutants = []mutant{
 		"bits.Len64(uint64(r.timeout().Milliseconds()))", "bits.Len64(0)"},
 	{"a margin is never forgotten", "apitest.TestQuickRequestsAreAnsweredBesideSlowOnes", "internal/triage/triage.go",
 		"now.Sub(m.needed) > r.timeout()", "false"},
-	{"Close cuts off requests in transit", "apitest.TestCloseLeavesNoRequestInDoubt", "request.go", "n.hasCallers.Load()", "false"},
+	{"Close cuts off requests in transit", "apitest.TestCloseLeavesNoRequestInDoubt", "request.go", "n.requests.Add(1)", ""},
 	{"a handler has one goroutine", "apitest.TestAHandlerRunsConcurrentlyUpToItsLimit", "handler.go", "max(1, h.Concurrency)", "1"},
 	{"only the first frame is checked for replay", "internal/seal.TestTheFirstEncryptedFrameIsAcceptedOnceEvenAfterPlaintext",
 		"internal/seal/v2_stream.go", "s.before == [tagLen]byte{}", "s.number == 0"},

@@ -2,6 +2,12 @@ package mutants
 
 // Bugs in the store and the encoding of values.
 var valuesMutants = []mutant{
+	{"a leave does not name the final metadata", "apitest.TestTheLastChangesArriveBeforeGone", "internal/node/packet.go",
+		"n.values.PiggybackOnLeaves(p)", ""},
+	{"a leaving node does not hand its metadata over", "apitest.TestTheLastChangesArriveBeforeGone", "internal/node/leave.go",
+		"n.IsHandedOver() && ", ""},
+	{"a restart hides a leave that waits for metadata", "apitest.TestALeaveIsReportedWithoutMetadata", "internal/node/event.go",
+		"begins && n.dropHeldLeave(now, m.Name)", "false"},
 	{"a failed pull ends the backoff from other peers", "internal/node/values.TestAFailedPullEndsNoBackoff", "internal/node/values/pull.go",
 		"return b.ends <= now", "return true"},
 	{"an older value takes the place of a newer one", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",

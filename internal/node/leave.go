@@ -1,0 +1,56 @@
+package node
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// HasLeft reports whether this node has announced its leave. It may be used after the first Open.
+func (n *Node) HasLeft() bool { return n.core.View().Self().State == member.Left }
+
+// Departed is swim.Core.Departed, but done also waits for the metadata and the broadcasts that depend on this node. If no member has
+// acknowledged the leave, there is none to send them to.
+func (n *Node) Departed() (heard, missed int, done bool) {
+	heard, missed, done = n.core.Departed()
+	return heard, missed, done && (heard == 0 || n.IsHandedOver() && n.broadcasts.IsFlushed())
+}
+
+// IsHandedOver reports whether this node, which has left, no longer waits for a member to take its metadata.
+func (n *Node) IsHandedOver() bool { return n.memberlist || n.values.IsHandedOver(n.core.View()) }
+
+// continueLeaves reports the leaves whose metadata is here, fetches that of the others, and hands over this node's own.
+func (n *Node) continueLeaves(now time.Duration, r *swim.Ready) {
+	departed, fetches, next := n.values.EndDepartures(now, n.core.View())
+	for _, name := range departed {
+		n.releaseEvents(now, name, false)
+	}
+	r.Dials, r.Next = append(r.Dials, fetches...), min(r.Next, next)
+
+	if heard, _, _ := n.core.Departed(); heard > 0 && !n.memberlist {
+		offers, next := n.values.HandOver(now, n.core.View())
+		r.Dials, r.Next = append(r.Dials, offers...), min(r.Next, next)
+	}
+}
+
+// holdLeave holds back the events of a member that has left, until its final metadata is here. It does not if the owner has yet to hear
+// of the member.
+func (n *Node) holdLeave(now time.Duration, name string) {
+	if _, isArriving := n.heldEvents[name]; !isArriving && !n.memberlist {
+		n.holdEvents(name)
+		n.values.BeginDeparture(now, name)
+	}
+}
+
+// dropHeldLeave reports whether a member that is back is still departing. The owner reads a member's current state, so that leave can
+// no longer be an event of its own.
+func (n *Node) dropHeldLeave(now time.Duration, name string) bool {
+	held := n.heldEvents[name]
+	if len(held) == 0 || held[0].Change.Member.State != member.Left {
+		return false
+	}
+	n.goodbyes[name] = goodbye{held[0].Change.Member.Claim, now}
+	n.heldEvents[name] = held[1:]
+	return true
+}

@@ -1,0 +1,133 @@
+package values
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// A member's last changes must not be overtaken by its leave. So every copy of a leave names the final version of the metadata: by a
+// notice in a packet, and by a digest in a frame. A node that lacks that version fetches it before it reports the leave, and the member
+// itself stays until one other has it (handover.go).
+
+// A departure is a member that has left, and is still to be reported.
+type departure struct {
+	since    time.Duration
+	deadline time.Duration
+	source   string // a member that has announced the missing changes since the latest fetch
+	fetchAt  time.Duration
+	seq      uint32 // of the latest fetch
+}
+
+// departureTimeout is how long a leave waits for the final metadata. It allows for the second in which the member hands it over.
+// Once another member is known to have it, metadataTimeout applies.
+const departureTimeout = 2 * time.Second
+
+// BeginDeparture notes that a live member has left. It is departing from now on: see EndDepartures.
+func (r *Replicator) BeginDeparture(now time.Duration, name string) {
+	if r.departures == nil {
+		r.departures = map[string]*departure{}
+	}
+	r.departures[name] = &departure{since: now, deadline: now + departureTimeout}
+}
+
+// isReplicated reports whether this node takes changes of a member's listed process.
+func (r *Replicator) isReplicated(m *member.Member) bool {
+	return m.State.Live() || r.departures[m.Name] != nil
+}
+
+// EndDepartures returns the members whose leave can be reported, sorted by name. For the others it returns the fetches that are due,
+// and when to call it again.
+func (r *Replicator) EndDepartures(now time.Duration, view member.View) (departed []string, fetches []swim.Dial, next time.Duration) {
+	next = member.Never
+	if r.departures == nil {
+		return nil, nil, next
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.departures)) {
+		d := r.departures[name]
+		if !r.store.Lacks(types.NodeId(name)) || now >= d.deadline {
+			departed = append(departed, name)
+			delete(r.departures, name)
+			continue
+		}
+		if now >= d.fetchAt {
+			fetches = r.appendFetch(now, view, fetches, name, d)
+		}
+		next = min(next, d.fetchAt, d.deadline)
+	}
+	if len(r.departures) == 0 {
+		r.departures = nil
+	}
+	return departed, fetches, next
+}
+
+// appendFetch asks the known source for what is missing of a departing member's metadata, or else a random member.
+func (r *Replicator) appendFetch(now time.Duration, view member.View, fetches []swim.Dial, name string, d *departure) []swim.Dial {
+	sources := []member.Member{view.Get(d.source)}
+	if !isAlive(sources[0]) {
+		sources = view.Pick(r.rng, 1, isAlive)
+	}
+	d.source = ""
+	d.seq = r.rng.Uint32()
+	d.fetchAt = now + r.cfg.ProbeTimeout // if the source does not respond
+	for _, m := range sources {
+		want := entries.AppendWant(nil, name, r.store.AppendDigest(nil, types.NodeId(name)))
+		fetches = append(fetches, entries.Ping(view, &m, d.seq, want))
+	}
+	return fetches
+}
+
+// noteSource records that a live member has the missing changes.
+func (d *departure) noteSource(name string) {
+	d.source = name
+	d.deadline = d.since + metadataTimeout
+}
+
+func isAlive(m member.Member) bool { return m.State == member.Alive }
+
+// CallEnded notes that a ping over TCP was answered, or has failed.
+func (r *Replicator) CallEnded(now time.Duration, seq uint32) {
+	again := now + r.cfg.ProbeTimeout/10
+	for _, d := range r.departures {
+		if d.seq == seq {
+			d.fetchAt = again
+		}
+	}
+	if h := &r.handover; h.isSending && h.seq == seq {
+		h.isSending = false
+		h.offerAt = again
+	}
+}
+
+// ServePing handles the metadata in a ping over TCP from a listed process. To one that has left and sends its own, the ack says how
+// much of it is here.
+func (r *Replicator) ServePing(now time.Duration, view member.View, ping, ack *swim.Frame) Outcome {
+	r.mergeState(now, view, ping, ack, true)
+	if _, offers := entries.Find(ping.State, entries.Delta); offers && ping.From.State == member.Left {
+		r.request(ack, ping.From.Name)
+	}
+	return r.flush()
+}
+
+// PiggybackOnLeaves adds to a packet the final versions of the members whose leaves it carries, as far as there is room.
+func (r *Replicator) PiggybackOnLeaves(p *swim.Packet) {
+	for i := range p.Claims {
+		if c := &p.Claims[i]; c.State == member.Left {
+			notice := r.finalNotice(c.Name)
+			if len(notice) > 0 && len(notice)+entries.PieceOverhead <= p.Room {
+				entries.AddPiece(p, notice)
+			}
+		}
+	}
+}
+
+// finalNotice says which version of a member's metadata exists, and up to which this node has it. It is empty if there is no metadata.
+func (r *Replicator) finalNotice(name string) []byte {
+	return r.store.AppendNotice(nil, types.NodeId(name), math.MaxInt)
+}

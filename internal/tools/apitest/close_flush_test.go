@@ -1,0 +1,192 @@
+//go:build go1.25
+
+package apitest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/transport/network"
+)
+
+func withPosition(config *nekton.Config) {
+	config.Values = map[string]any{"position": "old", "owner": true}
+}
+
+// lastSeen follows the events of some nodes. The result waits until each has reported a member as gone, and returns those events.
+func lastSeen(c *cluster, observers []*nekton.Node, name string) func() []nekton.Event {
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	events := make([]nekton.Event, len(observers))
+	var group sync.WaitGroup
+	for i, n := range observers {
+		group.Go(func() {
+			for events[i] = range n.Events(ctx) {
+				if events[i].Kind == nekton.Gone && events[i].Member.Name == name {
+					return
+				}
+			}
+		})
+	}
+	time.Sleep(time.Millisecond)
+	return func() []nekton.Event { defer cancel(); group.Wait(); return events }
+}
+
+func (c *cluster) expectFinal(events []nekton.Event, want string) {
+	c.Helper()
+	for i, e := range events {
+		position, _ := nekton.Get[string](e.Member, "position")
+		_, err := nekton.Get[bool](e.Member, "owner")
+		if e.Member.State != nekton.Left || position != want || !errors.Is(err, nekton.ErrNoValue) {
+			c.Errorf("observer %d gets %q with the position %.8q, and the error %v for the deleted key", i, e, position, err)
+		}
+	}
+}
+
+func (c *cluster) setFinal(n *nekton.Node, position string) {
+	if err := errors.Join(n.Set("position", position), n.Delete("owner")); err != nil {
+		c.Error(err)
+	}
+}
+
+func TestTheLastChangesArriveBeforeGone(t *testing.T) {
+	const ms = time.Millisecond
+	for name, test := range map[string]struct {
+		size   int
+		oneWay time.Duration
+		fault  func(*cluster)
+		within time.Duration // Close returns
+	}{
+		"a small value":  {8, ms, nil, 3 * ms},
+		"a large value":  {20_000, ms, nil, 10 * ms},
+		"the largest":    {nekton.MaxValue, ms, nil, 100 * ms},
+		"distant peers":  {100_000, 40 * ms, nil, 700 * ms},
+		"packet loss":    {8, ms, func(c *cluster) { c.Lose(0.2) }, 500 * ms},
+		"loss and large": {100_000, 5 * ms, func(c *cluster) { c.Lose(0.2) }, time.Second},
+		"a broken link":  {100_000, ms, func(c *cluster) { c.Cut(nektontest.Link{From: "n0", To: "n1"}) }, 50 * ms},
+		"no TCP":         {8, ms, func(c *cluster) { c.Cut(nektontest.Link{From: "n0", Only: nektontest.TCP}) }, 3 * ms},
+		"no UDP":         {5000, ms, func(c *cluster) { c.Cut(nektontest.Link{From: "n0", Only: nektontest.UDP}) }, 600 * ms},
+		"a slow link": {500_000, ms, func(c *cluster) { c.Break(nektontest.Link{From: "n0"}, network.Fault{Rate: 1_000_000}) },
+			700 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 6, withPosition, func(c *cluster) {
+				c.Delay(nektontest.Link{}, test.oneWay, test.oneWay)
+				time.Sleep(3 * time.Second)
+				gone := lastSeen(c, c.nodes[1:], "n0")
+				if test.fault != nil {
+					test.fault(c)
+				}
+				final := strings.Repeat("9", test.size)
+				c.setFinal(c.nodes[0], final)
+				began := time.Now()
+				if err := c.nodes[0].Close(); err != nil || time.Since(began) > test.within {
+					c.Errorf("Close returns %v after %v", err, time.Since(began))
+				}
+				c.expectFinal(gone(), final)
+			})
+		})
+	}
+}
+
+func TestMembersThatCloseTogetherKeepTheirLastChanges(t *testing.T) {
+	for _, size := range []int{8, 5000} {
+		virtual(t, 8, withPosition, func(c *cluster) {
+			c.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+			time.Sleep(3 * time.Second)
+			final := strings.Repeat("9", size)
+			var group sync.WaitGroup
+			for _, n := range c.nodes[2:] {
+				group.Go(func() {
+					gone := lastSeen(c, c.nodes[:2], n.Name())
+					c.setFinal(n, final)
+					_ = n.Close()
+					c.expectFinal(gone(), final)
+				})
+			}
+			group.Wait()
+		})
+	}
+}
+
+func TestASetDuringCloseArrivesOrFails(t *testing.T) {
+	virtual(t, 4, withPosition, func(c *cluster) {
+		c.Delay(nektontest.Link{}, 5*time.Millisecond, 10*time.Millisecond)
+		gone := lastSeen(c, c.nodes[1:], "n0")
+		c.setFinal(c.nodes[0], "0")
+		time.AfterFunc(50*time.Millisecond, func() { _ = c.nodes[0].Close() })
+		last := 0
+		for ; ; last++ {
+			time.Sleep(time.Millisecond)
+			if err := c.nodes[0].Set("position", fmt.Sprint(last+1)); errors.Is(err, net.ErrClosed) {
+				break
+			}
+		}
+		c.expectFinal(gone(), fmt.Sprint(last))
+	})
+}
+
+// Without TCP, a large value reaches no member.
+func TestALeaveIsReportedWithoutMetadataThatCannotArrive(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		virtual(t, 3, withPosition, func(c *cluster) {
+			c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+			time.Sleep(3 * time.Second)
+			gone := lastSeen(c, c.nodes[:2], "n2")
+			heal := c.Cut(nektontest.Link{From: "n2", Only: nektontest.TCP})
+			c.setFinal(c.nodes[2], strings.Repeat("9", 5000))
+			began := time.Now()
+			_ = c.nodes[2].Close()
+			if heal(); restarts {
+				c.start(func(config *nekton.Config) { config.Name, config.Network = "n2", c.Host("n2") })
+			}
+			for _, e := range gone() {
+				if took := e.Time.Sub(began); e.Member.State != nekton.Left || took > 2100*time.Millisecond {
+					c.Errorf("%q after %v", e, took)
+				}
+			}
+			if c.log.count("final metadata") != 1 {
+				c.Error("the loss is not logged")
+			}
+			if restarts {
+				c.until(time.Second, "the new process is listed", func() bool { return len(c.nodes[0].Members()) == 3 })
+			}
+		})
+	}
+}
+
+// The acks of the leave come from the near members.
+func TestCloseLeavesNoDistantCallerInDoubt(t *testing.T) {
+	for name, fault := range map[string]func(*cluster){
+		"healthy": func(*cluster) {},
+		"the leave comes late": func(c *cluster) {
+			c.Delay(nektontest.Link{To: "n5", OneWay: true, Only: nektontest.UDP}, 500*time.Millisecond, 500*time.Millisecond)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 6, nil, func(c *cluster) {
+				c.Delay(nektontest.Link{}, time.Millisecond/2, time.Millisecond/2)
+				c.Delay(nektontest.Link{From: "n5"}, 30*time.Millisecond, 30*time.Millisecond)
+				c.nodes[0].HandleConcurrently("work", 100, answerAfter(0))
+				time.Sleep(20 * time.Second)
+				time.AfterFunc(300*time.Millisecond, func() { fault(c); _ = c.nodes[0].Close() })
+				var group sync.WaitGroup
+				offer(&group, 100, 1, func(int) error {
+					_, err := c.nodes[5].Ask(c.Context(), "n0", "work", nil)
+					if errors.Is(err, nekton.ErrMaybeHandled) {
+						c.Error(err)
+					}
+					return err
+				})
+				group.Wait()
+			})
+		})
+	}
+}
