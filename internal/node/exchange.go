@@ -76,13 +76,16 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	return answer, requested || f.Kind == swim.FrameOpen
 }
 
-// handlePing handles the account and the proposal in a ping over TCP, if its sender is a listed process.
+// handlePing handles the state of a ping over TCP, if its sender is a listed process.
 func (n *Node) handlePing(now time.Duration, f, answer *swim.Frame) {
 	sender := n.core.View().Get(f.From.Name)
 	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
 		return
 	}
 	n.readAccount(now, f)
+	if padding, ok := entries.Find(f.State, entries.Padding); ok { // a path test covers both directions, since either may lose large segments
+		answer.State = entries.Append(answer.State, entries.Padding, padding)
+	}
 	n.applyValues(now, n.values.ServePing(now, n.core.View(), f, answer))
 	if sender.State.Live() {
 		answer.State = append(answer.State, n.Voting.HandlePing(now, n.core.View(), f.State)...)

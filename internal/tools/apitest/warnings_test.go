@@ -218,14 +218,16 @@ func TestBlockedPacketsAreNamed(t *testing.T) {
 }
 
 func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
-	virtual(t, 3, nil, func(c *cluster) {
-		c.LimitMTU(nektontest.Link{To: "n2", Only: nektontest.TCP}, 1280)
-		_ = c.nodes[2].Set("large", make([]byte, 3000))
-		c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("MTU black hole") > 0 })
-		if c.log.count("the peer may be hung") > 0 || !c.all(3) {
-			c.Errorf("members are %v", c.nodes[0].Members())
-		}
-	})
+	for _, isOneWay := range []bool{false, true} {
+		virtual(t, 3, nil, func(c *cluster) {
+			c.LimitMTU(nektontest.Link{From: "n2", OneWay: isOneWay, Only: nektontest.TCP}, 1280)
+			_ = c.nodes[2].Set("large", make([]byte, 3000))
+			c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("MTU black hole") > 0 })
+			if c.log.count("the peer may be hung") > 0 || !c.all(3) {
+				c.Errorf("members are %v", c.nodes[0].Members())
+			}
+		})
+	}
 }
 
 // Broadcasts that find no room are counted, and the log says so for each topic.
