@@ -123,7 +123,8 @@ func (r *Replicator) PushPullFailed(now time.Duration, view member.View, dial *s
 	}
 }
 
-// addDigest adds to a row the digest of a member's metadata, unless it has failed, or the one received for a process that is not listed yet.
+// addDigest adds to a row the digest of the member's metadata, unless it has failed, or the one received for a process that is not
+// listed yet.
 func (r *Replicator) addDigest(row *repair.Row) {
 	if row.State != member.Dead {
 		row.Values = r.store.AppendDigest(nil, types.NodeId(row.Name))
