@@ -17,8 +17,9 @@ func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, oldReleas
 // lackedByAll returns more, and the features that are off for every release: an oldNode cannot change voters or report a conflict, and all
 // releases have known faults under the rest.
 func lackedByAll(more ...feature) featureList {
-	return slices.Concat(more, grayFaults(), featureList{
+	return slices.Concat(more, grayFaults(), togetherFeatures(), featureList{
 		voterChanges, staleConfigs, strays, reusedAddress, secondAddress, steadyBroadcasts, bursts, massLeaves, carrierFaults,
+		zoneFaults, together,
 	})
 }
 

@@ -131,7 +131,7 @@ func TestOnlyTrueCausesAreNamed(t *testing.T) {
 	for _, fault := range played {
 		// These workloads have findings of their own, or cost much and add no kind of traffic.
 		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts, overloads)
-		without = append(without, largeZones, zoneChanges, carrierFaults)
+		without = slices.Concat(without, togetherFeatures(), featureList{together, largeZones, zoneChanges, carrierFaults, zoneFaults})
 		with := featureList{latency, fault}
 		switch fault {
 		case holderOutages:

@@ -87,7 +87,8 @@ func (l featureList) String() string {
 }
 
 func (l *featureList) Set(text string) error {
-	all := append(slices.Concat(workloads(), hostFaults(), networkFaults(), zoneFeatures()), latency, sharding)
+	all := slices.Concat(workloads(), hostFaults(), networkFaults(), zoneFeatures(), togetherFeatures())
+	all = append(all, latency, sharding, together, calmEpisodes)
 	for name := range strings.SplitSeq(text, ",") {
 		if !slices.Contains(all, feature(name)) {
 			return fmt.Errorf("%q is none of %v", name, all)

@@ -54,6 +54,8 @@ const (
 	leaveSeen        invariant = "leave-seen"
 	deadlinesKept    invariant = "deadlines-kept"
 	leaseHint        invariant = "lease-hint"
+	closeFlushes     invariant = "close-flushes"
+	memberListed     invariant = "member-listed"
 
 	noFalsePositiveThroughFaults invariant = "no-false-positive/broken-path"
 	massLeaveSeen                invariant = "leave-seen/many"
@@ -81,7 +83,8 @@ func invariants() []invariant {
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes, overloadIsUseful, overloadEnds,
 		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
-		oneOwner, keyTokensGrow, everyKeyIsOwned,
+		oneOwner, keyTokensGrow, everyKeyIsOwned, moveEnds, keyFailover, keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange,
+		closeAnswers, closeFlushes, memberListed,
 	}
 }
 
@@ -99,6 +102,7 @@ func (w *world) sample() {
 	}
 	w.checkClustersApart()
 	w.checkZones()
+	w.checkListed()
 	w.checkOwners()
 	w.checkDelivery()
 	w.checkQuorum()
@@ -167,7 +171,38 @@ func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 		name = massLeaveSeen
 	}
 	w.check(name, m.State == nekton.Left, "%s sees %s as %v, although it has shut down: %v", p, other, m.State, m.Why)
+	if last, _ := nekton.Get[value](m, valueKey); w.has(loadedCloses) && m.State == nekton.Left {
+		w.check(closeFlushes, last.Version == other.version, "%s sees %s leave with version %d of %d", p, other, last.Version, other.version)
+	}
 }
+
+// listingTime is how long a member may be missing from a list while a relay could vouch for it.
+const listingTime = 10 * time.Second
+
+// checkListed: two processes list each other if a third lists both, and has UDP to both. It counts as checked if they have no link.
+func (w *world) checkListed() {
+	running := w.current()
+	for _, p := range running {
+		for _, other := range running {
+			isRelay := func(relay *process) bool {
+				return w.hasUDP(p.machine, relay.machine) && w.hasUDP(relay.machine, other.machine) && relay.knows(p) && relay.knows(other)
+			}
+			peer := p.peer(other)
+			if p == other || p.lists(other) || w.lastOld > w.now()-settling || !slices.ContainsFunc(running, isRelay) {
+				peer.lastExcused = w.now()
+				continue
+			}
+			if !w.areLinked(p.machine, other.machine) {
+				w.count(memberListed)
+			}
+			missing := w.since(peer.lastExcused)
+			w.verify(memberListed, missing <= listingTime, "%s has not listed %s for %v, although a relay reaches both", p, other, missing)
+		}
+	}
+}
+
+// knows reports whether two different processes list each other.
+func (p *process) knows(other *process) bool { return p != other && p.lists(other) && other.lists(p) }
 
 // isSuccessorOf reports whether m is known to be an earlier process with the name of p. A peer can list that one while p has no TCP.
 func (p *process) isSuccessorOf(m nekton.Member) bool {
@@ -279,7 +314,7 @@ func (w *world) checkRecovery() {
 		findings, err := p.findings()
 		faults := slices.DeleteFunc(findings, func(f report.Finding) bool {
 			isTrue := w.old != nil && strings.Contains(f.What, "shard group") // the voters of the old release do not join it here
-			return f.Note || isTrue
+			return f.Note || isTrue || w.has(distantMachine) && f.Kind == "high latency"
 		})
 		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}

@@ -183,7 +183,8 @@ func (w *world) checkTakeover() {
 		for name, waiting := range p.candidates {
 			held := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.lease == name })
 			hasQuorum := p.observed.quorum && w.since(w.quorumSince(p, false)) >= 5*time.Second
-			if waiting == 0 || held || awaitsLoser || !hasQuorum || w.hasLossyCompetitor(p, name) {
+			isFull := w.now() < w.leasesFullUntil+w.ttl
+			if waiting == 0 || held || isFull || awaitsLoser || !hasQuorum || w.hasLossyCompetitor(p, name) {
 				delete(p.waitedFrom, name)
 				continue
 			}

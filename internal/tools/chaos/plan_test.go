@@ -30,6 +30,7 @@ type planner struct {
 	rand        *rand.Rand
 	steps       []step
 	end         time.Duration // no activity begins later
+	calmUntil   time.Duration // until then, the episodes are the only disturbances
 	hotMachines []*machine
 	hotMoments  []time.Duration // in order
 	lists       [][]string      // voter lists that were drawn, to come back to
@@ -52,17 +53,19 @@ func plan(w *world) []step {
 	p.enable(featureList{latency}, 0.85)
 	p.enable(hostFaults(), hostShare)
 	p.enable(networkFaults(), networkShare)
+	p.enableTogether()
 	p.enableZones()
 	p.drawCluster()
 	p.drawZones()
+	p.drawEpisodes()
 	for _, a := range slices.Concat(p.networkActivities(), p.hostActivities(), p.workActivities(), p.zoneActivities()) {
 		p.drawFor(a.feature)
-		for at := p.firstTime(a.every); w.has(a.feature) && at < p.end; {
+		for at := p.earliest(a.feature) + p.firstTime(a.every); w.has(a.feature) && at < p.end; {
 			at = p.nextTime(at+a.draw(at), a.every)
 		}
 	}
 	if p.drawFor(reusedAddress); w.has(reusedAddress) {
-		p.reuseAddress(p.between(time.Second, p.end))
+		p.reuseAddress(p.between(p.calmUntil+time.Second, p.end))
 	}
 	slices.SortStableFunc(p.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	return p.steps
@@ -76,7 +79,7 @@ func (p *planner) drawFor(f feature) {
 func (p *planner) enable(features featureList, share float64) {
 	for _, f := range features {
 		p.drawFor("enable " + f)
-		if (p.chance(share) || slices.Contains(p.with, f)) && !p.excludes(f) {
+		if (p.chance(share) || slices.Contains(p.with, f)) && !p.excludes(f) && !p.has(f) {
 			p.features = append(p.features, f)
 		}
 	}
@@ -84,7 +87,11 @@ func (p *planner) enable(features featureList, share float64) {
 
 func (p *planner) drawCluster() {
 	p.drawFor("cluster")
-	for i := range pick(p, 3, 3, 4, 4, 5, 5, 6, 7, 8+p.rand.IntN(5)) + p.extraMachines() {
+	size := pick(p, 3, 3, 4, 4, 5, 5, 6, 7, 8+p.rand.IntN(5)) + p.extraMachines()
+	if p.has(agents) {
+		size = max(size, agentCount+3)
+	}
+	for i := range size {
 		name := fmt.Sprint("n", i)
 		p.machines = append(p.machines, &machine{index: i, name: name, host: name, hasSecondAddress: p.chance(0.7) && p.has(secondAddress)})
 	}
@@ -94,6 +101,9 @@ func (p *planner) drawCluster() {
 	}
 	slices.Sort(p.hotMoments)
 	p.firstVoters = p.voterList()
+	if p.has(agents) {
+		p.firstVoters = namesOf(p.machines[:3])
+	}
 	p.ttl = pick(p, time.Second, 3*time.Second, 5*time.Second, lease.MaxTerm)
 	roundTrip := pick(p, 400*time.Microsecond, 4*time.Millisecond, p.between(0, 100*time.Millisecond), p.between(0, 100*time.Millisecond))
 	if fastest := pick(p, roundTrip, roundTrip*4/5, roundTrip/4); p.has(latency) {

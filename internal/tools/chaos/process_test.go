@@ -43,9 +43,10 @@ type process struct {
 	passed   atomic.Bool  // its health check has passed once
 	resumes  atomic.Int64 // when its stall ends
 
-	ctx   context.Context
-	end   context.CancelFunc
-	tasks sync.WaitGroup
+	ctx     context.Context
+	end     context.CancelFunc
+	tasks   sync.WaitGroup
+	lastSet sync.Once // before Close, which may be called again
 
 	// The world's lock guards what follows.
 	killed     bool
@@ -242,6 +243,9 @@ func (p *process) handlers() handlers {
 func (p *process) Close() error {
 	p.end()
 	p.tasks.Wait()
+	if p.w.has(loadedCloses) && !p.muted.Load() {
+		p.lastSet.Do(func() { p.set([]int{0, 500, 20_000}[p.id%3]) })
+	}
 	return p.node.Close()
 }
 

@@ -57,10 +57,10 @@ func (p *process) poll(to *machine, lasts, limit time.Duration) {
 	})
 }
 
-func (p *process) ask(to *machine, topic string, limit time.Duration) {
-	var r *request
+// ask returns the request when it has ended, or nil if the process was killed before.
+func (p *process) ask(to *machine, topic string, limit time.Duration) (r *request) {
 	if p.locked(func() { r = p.w.noteRequest(p, to, topic, min(limit, longestAsk)) }); r == nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, limit)
 	defer cancel()
@@ -68,6 +68,7 @@ func (p *process) ask(to *machine, topic string, limit time.Duration) {
 	if p.ctx.Err() == nil {
 		p.locked(func() { p.w.checkResponse(r, response, err) })
 	}
+	return r
 }
 
 func (p *process) handleRequest(m nekton.Message) ([]byte, error) {

@@ -23,6 +23,7 @@ const (
 	oneOwner        invariant = "one-owner"
 	keyTokensGrow   invariant = "key-tokens-grow"
 	everyKeyIsOwned invariant = "every-key-owned"
+	moveEnds        invariant = "move-ends"
 
 	shardKeys   = 12
 	unsteadyKey = shardKeys // one more, which only Serve has: it comes and goes, and fails
@@ -34,6 +35,10 @@ type shardTruth struct {
 
 	keyCalls []*keyCall
 	lastCall [unsteadyKey + 1]*keyCall
+
+	lastLostCall time.Duration // a call ended with ErrLost
+	lastDrain    time.Duration
+	drains       int
 }
 
 // A keyCall is one call of the function that was passed to Serve or Run.
@@ -52,7 +57,8 @@ func TestShardGuarantees(t *testing.T) {
 		t.Skip("slow")
 	}
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
-	with, without := featureList{sharding, latency, partitions, crashes}, append(workloads(), staleConfigs)
+	with, without := featureList{sharding, latency, partitions, crashes}, slices.Concat(workloads(), togetherFeatures())
+	without = append(without, staleConfigs, together, zoneFaults)
 	for seed := range uint64(3) {
 		total.add(t, simulate(t, selection{seed: seed + 1, with: with, without: without}))
 	}
@@ -79,11 +85,21 @@ func (p *process) startSharding(leases *lease.Leases) {
 	if !p.w.has(sharding) {
 		return
 	}
+	if p.w.isAgent(p.machine) {
+		p.spawn(func() { _ = shard.Vote(p.ctx, p.current, leases) })
+		return
+	}
 	p.reshards = make(chan struct{})
-	grace := []time.Duration{1, 2 * time.Second, 0}[(p.w.seed+uint64(p.id/4))%3]
+	config := shard.Config{Zone: fmt.Sprint(p.machine.index % 3)}
+	if !p.w.has(workerCrashes) {
+		config.Grace = []time.Duration{1, 2 * time.Second, 0}[(p.w.seed+uint64(p.id/4))%3]
+	}
+	if p.w.has(nestedRequests) {
+		config.CancelRequestsAfter = cancelRequestsAfter
+	}
 	p.spawn(func() {
-		for weight := 1; p.ctx.Err() == nil; weight = weight%3 + 1 {
-			group, err := shard.Join(p.current, leases, shard.Config{Zone: fmt.Sprint(p.machine.index % 3), Weight: weight, Grace: grace})
+		for config.Weight = 1; p.ctx.Err() == nil; config.Weight = config.Weight%3 + 1 {
+			group, err := shard.Join(p.current, leases, config)
 			if err != nil {
 				return // a newer process has taken its name
 			}
@@ -104,13 +120,16 @@ func (p *process) runKeys(group *shard.Group) {
 	select {
 	case <-p.reshards:
 		p.note("drains, and joins the group again")
+		p.locked(func() { p.w.drains++; p.w.lastDrain = p.w.now() })
+		defer p.locked(func() { p.w.lastDrain = p.w.now() })
 		p.callWithin(10*time.Second, "Drain", func(ctx context.Context) { _ = group.Drain(ctx) })
 	case <-p.ctx.Done():
 	}
 }
 
-// serves reports whether the process calls Serve. Most groups mix that with Run.
-func (p *process) serves() bool { return (p.w.seed+uint64(p.id))%3 != 0 }
+// serves reports whether the process calls Serve. Most groups mix that with Run. The time of a failover is promised only
+// with Serve, and without a Grace.
+func (p *process) serves() bool { return p.w.has(workerCrashes) || (p.w.seed+uint64(p.id))%3 != 0 }
 
 // serveKeys also runs requests, and keeps removing and adding the unsteady key.
 func (p *process) serveKeys(group *shard.Group) {
@@ -127,6 +146,9 @@ func (p *process) serveKeys(group *shard.Group) {
 			_ = group.SetKeys(numberedKeys(count))
 			for key := range unsteadyKey + 1 {
 				p.spawn(func() { p.requestKey(group, key) })
+			}
+			if p.w.has(nestedRequests) && round%3 == 0 {
+				p.spawn(func() { p.nestRequests(group, round/3%shardKeys) })
 			}
 			sleep(ctx, 2*time.Second)
 		}
@@ -146,6 +168,9 @@ func (p *process) runKey(ctx context.Context, name string, token int64) error {
 		return errors.New("no such table")
 	}
 	<-ctx.Done()
+	if errors.Is(context.Cause(ctx), shard.ErrLost) {
+		p.locked(func() { p.w.lastLostCall = p.w.now() })
+	}
 	time.Sleep(time.Duration(key) * 40 * time.Millisecond) // a member that is cut off has 500 ms to stop
 	return nil
 }
@@ -164,6 +189,27 @@ func (p *process) requestKey(group *shard.Group, key int) {
 				p.w.verify(oneOwner, last.token == token, "key %d has started on %s during a request on %s", key, last, p)
 			}
 		})
+		return nil
+	})
+}
+
+const cancelRequestsAfter = 3 * time.Second
+
+// nestRequests runs a request that keeps making another for the same key, and retries that until its own context ends. Once a move has
+// begun, the inner one is refused, and the move waits for the outer one.
+func (p *process) nestRequests(group *shard.Group, key int) {
+	const retry = 200 * time.Millisecond
+	name := strconv.Itoa(key)
+	_ = group.Do(context.Background(), name, func(ctx context.Context, _ int64) error {
+		var waited time.Duration // for the inner request
+		for sleep(ctx, retry) && waited <= cancelRequestsAfter+retry {
+			if err := group.Do(ctx, name, func(context.Context, int64) error { return nil }); err != nil {
+				waited += retry
+			}
+		}
+		if waited > 0 && !p.muted.Load() {
+			p.w.check(moveEnds, ctx.Err() != nil, "a request on %s has held back the move of key %d for %v", p, key, waited)
+		}
 		return nil
 	})
 }

@@ -34,6 +34,7 @@ type truth struct {
 	lastExposure time.Duration // conflicting voter lists had no contact
 	lastAmnesia  time.Duration // a process ended that was too young to be known to all, or while nodes disagreed
 
+	churns   int        // starts and stops of processes
 	changes  int        // calls of ChangeVoters that have begun
 	changing int        // and those that are under way
 	conflict bool       // a process has started with a stale list, and the lists still differ
@@ -44,6 +45,8 @@ type truth struct {
 	requests   []*request
 	holders    []*holder
 	lastHolder map[string]*holder // by lease
+
+	leasesFullUntil time.Duration // the voters stand for more leases than they can renew
 	shardTruth
 }
 
@@ -74,6 +77,7 @@ type observation struct {
 type peer struct {
 	met          time.Duration // when it first listed this very process, and was listed by it
 	lastUnlisted time.Duration
+	lastExcused  time.Duration // it listed the other, or did not have to
 	contacts     []span        // in which the two were linked, and listed each other
 	lastOverdue  time.Duration // when it sent the latest request that got no response in time
 }
@@ -86,7 +90,7 @@ func (s span) String() string {
 
 func (p *process) peer(other *process) *peer {
 	if p.observed.peers[other] == nil {
-		p.observed.peers[other] = &peer{met: never, lastUnlisted: p.w.now(), lastOverdue: longAgo}
+		p.observed.peers[other] = &peer{met: never, lastUnlisted: p.w.now(), lastExcused: p.w.now(), lastOverdue: longAgo}
 	}
 	return p.observed.peers[other]
 }
@@ -166,6 +170,7 @@ func (m *machine) hasNode() bool { return m.process != nil || m.isClosing }
 // noteStart is called before a process starts. Its list is stale unless all running nodes have it, and keep it.
 func (w *world) noteStart(voters []string) {
 	w.lastChurn, w.lastDisagree = w.now(), w.now()
+	w.churns++
 	if w.changing > 0 || slices.ContainsFunc(w.running(), func(p *process) bool { return !slices.Equal(votersOf(p), voters) }) {
 		w.conflict, w.lastExposure = true, w.now()
 	}
@@ -176,6 +181,7 @@ func (w *world) noteStop(p *process) {
 		w.lastAmnesia = w.now()
 	}
 	p.ended, w.lastChurn, w.lastDisagree = w.now(), w.now(), w.now()
+	w.churns++
 	if w.conflict {
 		w.rivals = append(w.rivals, p)
 	}

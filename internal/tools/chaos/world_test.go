@@ -79,7 +79,7 @@ func (w *world) run() {
 			w.note("%s has the second address %v", m, w.cluster.AddAddress(m.host))
 		}
 	}
-	w.cluster.Delay(nektontest.Link{}, w.fastestTrip/2, w.roundTrip/2)
+	w.addLatency()
 	ctx, stop := context.WithCancel(context.Background())
 	var sampler sync.WaitGroup
 	sampler.Go(func() {
@@ -103,6 +103,18 @@ func (w *world) run() {
 	}
 	w.checkRequests()
 }
+
+func (w *world) addLatency() {
+	least, most := w.fastestTrip/2, w.roundTrip/2
+	if !w.has(distantMachine) {
+		w.cluster.Delay(nektontest.Link{}, least, most)
+		return
+	}
+	w.cluster.Delay(nektontest.Link{}, least/8, most/8)
+	w.cluster.Delay(nektontest.Link{To: w.lastMachine().host}, least-least/8, most-most/8)
+}
+
+func (w *world) lastMachine() *machine { return w.machines[len(w.machines)-1] }
 
 // sleep reports whether ctx is still alive afterwards.
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -19,12 +19,15 @@ const (
 	zones         feature = "zones"
 	largeZones    feature = "large-zones"    // more machines, because a small zone fills its rounds with members of others
 	zoneChanges   feature = "zone-changes"   // a machine's later processes have another zone, or none
+	zoneFaults    feature = "zone-faults"    // a whole zone is cut off, on top of a broken link
 	carrierFaults feature = "carrier-faults" // gray faults between a zone's carriers and the other zones
 )
 
 const zoneKnown invariant = "zone-known"
 
-func zoneFeatures() featureList { return featureList{zones, largeZones, zoneChanges, carrierFaults} }
+func zoneFeatures() featureList {
+	return featureList{zones, largeZones, zoneChanges, carrierFaults, zoneFaults}
+}
 
 func (p *planner) enableZones() {
 	p.enable(featureList{zones}, 0.6)
@@ -32,6 +35,7 @@ func (p *planner) enableZones() {
 		p.enable(featureList{largeZones}, 0.1)
 		p.enable(featureList{zoneChanges}, 0.2)
 		p.enable(featureList{carrierFaults}, 0.5)
+		p.enable(featureList{zoneFaults}, 0.2)
 	}
 }
 
@@ -110,6 +114,37 @@ func (p *planner) impairCarriers() *fault {
 	cut := onLinks("cut", dead, p.cluster.Cut, links...)
 	mtuHole := onLinks("MTU of 576", impaired, func(l nektontest.Link) func() { return p.cluster.LimitMTU(l, 576) }, links...)
 	return pick(p, cut, cut, mtuHole, p.drop(0.4*p.rand.Float64(), links...))
+}
+
+// cutZone breaks a link, and then cuts a zone off, except for one gateway or none. One end of the link restarts meanwhile, so that the
+// other has to learn of it through the few relays that are left.
+func (p *planner) cutZone(at time.Duration) time.Duration {
+	pair, zone := p.shuffled(), p.machine().zone
+	gateway := pick(p, pair[0], pair[0], p.machine(), nil)
+	cut := nektontest.Link{OneWay: p.chance(0.4), Only: pick(p, network.Everything, network.Everything, nektontest.UDP)}
+	isInbound := p.chance(0.5)
+	var links []nektontest.Link
+	for _, inside := range p.machines {
+		for _, outside := range p.machines {
+			cut.From, cut.To = inside.name, outside.name
+			if isInbound {
+				cut.From, cut.To = cut.To, cut.From
+			}
+			if inside.zone == zone && outside.zone != zone && inside != gateway && outside != gateway {
+				links = append(links, cut)
+			}
+		}
+	}
+	lasts := p.between(25*time.Second, 45*time.Second)
+	link := nektontest.Link{From: pair[0].name, To: pair[1].name}
+	for _, f := range []*fault{onLinks("cut", dead, p.cluster.Cut, link), onLinks("cut of a zone", dead, p.cluster.Cut, links...)} {
+		p.at(at+p.mostlyShort(5*time.Second), func() { p.inject(f) })
+		p.at(at+lasts, func() { p.heal(f) })
+	}
+	restart, how := at+p.between(5*time.Second, 10*time.Second), pick(p, crash, shutdown)
+	p.at(restart, func() { p.stop(how, 0, pair[1]) })
+	p.start(restart+p.mostlyShort(time.Second), pair[1])
+	return lasts
 }
 
 // checkZones: a node knows the zone of each process that it lists, also during faults. Only released relays do not pass it on.
