@@ -12,8 +12,8 @@ import (
 var ErrNotRunning = errors.New("the key does not run on this node")
 
 // Do runs a request under this node's ownership of a key. If the key runs here, Do calls f with the key's fencing token, and returns the
-// error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning]: [Group.Route] then finds the owner, or
-// tries again shortly. Requests for one key may run concurrently.
+// error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning], after which [Group.Route] tries again.
+// Requests for one key may run concurrently.
 //
 // A request holds back a planned move or removal of its key: the key accepts no further requests, and its call is canceled only when those
 // in progress have returned. So keep requests short, and set [Config.CancelRequestsAfter]: without it, a request that waits for another
@@ -21,7 +21,7 @@ var ErrNotRunning = errors.New("the key does not run on this node")
 // If the cause is [ErrLost], f has half a second to return.
 //
 // A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there. Never return it
-// once the request has had an effect.
+// once the request has had an effect. If f passes on the refusal of a nested Do, Do wraps that, so that Route does not repeat the request.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
 	if f == nil {
 		return fmt.Errorf("shard: key %.200q: %w: the function is nil", key, ErrConfig)

@@ -20,8 +20,8 @@ import (
 // MaxGroups is the highest number of groups that [Vote] serves at a time.
 const MaxGroups = 64
 
-// sweepEvery is how often Vote drops the groups that have long had no members, and repeats its warning about those that it refuses.
-const sweepEvery = time.Minute
+// warnEvery is how often Vote repeats its warning about the groups that it refuses.
+const warnEvery = time.Minute
 
 // Vote makes a node a voter of all groups that other members have joined, without being told their names. It is for a process that only
 // votes, such as nekton agent, which must not call [Join] as well. It does nothing while the node is not a voter.
@@ -151,10 +151,21 @@ func (v *voter) run(ctx context.Context) {
 		case <-v.changed:
 			pause(ctx, gatherTime) // groups that appear together are joined in order
 		case <-newVoters:
-		case <-time.After(sweepEvery):
+		case <-time.After(v.untilDue()):
 		case <-ctx.Done():
 		}
 	}
+}
+
+// untilDue returns the time until the next warning, or until a group has been without members for long enough.
+func (v *voter) untilDue() time.Duration {
+	wait := warnEvery
+	for _, s := range v.seats {
+		if !s.unusedSince.IsZero() {
+			wait = min(wait, forgetAfter-time.Since(s.unusedSince))
+		}
+	}
+	return wait
 }
 
 // groupsInUse returns the names in order, so that voters with too many groups choose the same ones. It forgets old rosters of the others.

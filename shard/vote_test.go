@@ -181,3 +181,21 @@ func TestVoteDecodesNoMetadataOfTheApplication(t *testing.T) {
 		}
 	})
 }
+
+func TestAGroupWithoutMembersIsDroppedAfterTenMinutes(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nektontest.NewCluster(t, nekton.Start, "agent", "worker").Running()
+		agent, worker := nodes["agent"], nodes["worker"]
+		go Vote(t.Context(), agent, lease.New(agent))
+		g := join(t, worker, lease.New(worker), Config{})
+		time.Sleep(time.Second)
+		g.Close()
+		time.Sleep(forgetAfter - time.Second)
+		before := len(agent.Stats().OverdueShards)
+		time.Sleep(2 * time.Second)
+		if after := len(agent.Stats().OverdueShards); before != 1 || after != 0 {
+			t.Errorf("the agent has %d groups just before, and %d just after", before, after)
+		}
+	})
+}
