@@ -228,7 +228,7 @@ func (n *Node) sweep(now time.Duration) {
 	}
 	maps.DeleteFunc(n.goodbyes, func(_ string, g goodbye) bool { return now-g.since >= sweepInterval })
 	if known := n.announced.known; len(known) >= view.Len() { // otherwise few of them are forgotten members, or none
-		maps.DeleteFunc(known, func(name string, _ knowledge) bool { return view.Get(name).State == member.Unknown })
+		n.announced.forgetUnlisted()
 		n.Voting.Forget(view)
 	}
 	n.broadcasts.Forget(now, view)

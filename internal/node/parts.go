@@ -60,6 +60,8 @@ type knowledge struct {
 	parts   Part
 	release string
 	zone    string
+
+	isFresh bool // a relay has passed it on since the last sweep, so the process may be about to be admitted
 }
 
 func newAnnouncements(view member.View, parts Part, release, zone string) announcements {
@@ -169,7 +171,7 @@ func (a *announcements) learn(m *member.Member, told *account) (ok, isNews bool)
 		return false, false
 	}
 	before := a.of(m.Name)
-	k := knowledge{m.Stamp.Life, told.parts, cmp.Or(told.release, before.release), cmp.Or(told.zone, before.zone)}
+	k := knowledge{life: m.Stamp.Life, parts: told.parts, release: cmp.Or(told.release, before.release), zone: cmp.Or(told.zone, before.zone)}
 	a.known[m.Name], a.commonIsValid = k, a.commonIsValid && k.parts == before.parts
 	return true, k.release != before.release || k.zone != before.zone
 }
@@ -184,7 +186,7 @@ func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
 	case t.name == "" || !isCurrent:
 		return false
 	case k.life != t.life:
-		k = knowledge{life: t.life, parts: t.parts, zone: t.zone}
+		k = knowledge{life: t.life, parts: t.parts, zone: t.zone, isFresh: true}
 	case k.zone == "" && t.zone != "":
 		k.zone = t.zone
 	default:
@@ -193,6 +195,19 @@ func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
 	a.known[t.name] = k
 	a.commonIsValid = false
 	return true
+}
+
+// forgetUnlisted drops the knowledge of members that are not in the list. A candidate's outlasts one call: after a relay's ack, its probe
+// may still wait for a direct path.
+func (a *announcements) forgetUnlisted() {
+	for name, k := range a.known {
+		if k.isFresh {
+			k.isFresh = false
+			a.known[name] = k
+		} else if a.view.Get(name).State == member.Unknown {
+			delete(a.known, name)
+		}
+	}
 }
 
 // learnCapabilities records what a member announces in a state on memberlist's wire protocol.

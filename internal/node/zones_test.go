@@ -3,10 +3,13 @@
 package node_test
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/nekton-go/nekton/internal/fields"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/sim"
@@ -33,4 +36,42 @@ func TestAFullAckHasRoomForTheLongestZone(t *testing.T) {
 	if size := len(w.AppendPacket(nil, ack)); ack.Probe.Kind != probe.Ack || size+ack.Room > protocol.Budget {
 		t.Errorf("a packet of kind %v has %d bytes, and claims room for %d more", ack.Probe.Kind, size, ack.Room)
 	}
+}
+
+// The relay names another address of the candidate, so the probe goes on after its ack. Expired state is swept meanwhile.
+func TestACandidateKeepsItsZoneUntilItIsAdmitted(t *testing.T) {
+	n, _ := amid(t, 1)
+	met := swim.Frame{Kind: swim.FrameAck, State: []byte{3, 1, 1}}
+	met.From.Claim = claim(1)
+	n.Frame(0, &swim.Dial{To: address(1)}, &met)
+	life := claim(2).Stamp.Life
+	target := binary.AppendUvarint(binary.AppendUvarint([]byte{1}, life.Generation), life.Boot)
+	target = fields.Append(fields.Append(target, "node-2"), "west")
+	forwarded := fields.Append(append(fields.AppendAddr([]byte{1, 1}, address(9)), 4), string(target))
+
+	for now := time.Duration(0); now < 11*time.Second; now += 10 * time.Millisecond {
+		if now == 9700*time.Millisecond {
+			n.Receive(now, address(1), &swim.Packet{From: "node-1", For: swim.Mark("a", n.Core().View().Self().Stamp.Life),
+				Claims: []member.Claim{claim(2)}})
+		}
+		var r swim.Ready
+		n.Tick(now, now)
+		n.Ready(now, &r, nil)
+		for _, p := range r.Packets {
+			ack := probe.Message{Kind: probe.Ack, Seq: p.Probe.Seq}
+			if p.Probe.Kind == probe.PingReq {
+				ack.Payload = forwarded
+			}
+			if p.To.Name == "node-1" && (p.Probe.Kind == probe.Ping || p.Probe.Kind == probe.PingReq) {
+				n.Receive(now, address(1), &swim.Packet{From: "node-1", Probe: ack})
+			}
+		}
+		if n.Core().View().Get("node-2").State.Live() {
+			if now < 10*time.Second || n.Zone("node-2") != "west" {
+				t.Errorf("it is admitted after %v, in zone %q", now, n.Zone("node-2"))
+			}
+			return
+		}
+	}
+	t.Error("it is not admitted")
 }
