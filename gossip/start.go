@@ -99,7 +99,7 @@ func (g *gossiper) open() error {
 	var in *inspect.Inspector
 	in = inspect.New(func(q report.Question) report.Answer { return g.completeReport(in.Report(q), q) })
 	e := engine.New(g.node, engine.Config{
-		Transport: carrier, Advertise: at, Layer: seal.V2(nil), Wire: wirev2.New(g.meta.ClusterId + "\x00" + g.meta.GossipVersion),
+		Transport: carrier, Advertise: at, Layer: seal.V2(nil), Wire: g.wire(),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
 		Follow: g.follow, Answer: noMessages, Tried: g.tried, Other: g.onMemberlist, Inspector: in,
 	})
@@ -110,6 +110,12 @@ func (g *gossiper) open() error {
 	g.group.Add(1)
 	go g.watch()
 	return nil
+}
+
+// wire returns nekton's wire protocol for this cluster ID and gossip version, which only a hash of both identifies.
+func (g *gossiper) wire() *wirev2.Wire {
+	name := func(version string) string { return g.meta.ClusterId + "\x00" + version }
+	return wirev2.New(name(g.meta.GossipVersion), name(types.DEFAULT_GOSSIP_VERSION), name(types.GOSSIP_VERSION_2))
 }
 
 func noMessages(string, []byte) ([]byte, error) {

@@ -5,6 +5,7 @@ package gossip_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -174,6 +175,19 @@ func TestOtherClustersAndVersionsStayApart(t *testing.T) {
 		w.up("1", "2")
 		if got := w.nodes["1"].GetNodes(); len(got) != 2 {
 			t.Errorf("members are %v", got)
+		}
+	})
+}
+
+func TestAVersionMismatchIsNamed(t *testing.T) {
+	play(t, func(w *world) {
+		w.start("1")
+		for cluster, want := range map[string]string{"cluster": "gossip version mismatch", "other": "another cluster"} {
+			g := gossip.On(w.network, gossip.New(at("2"), "2", 1, usual(), types.DEFAULT_GOSSIP_VERSION, cluster, ""), &w.old)
+			if err := g.Start(w.seeds("1")); err == nil || !strings.HasSuffix(err.Error(), "refused: "+want) {
+				t.Errorf("with the cluster ID %q, the error is %v", cluster, err)
+			}
+			_ = g.Stop(0)
 		}
 	})
 }

@@ -89,10 +89,11 @@ func (s *survey) checkClocks(note noter) {
 // checkRejections reports senders that are rejected repeatedly for their keys or cluster name, with the nodes that reject them.
 func (s *survey) checkRejections(note noter) {
 	causes := map[string]string{ // by Refusal.Reason
-		"another cluster":        "The sender has a different cluster name than %s",
-		"key mismatch":           "The sender encrypts with a key that is not installed on %s",
-		"only one side has keys": "The sender uses encryption, which is not enabled on %s",
-		"not encrypted":          "The sender does not use encryption, which is required by %s",
+		"another cluster":         "The sender has a different cluster name than %s",
+		"gossip version mismatch": "The sender has a different gossip version than %s",
+		"key mismatch":            "The sender encrypts with a key that is not installed on %s",
+		"only one side has keys":  "The sender uses encryption, which is not enabled on %s",
+		"not encrypted":           "The sender does not use encryption, which is required by %s",
 	}
 	type rejection struct{ from, reason string }
 	var order []rejection

@@ -60,6 +60,8 @@ func (e *Engine) cause(why string) cause {
 	case reasonTooLong:
 		return cause{"the peer's metadata exceeds this node's limit, or the peer is another service",
 			"a node that publishes more than this one takes, or another program"}
+	case "gossip version mismatch":
+		return cause{"the peer has the same cluster ID, but a different gossip version", "a node with another gossip version"}
 	case "another cluster":
 		return cause{"the peer has a different cluster name", "a node whose cluster has another name"}
 	}

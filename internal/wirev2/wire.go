@@ -30,19 +30,41 @@ var (
 	ErrMalformed = errors.New("malformed")
 	// ErrCluster means that the input has the hash of another cluster's name.
 	ErrCluster = errors.New("another cluster")
+	// ErrVersion means that the input is of this cluster under another version of package gossip. A refusal has the text of ErrCluster for
+	// it, as released nodes expect, and its hash tells the two apart.
+	ErrVersion = errors.New("gossip version mismatch")
 )
 
 // A Wire is the codec of one cluster. It is immutable, and may be used concurrently.
-type Wire struct{ hash uint32 } // of the name of the cluster
+type Wire struct {
+	hash     uint32   // of the name of the cluster
+	versions []uint32 // of its names under all gossip versions
+}
 
 // A reader parses the compound values of this protocol. After an error it returns zero values, and Bad is set.
 type reader struct{ fields.Reader }
 
-// New returns the codec for the cluster of that name.
-func New(cluster string) *Wire {
+// New returns the codec for the cluster of that name. versions are the names that it has under each version of package gossip.
+func New(cluster string, versions ...string) *Wire {
+	w := &Wire{hash: hashName(cluster)}
+	for _, name := range versions {
+		w.versions = append(w.versions, hashName(name))
+	}
+	return w
+}
+
+func hashName(cluster string) uint32 {
 	h := fnv.New32a()
 	h.Write([]byte(cluster))
-	return &Wire{h.Sum32()}
+	return h.Sum32()
+}
+
+// mismatch returns the error for a hash that is not this cluster's.
+func (w *Wire) mismatch(hash uint32) error {
+	if slices.Contains(w.versions, hash) {
+		return ErrVersion
+	}
+	return ErrCluster
 }
 
 // Memberlist is part of swim.Wire.
@@ -91,8 +113,8 @@ func (w *Wire) ParsePacket(b []byte, p *swim.Packet) error {
 	if r.Byte() != Begin {
 		return ErrMalformed
 	}
-	if r.Uint32() != w.hash && !r.Bad {
-		return ErrCluster
+	if hash := r.Uint32(); hash != w.hash && !r.Bad {
+		return w.mismatch(hash)
 	}
 	p.Print, p.From = r.Uint64(), r.Text()
 	r.probe(&p.Probe)
@@ -227,6 +249,9 @@ func (w *Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
 	b = binary.BigEndian.AppendUint32(append(b, Begin), w.hash)
 	b = append(b, byte(f.Kind))
 	if f.Kind == swim.FrameRefusal {
+		if f.Refusal == ErrVersion.Error() {
+			return fields.Append(b, ErrCluster.Error()), nil
+		}
 		return fields.Append(b, f.Refusal), nil
 	}
 	b = appendRow(b, &f.From)
@@ -251,7 +276,7 @@ func (w *Wire) appendHead(b []byte, f *swim.Frame) (head, state []byte) {
 	return b, f.State
 }
 
-// ParseFrame reads a frame into f. Buckets and State point into b. If the error is ErrCluster, f has as much as could be parsed.
+// ParseFrame reads a frame into f. Buckets and State point into b. After ErrCluster or ErrVersion, f has what could be parsed.
 func (w *Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	*f = swim.Frame{Rows: f.Rows[:0]}
 	r := reader{fields.Reader{B: b}}
@@ -267,9 +292,11 @@ func (w *Wire) ParseFrame(b []byte, f *swim.Frame) error {
 	}
 	switch {
 	case hash != w.hash && f.Kind != swim.FrameRefusal:
-		return ErrCluster
+		return w.mismatch(hash)
 	case r.Bad:
 		return ErrMalformed
+	case hash != w.hash && f.Refusal == ErrCluster.Error():
+		f.Refusal = w.mismatch(hash).Error()
 	}
 	return nil
 }

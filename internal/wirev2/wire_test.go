@@ -146,3 +146,16 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestARefusalForAnotherVersionHasTheReleasedText(t *testing.T) {
+	ours, theirs := New("c1", "c1", "c2"), New("c2")
+	var f swim.Frame
+	err := ours.ParseFrame(theirs.AppendFrame(nil, &swim.Frame{Kind: swim.FramePing}), &f)
+	if err != ErrVersion {
+		t.Fatalf("the error is %v", err)
+	}
+	refusal := ours.AppendFrame(nil, &swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()})
+	if err := theirs.ParseFrame(refusal, &f); err != nil || f.Refusal != "another cluster" {
+		t.Errorf("a released node reads %q, with the error %v", f.Refusal, err)
+	}
+}
