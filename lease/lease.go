@@ -82,7 +82,7 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 	if attach.IsSingleProcess(node.AttachPoint()) {
 		l.lender.skipQuietPeriod()
 	} else if len(node.VoterList().Names) > 0 {
-		node.Logger().Info("nekton: a new cluster holds its first election once a quorum of voters has run for the quiet period",
+		node.Logger().Info("nekton: voters grant no new lease for the quiet period after their start, which delays their first election",
 			"quiet_period", MaxTerm)
 	}
 	node.Handle(batchTopic, l.handleBatch) // before any response announces it

@@ -176,7 +176,8 @@ func (g *Group) adopt(r roster) error {
 	}
 	g.replaceLocked(r, p)
 	for _, name := range slices.Sorted(maps.Keys(r.Excluded)) {
-		if old.Excluded[name] == "" {
+		isHistory := old.Number == 0 && name != g.node.Name() // it happened before this member joined
+		if old.Excluded[name] == "" && !isHistory {
 			g.log.Warn("nekton: shard member excluded", "member", name, "reason", r.Excluded[name])
 		}
 	}
