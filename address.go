@@ -56,6 +56,17 @@ func isPlace(addr string) bool {
 	return err == nil && bad == nil && number > 0 && isHost(host)
 }
 
+// canListen reports whether Listen has the form of a bind address. A Network may know ports by name.
+func (c *Config) canListen() bool {
+	host, port, err := net.SplitHostPort(withPort(c.Listen, defaultPort))
+	if err != nil || host != "" && !isHost(host) {
+		return false
+	}
+	_, portErr := strconv.ParseUint(port, 10, 16)
+	_, notNumber := strconv.Atoi(port)
+	return portErr == nil || c.Network != nil && notNumber != nil
+}
+
 // isHost reports whether host can be an IP address or a hostname.
 func isHost(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
@@ -119,6 +130,8 @@ func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool
 	case errors.As(err, &unknown) && unknown.Err != nil:
 		n.log(slog.LevelWarn, "cannot resolve Config.Advertise yet; peers may not reach this node until it resolves", "error", err)
 		return bound, false, nil
+	case unknown != nil: // it is malformed
+		return bound, false, fmt.Errorf("%w: %w", ErrConfig, err)
 	case err != nil:
 		return bound, false, err
 	case addrs[0].Addr().IsUnspecified():

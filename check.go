@@ -3,8 +3,10 @@ package nekton
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/codec"
@@ -34,20 +36,32 @@ func (m Member) Problem() (text string) {
 	return text
 }
 
-// initialValues returns the metadata that the node joins with. It includes the pending Check, so that no member sees the node as
-// healthy too early.
-func (c *Config) initialValues() (map[string]any, error) {
-	values := map[string]any{}
-	maps.Copy(values, c.Values)
-	for key := range values {
-		if err := validateKey(key); err != nil {
-			return nil, fmt.Errorf("value %q: %w", key, err)
+// initialValues returns the encoded metadata that the node joins with, or all problems of Values. It includes the pending Check, so that
+// no member sees the node as healthy too early.
+func (c *Config) initialValues() (store.Map, error) {
+	limits := storeLimits()
+	limits.Self = "new"
+	values, err := store.New(limits)
+	if err != nil {
+		return store.Map{}, err
+	}
+	var errs []error
+	set := func(key string, value any) error {
+		b, err := encodeValue(value)
+		if err != nil {
+			return err
 		}
+		return explain(values.Set(time.Now(), types.StoreKey(key), b))
 	}
 	if c.Check != nil {
-		values[string(checkKey)] = notChecked
+		errs = append(errs, set(string(checkKey), notChecked))
 	}
-	return values, nil
+	for _, key := range slices.Sorted(maps.Keys(c.Values)) {
+		if err := cmp.Or(validateKey(key), set(key, c.Values[key])); err != nil {
+			errs = append(errs, fmt.Errorf("value %.256q: %w", key, err))
+		}
+	}
+	return values.Map(limits.Self), errors.Join(errs...)
 }
 
 // check calls Config.Check periodically, and publishes its result, or that it hangs. Close does not wait for a call that hangs.

@@ -3,7 +3,6 @@ package nekton
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -40,11 +39,9 @@ func (n *Node) alone() bool { return n.cluster.snapshot().count <= 1 }
 // names returns the addresses of Join and Discover.
 func (n *Node) names(ctx context.Context) (names []string, err error) {
 	if n.config.Discover != nil {
-		if names, err = n.config.Discover(ctx); err != nil {
-			err = fmt.Errorf("discover: %w", err)
-		}
+		names, err = n.discover(ctx)
 	}
-	return slices.DeleteFunc(slices.Concat(n.config.Join, names), func(name string) bool { return name == "" }), err
+	return slices.DeleteFunc(slices.Concat(n.config.Join, names), isEmpty), err
 }
 
 // haveTried records the result of a join attempt at addr.

@@ -16,15 +16,17 @@ func (c *Config) initialVoters(name string) ([]string, error) {
 	}
 	for _, voter := range c.Voters {
 		if voter != "" && voter != name {
-			return nil, fmt.Errorf("%w: SingleProcess makes %q the only voter, but Voters has %q", ErrConfig, name, voter)
+			return nil, fmt.Errorf("SingleProcess makes %q the only voter, but Voters has %q", name, voter)
 		}
 	}
 	return []string{name}, nil
 }
 
 // hasSeeds reports whether the node would look for peers. An empty address, as from an unset variable, is no seed.
-func (c *Config) hasSeeds() bool {
-	return c.Discover != nil || slices.ContainsFunc(c.Join, func(addr string) bool { return addr != "" })
+func (c *Config) hasSeeds() bool { return c.Discover != nil || c.hasJoin() }
+
+func (c *Config) hasJoin() bool {
+	return slices.ContainsFunc(c.Join, func(addr string) bool { return addr != "" })
 }
 
 // mayVoteFor implements attach.MayVoteFor. The sender's name is enough to tell this node from a peer, because no node sends a request

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -24,11 +23,11 @@ import (
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
-	"github.com/nekton-go/nekton/types"
 )
 
 func start(c Config, protocol swim.Config) (*Node, error) {
-	if err := c.check(); err != nil {
+	values, err := c.initialValues()
+	if err := errors.Join(c.check(), err); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if c.Logger == nil {
@@ -56,7 +55,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
 	n.initAttachments()
-	if err := n.run(t, protocol); err != nil {
+	if err := n.run(t, protocol, values); err != nil {
 		n.end(err)
 		return nil, errors.Join(err, t.Close())
 	}
@@ -75,7 +74,7 @@ func listen(network Network, addr string) (transport.Transport, error) {
 }
 
 // run starts the engine and the node's background goroutines.
-func (n *Node) run(t transport.Transport, protocol swim.Config) error {
+func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map) error {
 	at := t.LocalAddr()
 	if n.name == "" {
 		host, err := os.Hostname()
@@ -95,7 +94,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	us, err := node.New(node.Config{
 		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints, Protocol: protocol,
 		Zone:          n.config.Zone,
-		Store:         store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue},
+		Store:         storeLimits(),
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
 	})
 	if err != nil {
@@ -104,20 +103,12 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 	us.Quorum.Start(quorum.StartConfig{})
 	n.config.Voters, err = n.config.initialVoters(n.name)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", ErrConfig, err) // with the default name, which is only known now
 	}
 	us.Vote(0, n.config.Voters)
-	values, err := n.config.initialValues()
-	if err != nil {
-		return err
-	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		b, err := encodeValue(values[key])
-		if err == nil {
-			err = explain(us.Values.Set(time.Now(), types.StoreKey(key), b))
-		}
-		if err != nil {
-			return fmt.Errorf("value %.256q: %w", key, err)
+	for key, b := range values.All() {
+		if err := us.Values.Set(time.Now(), key, b); err != nil {
+			return err
 		}
 	}
 	n.inspector = inspect.New(n.report)
@@ -140,6 +131,10 @@ func (n *Node) run(t transport.Transport, protocol swim.Config) error {
 		n.spawn(n.check)
 	}
 	return nil
+}
+
+func storeLimits() store.Config {
+	return store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue}
 }
 
 // lengthOfValue is the size in bytes of the msgpack header before a string or []byte of MaxValue.

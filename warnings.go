@@ -67,6 +67,11 @@ func (n *Node) warnings() (list []warning) {
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
 		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
 	}
+	if n.discovery.hangs() {
+		add("Config.Discover times out; check the discovery service, and that the function returns when its context ends")
+	} else if n.discovery.findsNothing() && n.alone() {
+		add("Config.Discover returns no address, and this node is alone; unless it is the first member, check the query, or set Config.Join")
+	}
 	n.engine.Do(func(now time.Duration, node *node.Node) {
 		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
 		if !node.IsOpen() {
@@ -77,7 +82,7 @@ func (n *Node) warnings() (list []warning) {
 		}
 		if rival := node.Voting.Conflict(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
-				"call Node.ChangeVoters, or restart the nodes that have the wrong Config.Voters", "voters", node.Voting.List(), "other", rival)
+				"restart the nodes that have the wrong Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", rival)
 		}
 		if loser := node.Voting.Loser(); loser != nil {
 			add("a shorter voter list has a quorum too; its nodes stop, and this node goes on; "+
@@ -106,8 +111,8 @@ func (n *Node) warnings() (list []warning) {
 			add("some voters are unknown to this node; check that they are running under these names", "voters", never, "members", n.namesOf(20))
 		}
 		if others := otherVoters(now, node); len(others) > 0 {
-			add("some members have a different voter list and do not count toward this node's quorum; call Node.ChangeVoters",
-				"voters", node.Voting.List(), "others", others)
+			add("some members have a different voter list and do not count toward this node's quorum; "+
+				"restart the nodes that have the wrong Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "others", others)
 		}
 	})
 	return list
