@@ -32,14 +32,24 @@ type Cluster[P Program] struct {
 
 	t       testing.TB
 	start   func(nekton.Config) (P, error)
-	names   []string
-	running map[string]process[P] // written by the test's goroutine, with the Network's lock held
-	ending  sync.WaitGroup        // the Close calls of crashed processes
+	names   []string                                        // the seeds and voters
+	voters  map[string]func(nekton.Config) (Program, error) // the hosts of StartVoters, with what they run
+	exiting map[string]exit[P]                              // by host, since Terminate
+	running map[string]process[P]                           // written by the test's goroutine, with the Network's lock held
+	ending  sync.WaitGroup                                  // the Close calls of crashed and terminated processes
 }
 
 type process[P Program] struct {
-	program P
+	program Program
+	app     P // the same, unless it is a voter of StartVoters
+	isApp   bool
 	host    *host
+}
+
+// An exit is a process that is shutting down, or has done so.
+type exit[P Program] struct {
+	process[P]
+	wait func() error
 }
 
 // NewCluster starts the application on each named host, and closes all instances when the test ends. It calls start with a Config
@@ -48,6 +58,7 @@ type process[P Program] struct {
 func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), names ...string) *Cluster[P] {
 	t.Helper()
 	c := &Cluster[P]{t: t, start: start, names: names, running: map[string]process[P]{}}
+	c.voters, c.exiting = map[string]func(nekton.Config) (Program, error){}, map[string]exit[P]{}
 	t.Cleanup(c.end)
 	for _, name := range names {
 		c.Start(name)
@@ -55,43 +66,108 @@ func NewCluster[P Program](t testing.TB, start func(nekton.Config) (P, error), n
 	return c
 }
 
-// Start starts the application on a new host, or restarts it on one where it has crashed or stopped. The test fails if it is
-// already running there.
+// StartVoters runs another program than the application on the named hosts, and makes them the only voters and seeds. That is the usual
+// shape in production, where the application's instances get new names. Package [github.com/nekton-go/nekton/nektontest/agent] has the
+// program that nekton agent would be:
+//
+//	c := nektontest.NewCluster(t, newWorker) // without names
+//	c.StartVoters(agent.Start, "a", "b", "c")
+//	c.Start("worker-1")
+//
+// If the application sets [nekton.Config.Cluster] or keys, pass a function that does the same. A later call adds hosts that start with
+// the first list, as before a [nekton.Node.ChangeVoters]. The test fails if [NewCluster] was given names.
+//
+// Faults, and all methods that take a name, apply to these hosts too. They are not in [Cluster.Running], [Cluster.Start] returns the
+// zero P for them, and a crash calls their Close method instead of [Cluster.OnCrash].
+func (c *Cluster[P]) StartVoters(start func(nekton.Config) (Program, error), names ...string) {
+	c.t.Helper()
+	if len(c.voters) == 0 && len(c.names) > 0 {
+		c.t.Fatalf("nektontest: %v are the voters already; call NewCluster without names, and Start after StartVoters", c.names)
+	}
+	if len(c.names) == 0 {
+		c.names = slices.Clone(names)
+	}
+	for _, name := range names {
+		c.voters[name] = start
+		c.Start(name)
+	}
+}
+
+// Start starts the application on a new host, or restarts it on one where it has crashed or stopped. It first waits for a process
+// that is terminating there. The test fails if the application is already running there.
 func (c *Cluster[P]) Start(name string) P {
 	c.t.Helper()
 	if _, runs := c.running[name]; runs {
 		c.t.Fatalf("nektontest: %s is already running", name)
 	}
-	host := c.Host(name).(*host)
-	program, err := c.start(nekton.Config{
-		Name: name, Join: slices.Clone(c.names), Voters: slices.Clone(c.names), Network: host,
+	if previous, ok := c.exiting[name]; ok {
+		_ = previous.wait() // the caller of Terminate gets the error
+		delete(c.exiting, name)
+	}
+	p := process[P]{host: c.Host(name).(*host)}
+	config := nekton.Config{
+		Name: name, Join: slices.Clone(c.names), Voters: slices.Clone(c.names), Network: p.host,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
-	})
+	}
+	var err error
+	if start := c.voters[name]; start != nil {
+		p.program, err = start(config)
+	} else {
+		p.app, err = c.start(config)
+		p.program, p.isApp = p.app, true
+	}
 	if err != nil {
 		c.t.Fatalf("nektontest: start %s: %v", name, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.running[name] = process[P]{program, host}
-	return program
+	c.running[name] = p
+	return p.app
 }
 
 // Crash simulates a process crash on a host: the application's connections are closed, and nothing that it sends afterward is
 // delivered. To stop its goroutines, Crash then calls [Cluster.OnCrash] and waits for it. Without OnCrash, it calls Close in the
 // background, so whatever Close does outside the network, such as flushing a buffer to a fake database, still happens.
+//
+// After [Cluster.Terminate], Crash cuts the shutdown short, as SIGKILL does at the end of a grace period. Close is not called again.
 func (c *Cluster[P]) Crash(name string) {
 	c.t.Helper()
-	p := c.remove(name)
-	p.host.crash()
-	if c.OnCrash != nil {
-		c.OnCrash(p.program)
-		return
+	terminated, isClosing := c.exiting[name]
+	delete(c.exiting, name)
+	p := terminated.process
+	if !isClosing {
+		p = c.remove(name)
 	}
+	p.host.crash()
+	if c.OnCrash != nil && p.isApp {
+		c.OnCrash(p.app)
+	} else if !isClosing {
+		c.closeInBackground(p) // its leave message is not delivered
+	}
+}
+
+// Terminate begins a graceful shutdown on a host, as SIGTERM does, and returns at once, so that shutdowns can overlap. The instance is
+// no longer in [Cluster.Running], as if a load balancer had removed it. The result waits for its Close method and returns that error;
+// it may be called from any goroutine, or not at all. The test fails if nothing is running on the host.
+func (c *Cluster[P]) Terminate(name string) (wait func() error) {
+	c.t.Helper()
+	p := c.remove(name)
+	wait = c.closeInBackground(p)
+	c.exiting[name] = exit[P]{p, wait}
+	return wait
+}
+
+func (c *Cluster[P]) closeInBackground(p process[P]) (wait func() error) {
+	var err error
+	exited := make(chan struct{})
 	c.ending.Add(1)
 	go func() {
 		defer c.ending.Done()
-		_ = p.program.Close() // its leave message is not delivered
+		defer close(exited)
+		defer p.host.crash()
+		err = p.program.Close()
 	}()
+	return func() error { <-exited; return err }
 }
 
 // Stop shuts the application on a host down gracefully, and returns the error of its Close method. The test fails if it is not
@@ -131,7 +207,9 @@ func (c *Cluster[P]) Running() map[string]P {
 	defer c.mu.Unlock()
 	running := make(map[string]P, len(c.running))
 	for name, p := range c.running {
-		running[name] = p.program
+		if p.isApp {
+			running[name] = p.app
+		}
 	}
 	return running
 }
@@ -209,8 +287,12 @@ func (c *Cluster[P]) differs() string {
 // end heals the network, and closes all instances.
 func (c *Cluster[P]) end() {
 	c.Heal()
-	for _, p := range c.running {
-		_ = p.program.Close()
+	for _, isApp := range []bool{true, false} { // a graceful shutdown may need the voters
+		for _, p := range c.running {
+			if p.isApp == isApp {
+				_ = p.program.Close()
+			}
+		}
 	}
 	c.ending.Wait()
 }

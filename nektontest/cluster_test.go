@@ -293,3 +293,50 @@ func TestNektonAgreesAfterFaultsOfAllKinds(t *testing.T) {
 		}
 	})
 }
+
+// A slowToClose needs ten seconds before it leaves, and counts its Close calls.
+type slowToClose struct {
+	*nekton.Node
+	closes *atomic.Int64
+}
+
+var errUnsaved = errors.New("unsaved")
+
+func (s slowToClose) Close() error {
+	s.closes.Add(1)
+	time.Sleep(10 * time.Second)
+	return errors.Join(errUnsaved, s.Node.Close())
+}
+
+func TestShutdownsOverlap(t *testing.T) {
+	var closes atomic.Int64
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, func(config nekton.Config) (slowToClose, error) {
+			node, err := nekton.Start(config)
+			return slowToClose{node, &closes}, err
+		}, "a", "b", "c", "d")
+		c.WaitAgreed()
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		wait := c.Terminate("b")
+		c.Terminate("c")
+		c.Terminate("d")
+		if running := c.Running(); len(running) != 1 || len(running["a"].Members()) != 4 {
+			t.Errorf("during the shutdowns, %v are running", running)
+		}
+		time.Sleep(time.Second)
+		c.Crash("d")
+		c.Start("c") // once its predecessor has exited
+		if err := wait(); !errors.Is(err, errUnsaved) || time.Since(began).Round(time.Second) != 10*time.Second {
+			t.Errorf("after %v, the error is %v", time.Since(began), err)
+		}
+		c.WaitAgreed()
+		if gone := c.Running()["a"].Gone(); len(gone) != 2 || gone[0].State != nekton.Left || gone[1].State != nekton.Failed {
+			t.Errorf("gone are %v, want that b has left and d has failed", gone)
+		}
+		c.Terminate("a") // the end of the test waits for it
+	})
+	if closes.Load() != 5 {
+		t.Errorf("five processes were closed %d times", closes.Load())
+	}
+}

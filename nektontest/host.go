@@ -28,7 +28,9 @@ type host struct {
 // crash closes all sockets and connections of the process, as the kernel would.
 func (h *host) crash() {
 	h.mu.Lock()
-	close(h.ended)
+	if !h.hasCrashed() {
+		close(h.ended)
+	}
 	open := h.open
 	h.open = nil
 	h.mu.Unlock()

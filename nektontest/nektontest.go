@@ -12,8 +12,8 @@
 //		}
 //	})
 //
-// [Cluster.RandomFaults] injects random faults while it checks an invariant of yours. A test that starts its own nodes needs only a
-// [Network].
+// [Cluster.RandomFaults] injects random faults while it checks an invariant of yours. [Cluster.StartVoters] and [Cluster.Terminate] play
+// a deployment of workers beside agents. A test that starts its own nodes needs only a [Network].
 //
 // See examples/testing in the repository for complete tests.
 package nektontest

@@ -70,6 +70,7 @@ var below = map[string][]string{
 	"status":                  {"report", "internal/attach", "internal/drawing", "internal/groups", "internal/logs"},
 	"internal/tools/lab":      {"sim", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/drawing"},
 	"internal/tools/lab/wasm": {"internal/tools/lab"},
+	"nektontest/agent":        {"", "lease", "shard", "nektontest"},
 	"nektontest":              {"", "transport/network", "transport"},
 	"lease":                   {"", "internal/attach", "internal/logs"},
 	"shard":                   {"", "lease", "report", "internal/groups", "swim/member", "internal/attach", "internal/logs"},
