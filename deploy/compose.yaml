@@ -40,6 +40,7 @@ x-voter: &voter
     - -keys=/etc/nekton/keys
     - -metrics=:8080
     - -dashboard
+    - -hide-shards
   volumes: ["keys:/etc/nekton:ro"]
 
 services:
@@ -69,6 +70,11 @@ services:
   worker:
     <<: *member
     build: {context: .., dockerfile: deploy/Dockerfile, target: worker}
+    depends_on: # Compose stops services in the reverse order, and a handoff needs the voters
+      keygen: {condition: service_completed_successfully}
+      node-1: {condition: service_started}
+      node-2: {condition: service_started}
+      node-3: {condition: service_started}
     command:
       - -cluster=compose
       - -voters=node-1,node-2,node-3

@@ -9,6 +9,9 @@
 # To run your own application, replace the worker's image and args. Set Config.Join to "nekton", Config.Voters to the names below, and
 # Config.Keys with nekton.ParseKeys. Package status serves /live and /serving, and package metrics provides the collector for /metrics.
 #
+# Each pod reads its zone from a label that Kubernetes 1.35 and later copy from its node. On earlier versions ZONE is empty, and the
+# cluster works without routing by zone. docs/reference/zones.md has the alternatives.
+#
 # Scale and update the workers freely. All voters must be ready before an update of the StatefulSet. docs/operations.md has the steps for
 # that, for a voter on a dead host, and for growing to five voters.
 
@@ -79,6 +82,12 @@ spec:
             - -voters-file=/etc/nekton-voters/voters.json
             - -keys=/etc/nekton/keys
             - -metrics=:8080
+            - -hide-shards
+            - -zone=$(ZONE)
+          env:
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           ports: # firewalls and NetworkPolicies must allow both TCP and UDP between members
             - {name: nekton-tcp, containerPort: 7946, protocol: TCP}
             - {name: nekton-udp, containerPort: 7946, protocol: UDP}
@@ -151,7 +160,12 @@ spec:
             - -keys=/etc/nekton/keys
             - -data=/data
             - -probes=:8080
+            - -zone=$(ZONE)
             - nekton # the seeds
+          env:
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           ports:
             - {name: nekton-tcp, containerPort: 7946, protocol: TCP}
             - {name: nekton-udp, containerPort: 7946, protocol: UDP}

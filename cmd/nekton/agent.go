@@ -35,7 +35,7 @@ has membership and quorum changes too, with the reason for each failure.
   nekton agent -name b -listen 127.0.0.1:7002 -join 127.0.0.1:7001 -set color=blue
 
 An agent that is a voter grants leases, and votes for up to 64 shard groups of its cluster.
-It finds the groups by itself.
+It finds the groups by itself. Their state is metadata that changes often, so set -hide-shards.
 
 The -keys file has one base64 key of 16, 24 or 32 random bytes per line (see nekton keygen).
 The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
@@ -97,6 +97,7 @@ func agent(ctx context.Context, c *command) error {
 	votersName := c.String("voters-file", "", "`file` with the voters, in place of -voters; see above")
 	scrape := c.String("metrics", "", "`host:port` on which to serve /metrics for Prometheus, and /live and /ready for Kubernetes")
 	dashboard := c.Bool("dashboard", false, "also serve the dashboard, which shows all metadata, at the -metrics address")
+	hidesShards := c.Bool("hide-shards", false, "omit the metadata of package shard from the event lines; nekton shards shows its meaning")
 	c.TextVar(&level, "log", level, "minimum `level` logged to stderr: debug, info, warn or error")
 	if args, err := c.parse(agentHelp); err != nil {
 		return err
@@ -166,7 +167,7 @@ func agent(ctx context.Context, c *command) error {
 		time.AfterFunc(outputTimeout, giveUp)
 	}()
 
-	p := printer{late, leave, c.out, node, map[string]told{}}
+	p := printer{late, leave, c.out, node, map[string]told{}, *hidesShards}
 	self, _ := node.Member(node.Name())
 	p.say(time.Now(), "%s listens on %v", logs.Word(node.Name()), self.Addr)
 	if listener != nil {

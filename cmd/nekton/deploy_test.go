@@ -54,7 +54,15 @@ type object struct {
 }
 
 type container struct {
-	Args  []string
+	Args []string
+	Env  []struct {
+		Name      string
+		ValueFrom struct {
+			FieldRef struct {
+				Path string `yaml:"fieldPath"`
+			} `yaml:"fieldRef"`
+		} `yaml:"valueFrom"`
+	}
 	Ports []struct {
 		Name, Protocol string
 		Port           string `yaml:"containerPort"`
@@ -114,8 +122,21 @@ func TestTheManifestAgreesWithKubernetes(t *testing.T) {
 		if profile := pod.Security.Seccomp.Type; profile != "RuntimeDefault" {
 			t.Errorf("%s: the Pod Security level restricted rejects the seccomp profile %q", kind, profile)
 		}
+		if env := fmt.Sprint(pod.Containers[0].Env); env != "[{ZONE {{metadata.labels['topology.kubernetes.io/zone']}}}]" {
+			t.Errorf("%s: the pods get their zone from %s", kind, env)
+		}
 		if requests := pod.Containers[0].Resources.Requests; requests["cpu"] == "" || requests["memory"] == "" {
 			t.Errorf("%s: with the requests %v, the pods get the least CPU and are evicted first", kind, requests)
+		}
+	}
+}
+
+// Compose stops a service before those that it depends on, and workers need the voters to hand their keys over.
+func TestComposeStopsWorkersBeforeVoters(t *testing.T) {
+	_, worker, _ := bytes.Cut(deployed(t, "compose.yaml"), []byte("\n  worker:\n"))
+	for _, voter := range []string{"node-1", "node-2", "node-3"} {
+		if !regexp.MustCompile(`depends_on:.*(\n      .*)*\n      ` + voter + ":").Match(worker) {
+			t.Errorf("the workers do not depend on %s", voter)
 		}
 	}
 }
@@ -161,6 +182,7 @@ func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 	here := map[string]string{ // what has another value on this machine
 		join: "-join=", "-keys=/etc/nekton/keys": "-keys=" + keys, "-metrics=:8080": "-metrics=127.0.0.1:0",
 		"-voters-file=/etc/nekton-voters/voters.json": "-voters-file=" + voters,
+		"-zone=$(ZONE)": "-zone=west", "-hide-shards": "-hide-shards",
 	}
 	checkProbes := func(url string, probes ...probe) {
 		for _, p := range probes {
@@ -201,6 +223,10 @@ func TestTheManifestMakesAClusterThatGrows(t *testing.T) {
 	probes := worker.line(`probes are on (\S+)`)
 	worker.line(`user-\d+: 1 on worker`) // it is ready only when the voters have accepted it
 	checkProbes(probes, template.LivenessProbe, template.ReadinessProbe)
+	pods[0].line(`worker joined at .*`)
+	if lines := pods[0].out.String(); strings.Contains(lines, "nekton/shard/") {
+		t.Errorf("the agent prints the metadata of package shard:\n%s", lines)
+	}
 
 	scale(5)
 	writeVoters(`["nekton-0", "nekton-1", "nekton-2", "nekton-3", "nekton-4"]`)

@@ -24,6 +24,8 @@ type printer struct {
 	out   io.Writer
 	node  *nekton.Node
 	told  map[string]told
+
+	hidesShards bool
 }
 
 // told is what the last lines about a member said.
@@ -61,7 +63,7 @@ func (p *printer) tell(e nekton.Event) {
 		p.say(e.Time, "%s %v: alive are %v, missing %v", name, e.Kind, words(alive), words(missing))
 		return
 	}
-	text, values := describe(m)
+	text, values := p.describe(m)
 	if values != was.values && e.Kind != nekton.Gone {
 		p.say(e.Time, "%s publishes %s", name, text)
 	}
@@ -72,9 +74,12 @@ func (p *printer) tell(e nekton.Event) {
 const maxShown = 200
 
 // describe prints values in the order of their keys. The hash is that of their whole texts; 0: there are none.
-func describe(m nekton.Member) (text string, hash uint64) {
+func (p *printer) describe(m nekton.Member) (text string, hash uint64) {
 	values, words, sum := m.Values(), []string{}, fnv.New64a()
 	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if p.hidesShards && strings.HasPrefix(key, "nekton/shard/") {
+			continue
+		}
 		word := fmt.Sprintf("%s=%v", key, values[key])
 		_, _ = io.WriteString(sum, word+"\n")
 		rest := ""
