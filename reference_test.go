@@ -116,7 +116,7 @@ func TestReferenceHasTheValuesOfTheLimits(t *testing.T) {
 }
 
 func TestReferenceListsEveryRejectionReason(t *testing.T) {
-	want := map[string]string{wirev2.ErrMalformed.Error(): "", wirev2.ErrCluster.Error(): ""}
+	want := map[string]string{wirev2.ErrMalformed.Error(): "", wirev2.ErrCluster.Error(): "", wirev2.ErrVersion.Error(): ""}
 	for drop := seal.DropNone + 1; drop <= seal.DropProtocol; drop++ {
 		want[drop.String()] = ""
 	}

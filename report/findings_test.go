@@ -118,7 +118,7 @@ func TestEveryKindOfFindingIsDocumented(t *testing.T) {
 		t.Fatal(err, globErr)
 	}
 	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
-		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer}
+		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
