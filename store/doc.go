@@ -2,9 +2,11 @@
 //
 // Each map has a single writer. A node changes only its own map and holds replicas of all the others, so there are no
 // conflicts. The owner numbers its changes, and a key's [Version] is the number of its last change. Deleting a key is a
-// change too. A restart of the owner begins a new process instance, or [Life], with an empty map.
+// change too. Each process of the owner is an instance, or [Life], which starts with an empty map and numbers its changes
+// from 1. It must call [Store.Begin] with a higher Life than its predecessor's, or replicas take its changes for old ones.
 //
 //	s, err := store.New(store.Config{Self: "a"})
+//	s.Begin("a", store.Life{Boot: uint64(wall.UnixMilli())})
 //	err = s.Set(wall, "color", []byte("red")) // the caller supplies the time
 //
 //	b := s.AppendNews(nil, "a", copies, room) // recent changes, to gossip over UDP

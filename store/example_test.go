@@ -12,6 +12,7 @@ import (
 func Example() {
 	wall := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 	a, _ := store.New(store.Config{Self: "a"})
+	a.Begin("a", store.Life{Boot: uint64(wall.UnixMilli())}) // tells this process from earlier ones
 	b, _ := store.New(store.Config{Self: "b"})
 	const room = 1400 // bytes available in a packet
 
@@ -34,4 +35,23 @@ func Example() {
 	// error <nil> - hashes are equal: true
 	// color = red
 	// size = large
+}
+
+// Each process calls Begin with a higher Life than its predecessor's. Its versions start at 1 again, so a replica would otherwise
+// ignore them.
+func ExampleStore_Begin() {
+	wall := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
+	replica, _ := store.New(store.Config{Self: "b"})
+	for boot, color := range []string{"red", "blue"} {
+		owner, _ := store.New(store.Config{Self: "a"})
+		owner.Begin("a", store.Life{Boot: uint64(boot + 1)}) // in a program, the start time
+		_ = owner.Set(wall, "color", []byte(color))
+
+		_, err := replica.Merge(owner.AppendDelta(nil, "a", replica.AppendDigest(nil, "a")), false)
+		value, _ := replica.Get("a", "color")
+		fmt.Printf("%s, error %v\n", value, err)
+	}
+	// Output:
+	// red, error <nil>
+	// blue, error <nil>
 }

@@ -9,7 +9,7 @@ import (
 
 // Merged is the result of [Store.Merge].
 type Merged struct {
-	// ID is the owner of the map, or empty if the delta was malformed.
+	// ID is the owner of the map, or empty if the delta was empty or malformed.
 	ID types.NodeId
 	// News reports whether the local replica changed.
 	News bool
@@ -27,9 +27,14 @@ type Merged struct {
 //
 // If tell is true, the applied changes are queued for [Store.AppendNews] to gossip on.
 //
+// An empty delta, which the Append methods return if there is nothing to send, changes nothing.
+//
 // A later process instance supersedes an earlier one. This node's own map is never changed. The error is
 // [ErrMalformed], or a [*LimitError] if an entry was skipped; in that case the other entries were applied.
 func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
+	if len(b) == 0 {
+		return Merged{}, nil
+	}
 	d, err := parseDelta(b)
 	if err != nil {
 		return Merged{}, err

@@ -228,7 +228,6 @@ func TestBadDeltasAreRefusedWholeAndLargeEntriesAlone(t *testing.T) {
 		delta []byte
 		want  error
 	}{
-		{"nothing", nil, ErrMalformed},
 		{"no delta", []byte{0xc0}, ErrMalformed},
 		{"the id alone", []byte{begin, 1, 'x'}, ErrMalformed},
 		{"no id", raw("", 0, 1, true), ErrMalformed},
@@ -368,5 +367,15 @@ func TestACopyKnowsWhatItLacks(t *testing.T) {
 	}
 	if c.Expect("o", life, owner.AppendDigest(nil, "o")); !c.Lacks("o") || c.Hash("o") != 0 {
 		t.Errorf("after the digest: %s", dump(c, "o"))
+	}
+}
+
+func TestAnExchangeBetweenEqualStoresIsNoError(t *testing.T) {
+	a, b := newStore(t, "a"), newStore(t, "b")
+	set(t, a, "k", "1")
+	for _, wantNews := range []bool{true, false} {
+		if m, err := b.Merge(a.AppendDelta(nil, "a", b.AppendDigest(nil, "a")), true); err != nil || m.News != wantNews {
+			t.Errorf("%+v, %v", m, err)
+		}
 	}
 }

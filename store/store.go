@@ -76,7 +76,8 @@ func (s *Store) change(wall time.Time, e *entry) {
 }
 
 // Begin records that a node has started a new process instance. For a peer, the values of any other instance are
-// dropped. For this node, the values are kept and queued for gossip again.
+// dropped. For this node, the values are kept and queued for gossip again. Call it for this node after every
+// [New], with a higher Life each time.
 func (s *Store) Begin(id types.NodeId, life Life) {
 	r := s.records[id]
 	switch {
