@@ -78,3 +78,48 @@ func ExampleNode_Ask() {
 	fmt.Println(string(answer), err)
 	// Output: hello second <nil>
 }
+
+// Watch yields the current values, then each change, and an error when a value is gone.
+func ExampleWatch() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	first, second := pair(ctx)
+	defer first.Close()
+	for v := range nekton.Watch[int](ctx, first, "cores") {
+		if v.Err != nil {
+			fmt.Println(v.Member.Name, "has none")
+			break
+		}
+		fmt.Println(v.Member.Name, "has", v.Value)
+		if v.Value == 8 {
+			second.Set("cores", 16)
+		} else {
+			second.Close()
+		}
+	}
+	// Output:
+	// second has 8
+	// second has 16
+	// second has none
+}
+
+// Every other member handles a sender's broadcasts once, and in order.
+func ExampleNode_Broadcast() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	first, second := pair(ctx)
+	defer first.Close()
+	defer second.Close()
+	invalid := make(chan string, 2)
+	first.Handle("invalidate", func(m nekton.Message) ([]byte, error) {
+		invalid <- string(m.Body)
+		return nil, nil
+	})
+	for _, key := range []string{"user/7", "user/8"} {
+		if err := second.Broadcast("invalidate", []byte(key)); err != nil {
+			log.Fatal(err)
+		}
+	}
+	fmt.Println(<-invalid, <-invalid)
+	// Output: user/7 user/8
+}

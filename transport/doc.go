@@ -1,13 +1,8 @@
 // Package transport carries a node's traffic over UDP and TCP, or over an in-memory network. It does not interpret the
 // bytes. In its identifiers, a packet is a UDP datagram and a stream is a TCP connection.
 //
-// Applications need this package only for the JSON message channels of libopenstorage/gossip:
-//
-//	server := transport.NewRunnableMessageChannel(":9003", handle)
-//	go server.RunOnRcvData(time.Minute)
-//
-//	client := transport.NewMessageChannel("10.0.0.7:9003")
-//	err := client.SendData("hello")
+// Applications need this package only for the JSON message channels of libopenstorage/gossip. [NewRunnableMessageChannel]
+// makes the server, and [NewMessageChannel] a client; its example runs both.
 //
 // A node uses a [Transport], which sends and receives at one address. [Listen] opens UDP and TCP on one port, and
 // [Network.Listen] adds a node to an in-memory network that can inject loss, delay and partitions. [Streams] manages a
