@@ -21,6 +21,7 @@ type Cluster struct {
 	Traffic Traffic
 
 	idleClosed time.Duration   // when a node last saw an idle connection close
+	overflows  int             // packets that were dropped because a receive buffer was full
 	ctx        context.Context // ends the run early
 	settings   Settings
 	net        *network.Network

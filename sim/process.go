@@ -27,7 +27,8 @@ type process struct {
 	end     string        // the command that ended it: kill, poweroff or leave
 	ahead   time.Duration // how far the wall clock is ahead
 
-	idle map[int]*connection // idle connections, by slot
+	socket socket
+	idle   map[int]*connection // idle connections, by slot
 
 	inMajority bool
 
@@ -197,7 +198,7 @@ func (p *process) Packet(from *network.Host, packet []byte) { p.receive(from, fr
 
 // receive delivers a UDP packet to the node. sender is nil if the packet is forged or replayed.
 func (p *process) receive(sender *network.Host, from netip.AddrPort, packet []byte) {
-	p.do(func(now time.Duration) {
+	p.enqueue(packet, func(now time.Duration) {
 		p.got++
 		p.cluster.checker.heard[sender] = now
 		p.node.Receive(now, from, packet)

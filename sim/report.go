@@ -122,5 +122,8 @@ func (r *Report) Write(w io.Writer) {
 	fmt.Fprintf(w, "false positives: %d of %d failure declarations\n", wrong, len(r.c.checker.deaths))
 	fmt.Fprintf(w, "per node per second: %.1f UDP packets (mean %.0f bytes), %.2f TCP connections\n",
 		float64(t.Packets)/units, float64(t.PacketBytes)/float64(max(1, t.Packets)), float64(t.Streams)/units)
+	if r.c.overflows > 0 {
+		fmt.Fprintf(w, "packets dropped by full receive buffers: %d\n", r.c.overflows)
+	}
 	fmt.Fprintf(w, "%v simulated, %d invariants held\n", r.c.Now().Round(time.Millisecond), r.c.checker.checked())
 }

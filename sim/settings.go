@@ -33,6 +33,9 @@ type Settings struct {
 	Domains bool
 	// Values is the size in bytes of a metadata value that each node publishes at startup. If zero, there is none.
 	Values int
+	// ReceiveBuffer is the size in bytes of each node's UDP receive buffer, as Linux counts it: a small packet takes 832. If zero, it is
+	// 425,984, which is what a node gets with the default of net.core.rmem_max.
+	ReceiveBuffer int
 }
 
 // LAN returns nekton's default timing, for a local network.
@@ -83,6 +86,9 @@ func (s *Settings) set(name, value string) error {
 		n, err = strconv.Atoi(value)
 		if name == "Values" && n > store.DefaultMaxValue {
 			return fmt.Errorf("%s is %d, but a value is limited to %d bytes", name, n, store.DefaultMaxValue)
+		}
+		if name == "ReceiveBuffer" && n < 0 {
+			return fmt.Errorf("%s is %d, but must not be negative", name, n)
 		}
 		field.SetInt(int64(n))
 	case bool:
