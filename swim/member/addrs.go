@@ -137,7 +137,7 @@ func (t *Table) Found(c Claim) Change {
 	}
 	former := m.Claim
 	m.Claim = m.At(c.Addr)
-	t.newcomers.byAddr = nil
+	t.newcomers.dropAddrs()
 	t.retimeAll()
 	t.forgetSource(m)
 	return Change{Member: m.member(), Was: m.State, Former: former}

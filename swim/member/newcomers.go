@@ -9,10 +9,16 @@ import (
 // Extension: newcomers. A member that joins after another has failed never lists the failed one, so it neither probes it nor confirms
 // its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
-	latest   time.Duration               // when a member was last added
-	earliest []*entry                    // a cache: the first K of the alive members, in the order of Came; nil: not computed
-	byAddr   map[netip.AddrPort]arrivals // a cache of the alive members, kept only while there are suspects; nil: not computed
+	latest   time.Duration // when a member was last added
+	last     *entry        // that member
+	earliest []*entry      // a cache: the first K of the alive members, in the order of Came; nil: not computed
+
+	byAddr      map[netip.AddrPort]arrivals // a cache of the alive members, kept only while there are suspects
+	hasAllAddrs bool                        // otherwise byAddr has only the addresses that were asked for
 }
+
+// maxAddrPasses is how many addresses are each looked up by a pass over all members. After that, as when a zone fails, all are cached.
+const maxAddrPasses = 4
 
 // arrivals describes the alive members at one address.
 type arrivals struct {
@@ -26,6 +32,7 @@ func (t *Table) noteArrival(now time.Duration, m, was *entry) {
 		m.Heard = now
 		if m != t.self {
 			t.newcomers.latest = now
+			t.newcomers.last = m
 		}
 	}
 	t.updateCaches(m, was)
@@ -37,18 +44,24 @@ func (t *Table) updateCaches(m, was *entry) {
 	if slices.Contains(n.earliest, m) {
 		n.earliest = nil
 	}
-	sharedItsAddr := was.State == Alive && n.byAddr[was.Addr].count > 1
-	if len(t.suspects) == 0 || sharedItsAddr {
-		n.byAddr = nil
-	} else if was.State == Alive {
-		delete(n.byAddr, was.Addr)
-	}
 	if n.earliest != nil {
 		t.addToEarliest(m)
 	}
-	if n.byAddr != nil {
+	sharedItsAddr := was.State == Alive && n.byAddr[was.Addr].count > 1
+	if len(t.suspects) == 0 || sharedItsAddr {
+		n.dropAddrs()
+	}
+	if _, isCached := n.byAddr[was.Addr]; isCached && was.State == Alive {
+		n.byAddr[was.Addr] = arrivals{}
+	}
+	if _, isCached := n.byAddr[m.Addr]; isCached || n.hasAllAddrs {
 		n.addToAddr(m)
 	}
+}
+
+func (n *newcomers) dropAddrs() {
+	n.byAddr = nil
+	n.hasAllAddrs = false
 }
 
 func (t *Table) addToEarliest(o *entry) {
@@ -104,31 +117,63 @@ func (t *Table) expectedConfirmations(m *entry, k int) int {
 // latestArrivalAt returns when an alive member was last added at an address, or zero.
 func (t *Table) latestArrivalAt(addr netip.AddrPort) time.Duration {
 	n := &t.newcomers
-	if n.byAddr == nil {
-		n.byAddr = make(map[netip.AddrPort]arrivals, len(t.ring)-len(t.suspects))
-		for _, m := range t.ring {
+	if at, isCached := n.byAddr[addr]; isCached || n.hasAllAddrs {
+		return at.latest
+	}
+	n.hasAllAddrs = len(n.byAddr) >= maxAddrPasses
+	if n.byAddr == nil || n.hasAllAddrs {
+		n.byAddr = map[netip.AddrPort]arrivals{}
+	}
+	n.byAddr[addr] = arrivals{}
+	for _, m := range t.ring {
+		if m.Addr == addr || n.hasAllAddrs {
 			n.addToAddr(m)
 		}
 	}
 	return n.byAddr[addr].latest
 }
 
-// Before returns a view of the ring without the members that were added after a time. It shows only the ring.
-func (v View) Before(came time.Duration) View {
+// LiveBefore is Live without the members that were added after a time. This node always counts.
+func (v View) LiveBefore(came time.Duration) (count int) {
 	if v.t.newcomers.latest <= came {
-		return v
+		return v.Live()
 	}
-	t := &Table{self: v.t.self, ring: make([]*entry, 0, v.Live()), places: make([]uint64, 0, v.Live())}
-	for i, m := range v.t.ring {
-		if m == t.self || m.Came <= came {
-			t.ring = append(t.ring, m)
-			t.places = append(t.places, v.t.places[i])
+	for _, m := range v.t.ring {
+		if !v.t.isNewcomer(m, came) {
+			count++
 		}
 	}
-	return View{t}
+	return count
 }
+
+// AtBefore is At on the ring without those members. places must be less than LiveBefore, and not negative.
+func (v View) AtBefore(came time.Duration, places int) Member {
+	if v.t.newcomers.latest <= came {
+		return v.At(places)
+	}
+	ring := v.t.ring
+	position := v.Position()
+	for _, part := range [2][]*entry{ring[position:], ring[:position]} {
+		for _, m := range part {
+			if v.t.isNewcomer(m, came) {
+				continue
+			}
+			if places == 0 {
+				return m.member()
+			}
+			places--
+		}
+	}
+	return Member{}
+}
+
+func (t *Table) isNewcomer(m *entry, since time.Duration) bool { return m.Came > since && m != t.self }
 
 // HasNewcomers reports whether another live member was added after a time.
 func (v View) HasNewcomers(since time.Duration) bool {
-	return v.t.newcomers.latest > since && slices.ContainsFunc(v.t.ring, func(m *entry) bool { return m != v.t.self && m.Came > since })
+	n := &v.t.newcomers
+	if n.last == nil || n.latest <= since {
+		return false
+	}
+	return n.last.State.Live() || slices.ContainsFunc(v.t.ring, func(m *entry) bool { return v.t.isNewcomer(m, since) })
 }

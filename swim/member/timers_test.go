@@ -41,7 +41,7 @@ func TestCachesDoNotChangeTheNextTimer(t *testing.T) {
 			tab.Apply(now, c, Trust(rng.IntN(3)))
 		}
 		plain := *tab
-		plain.timers, plain.newcomers = timers{}, newcomers{latest: tab.newcomers.latest}
+		plain.timers, plain.newcomers = timers{}, newcomers{latest: tab.newcomers.latest, last: tab.newcomers.last}
 		if got, want := tab.Next(), plain.Next(); got != want {
 			t.Fatalf("step %d: the next timer is at %v, want %v", step, got, want)
 		}
@@ -67,7 +67,7 @@ func TestAMassFailureSeldomRefillsTheCaches(t *testing.T) {
 		passes += btoi(tab.newcomers.earliest == nil)
 		tab.Next()
 		current := reflect.ValueOf(tab.newcomers.byAddr).Pointer()
-		passes, index = passes+btoi(current != index), current
+		passes, index = passes+btoi(current != index || !tab.newcomers.hasAllAddrs), current
 
 		tab.Heard(time.Second, all[i+1].Name)
 		tab.Pinged(all[i+1].Name)
@@ -76,7 +76,7 @@ func TestAMassFailureSeldomRefillsTheCaches(t *testing.T) {
 			t.Fatal("a ping and a tick have dropped the timer cache")
 		}
 	}
-	if passes > 5 {
-		t.Errorf("%d passes over all members for %d suspects, want at most 5", passes, members/3)
+	if passes > 5+maxAddrPasses {
+		t.Errorf("%d passes over all members for %d suspects, want at most %d", passes, members/3, 5+maxAddrPasses)
 	}
 }

@@ -8,12 +8,9 @@ import (
 // Extension: zones. Traffic between availability zones costs money, so the list also keeps a ring for each zone. The caller learns
 // the zones, since updates do not carry them. Failure detection never looks at them.
 type zones struct {
-	of map[string]string // by member: this node, and the live members whose zone is known
-
-	// A cache, which is valid unless all is nil.
-	all      []Zone
-	own      int
-	complete bool // every live member is in one of them
+	of      map[string]string // by member: this node, and the live members whose zone is known
+	all     []Zone            // those with live members, in the order of their places
+	members int               // in all of them
 }
 
 // MaxZone is the length of the longest name of a zone, in bytes. Any label value of Kubernetes fits.
@@ -32,11 +29,13 @@ func (t *Table) SetZone(name, zone string) {
 	if !isLive || t.zones.of[name] == zone {
 		return
 	}
-	if t.zones.of == nil {
-		t.zones.of = map[string]string{}
+	z := &t.zones
+	if z.of == nil {
+		z.of = map[string]string{}
 	}
-	t.zones.of[name] = zone
-	t.zones.all = nil
+	z.remove(m)
+	z.of[name] = zone
+	z.insert(m)
 }
 
 // rezoneEntry updates the zones after setState.
@@ -44,10 +43,16 @@ func (t *Table) rezoneEntry(m, was *entry) {
 	if m.State.Live() == was.State.Live() && m.Stamp.Life == was.Stamp.Life {
 		return
 	}
-	if m != t.self {
-		delete(t.zones.of, m.Name)
+	z := &t.zones
+	if was.State.Live() {
+		z.remove(m)
 	}
-	t.zones.all = nil
+	if m != t.self {
+		delete(z.of, m.Name)
+	}
+	if m.State.Live() {
+		z.insert(m)
+	}
 }
 
 // ZoneOf returns the name of a live member's zone, which is empty if it is not known to have one.
@@ -61,42 +66,57 @@ func (v View) IsZoned() bool {
 	if v.OwnZone() == "" {
 		return false
 	}
-	z := v.t.groupedZones()
-	return z.complete && len(z.all) > 1
+	z := &v.t.zones
+	return z.members == v.Live() && len(z.all) > 1
 }
 
 // Zones returns the zones in the order of their places, and the index of this node's, which alone may be empty. Members without a
 // zone are in none. The result must not be modified, and is valid until the list changes.
 func (v View) Zones() (all []Zone, own int) {
-	z := v.t.groupedZones()
-	return z.all, z.own
-}
-
-// groupedZones returns the zones with a valid cache.
-func (t *Table) groupedZones() *zones {
-	z := &t.zones
-	if z.all != nil {
-		return z
-	}
-	z.complete = true
-	for _, m := range t.ring {
-		if z.of[m.Name] == "" {
-			z.complete = false
-			continue
-		}
-		i := z.findOrAdd(z.of[m.Name])
-		z.all[i].entries = append(z.all[i].entries, m)
-	}
-	z.own = z.findOrAdd(z.of[t.self.Name])
-	return z
-}
-
-// findOrAdd returns the index of a zone in the cache.
-func (z *zones) findOrAdd(name string) int {
-	place := Hash(name)
-	i, found := slices.BinarySearchFunc(z.all, place, func(zone Zone, place uint64) int { return cmp.Compare(zone.Place, place) })
+	all = v.t.zones.all
+	own, found := v.t.zones.find(v.OwnZone())
 	if !found {
-		z.all = slices.Insert(z.all, i, Zone{Place: place})
+		all = slices.Concat(all[:own], []Zone{{Place: Hash(v.OwnZone())}}, all[own:])
 	}
-	return i
+	return all, own
+}
+
+// find returns the index of a zone, or the index at which to insert it.
+func (z *zones) find(name string) (i int, found bool) {
+	return slices.BinarySearchFunc(z.all, Hash(name), func(zone Zone, place uint64) int { return cmp.Compare(zone.Place, place) })
+}
+
+// insert adds a member to the ring of its zone, if it has one.
+func (z *zones) insert(m *entry) {
+	name := z.of[m.Name]
+	if name == "" {
+		return
+	}
+	i, found := z.find(name)
+	if !found {
+		z.all = slices.Insert(z.all, i, Zone{Place: Hash(name)})
+	}
+	ring := &z.all[i].Ring
+	at, _ := slices.BinarySearchFunc(ring.entries, m, inRingOrder)
+	ring.entries = slices.Insert(ring.entries, at, m)
+	z.members++
+}
+
+// remove is the reverse of insert.
+func (z *zones) remove(m *entry) {
+	name := z.of[m.Name]
+	if name == "" {
+		return
+	}
+	i, _ := z.find(name)
+	ring := &z.all[i].Ring
+	ring.entries = remove(ring.entries, m)
+	z.members--
+	if ring.Len() == 0 {
+		z.all = slices.Delete(z.all, i, i+1)
+	}
+}
+
+func inRingOrder(a, b *entry) int {
+	return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Name, b.Name))
 }

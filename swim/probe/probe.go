@@ -41,6 +41,7 @@ func New(cfg Config, rng *rand.Rand) *Prober {
 	p := &Prober{cfg: cfg, rng: rng}
 	p.health.enabled = cfg.Rules != member.PlainSWIM
 	p.timing.byHash = map[uint64]roundTrip{}
+	p.schedule.newcomers.hasNewcomers = true
 	p.roundRobin.due = member.Never
 	if cfg.Rules != member.Nekton && cfg.ProbeInterval > 0 {
 		p.roundRobin.seed = rng.Uint64()

@@ -40,7 +40,7 @@ func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 		for period := range int64(n - 1) {
 			targets := map[string]bool{}
 			for _, v := range all {
-				m, at := targetOf(v, period, time.Second)
+				m, at := targetOf(v, member.Never, period, time.Second)
 				if at < time.Duration(period)*time.Second || at >= time.Duration(period+1)*time.Second {
 					t.Errorf("the turn of period %d is at %v", period, at)
 				}
@@ -82,7 +82,7 @@ func TestNoScheduledProbeIsSkippedAfterAMassStart(t *testing.T) {
 func TestTheScheduleIsTheSameInAllReleases(t *testing.T) {
 	var got []string
 	for period := range int64(7) {
-		m, at := targetOf(views(8)[0], 1_800_000_000+period, time.Second)
+		m, at := targetOf(views(8)[0], member.Never, 1_800_000_000+period, time.Second)
 		got = append(got, fmt.Sprint(m.Name, "+", at%time.Second))
 	}
 	const want = "[n7+140.193008ms n3+246.397092ms n4+654.706336ms n6+703.044686ms n2+757.336297ms n1+972.234789ms n5+74.11978ms]"

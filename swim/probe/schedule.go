@@ -19,6 +19,8 @@ type schedule struct {
 
 // A turn is the next probe of a schedule.
 type turn struct {
+	hasNewcomers bool // its ring includes them
+
 	period   int64
 	newSince time.Duration // members that were added after this time are newcomers
 	target   string
@@ -39,13 +41,15 @@ const (
 //
 // The offset within the period depends only on the target, so its probes are one period apart. Wrong clocks or lists only cause a badly
 // chosen target: each member still sends one probe per period, and covers all others in n - 1 periods.
-func targetOf(view member.View, period int64, interval time.Duration) (m member.Member, at time.Duration) {
-	n := int64(view.Live())
+//
+// The ring leaves out the members that were added after came.
+func targetOf(view member.View, came time.Duration, period int64, interval time.Duration) (m member.Member, at time.Duration) {
+	n := int64(view.LiveBefore(came))
 	if n < 2 {
 		return m, time.Duration(period) * interval
 	}
 	const prime = 2147483647 // coprime to n - 1, so that the distances are a permutation
-	m = view.At(int(1 + period%(n-1)*prime%(n-1)))
+	m = view.AtBefore(came, int(1+period%(n-1)*prime%(n-1)))
 	offset, _ := bits.Mul64(m.Place, uint64(interval))
 	return m, time.Duration(period)*interval + time.Duration(offset)
 }
@@ -59,7 +63,7 @@ func (p *Prober) probeOnSchedule(now, wall time.Duration, view member.View) {
 	}
 	if t := &p.schedule.established; now >= t.due {
 		start(view.Get(t.target))
-		t.plan(now, wall, p.cfg.ProbeInterval, view.Before)
+		t.plan(now, wall, p.cfg.ProbeInterval, view)
 	}
 	t := &p.schedule.newcomers
 	if now >= t.due {
@@ -69,13 +73,13 @@ func (p *Prober) probeOnSchedule(now, wall time.Duration, view member.View) {
 		t.due = member.Never
 	}
 	if t.due == member.Never && view.HasNewcomers(now-newcomerPeriods*p.cfg.ProbeInterval) {
-		t.plan(now, wall, p.cfg.ProbeInterval, func(time.Duration) member.View { return view })
+		t.plan(now, wall, p.cfg.ProbeInterval, view)
 		t.members = view.Live()
 	}
 }
 
-// plan chooses the target of the next period from a ring. Later joins and failures affect only the periods after it.
-func (t *turn) plan(now, wall, interval time.Duration, ring func(newSince time.Duration) member.View) {
+// plan chooses the target of the next period from the ring. Later joins and failures affect only the periods after it.
+func (t *turn) plan(now, wall, interval time.Duration, view member.View) {
 	if interval <= 0 {
 		t.due = member.Never
 		return
@@ -87,7 +91,11 @@ func (t *turn) plan(now, wall, interval time.Duration, ring func(newSince time.D
 	for range 2 { // the time in the current period may have passed
 		t.period = period
 		t.newSince = now - wall + time.Duration(period-newcomerPeriods)*interval
-		m, at := targetOf(ring(t.newSince), period, interval)
+		came := t.newSince
+		if t.hasNewcomers {
+			came = member.Never
+		}
+		m, at := targetOf(view, came, period, interval)
 		t.target = m.Name
 		t.due = now + at - wall
 		if at > wall {
