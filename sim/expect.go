@@ -22,7 +22,10 @@ func (c *Cluster) checkAgreement(*Action) string {
 	if len(up) == 0 {
 		return "no node is running"
 	}
-	for _, p := range up {
+	for i, p := range up {
+		if i > 0 && len(up) > compareByFingerprintAbove && p.hasListOf(up[0]) {
+			continue
+		}
 		alive := 0
 		for m := range p.node.Members() {
 			if q := c.latest(m.Name); m.State.Live() && (q == nil || !q.up() || m.State != member.Alive || m.Addr != q.host.Addr) {

@@ -30,6 +30,8 @@ func forms() []form {
 			help: "sets a field of sim.Settings, before the first start; Cluster can also be set later", do: (*Cluster).doSet},
 		{syntax: "start WHO [through WHOM] [over TIME]",
 			help: "starts nodes that are not running; their seeds are WHOM, or the first node of the scenario", do: (*Cluster).doStart},
+		{syntax: "settle WHO", help: "starts the first nodes as a cluster that has long been stable, which is far cheaper than start",
+			do: (*Cluster).doSettle},
 		{syntax: "restart WHO [over TIME] [every GAP]", help: "kills processes and starts them again at once", do: (*Cluster).doRestart},
 		{syntax: "move WHO [over TIME]", help: "restarts processes at new addresses", do: (*Cluster).doMove},
 		{syntax: "twin WHO",

@@ -61,6 +61,21 @@ const notYet = time.Duration(-1)
 // start starts a process at the node's address, with the seeds in through. If through is nil, a restarted node keeps its previous seeds,
 // and a new node uses the first node of the scenario.
 func (c *Cluster) start(name string, through []string) error {
+	isStale := c.voters.changing || c.isConfigStale()
+	p, err := c.newProcess(name, through)
+	if err != nil {
+		return err
+	}
+	c.voters.staleStart = c.voters.staleStart || isStale
+	p.do(func(now time.Duration) {
+		p.node.SetVoters(now, c.voters.config)
+		p.node.Join(now, c.seeds(p))
+	})
+	return nil
+}
+
+// newProcess is start for a process that has had no input yet.
+func (c *Cluster) newProcess(name string, through []string) (*process, error) {
 	addr := c.address(name)
 	if last := c.latest(name); through == nil && last != nil {
 		through = last.through
@@ -72,7 +87,7 @@ func (c *Cluster) start(name string, through []string) error {
 		wake: math.MaxInt64, idle: map[int]*connection{}}
 	host, err := c.net.Start(name, addr, p)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p.host, c.scratch.names[name] = host, name
 	p.node, err = newNode(setup{
@@ -81,16 +96,11 @@ func (c *Cluster) start(name string, through []string) error {
 	})
 	if err != nil {
 		host.Stop()
-		return err
+		return nil, err
 	}
-	c.voters.staleStart = c.voters.staleStart || c.voters.changing || c.isConfigStale()
 	c.processes = append(c.processes, p)
 	c.byName[name] = append(c.byName[name], p)
-	p.do(func(now time.Duration) {
-		p.node.SetVoters(now, c.voters.config)
-		p.node.Join(now, c.seeds(p))
-	})
-	return nil
+	return p, nil
 }
 
 func (p *process) runs() bool { return p.ended == notYet }

@@ -85,6 +85,7 @@
 //	addrs.go         a member may have several addresses, and a node learns its own
 //	reason.go        the probes that these extensions start out of turn
 //	memberlist.go    memberlist's wire protocol
+//	settled.go       nodes of the simulator start with a list that they share
 //	report.go        counters and facts for diagnosis, with history.go
 //
 // # Other deviations

@@ -163,7 +163,7 @@ func (ds *departures) all() []Departure {
 	list := slices.Collect(maps.Values(ds.missed))
 	for m := range ds.view.All() {
 		_, superseded := ds.missed[m.Name]
-		_, answered := ds.announced.known[m.Name] // the table also keeps the goodbyes of processes that never answered
+		_, answered := ds.announced.lookUp(m.Name) // the table also keeps the goodbyes of processes that never answered
 		if (m.State == member.Dead || m.State == member.Left && answered) && !superseded && m.Name != ds.self {
 			list = append(list, Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since})
 		}

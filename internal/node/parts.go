@@ -50,6 +50,7 @@ type announcements struct {
 	unlisted     []account // the accounts since the last Ready of processes that this node does not list
 
 	known         map[string]knowledge // by member
+	settled       map[string]knowledge // for those that known lacks: see Settle
 	common        Part                 // the features of all other live members
 	commonIsValid bool
 }
@@ -137,7 +138,7 @@ func (a *announcements) acksSent() {
 
 // of returns what a member's current process has announced.
 func (a *announcements) of(name string) knowledge {
-	if k, ok := a.known[name]; ok && k.life == a.view.Get(name).Stamp.Life {
+	if k, ok := a.lookUp(name); ok && k.life == a.view.Get(name).Stamp.Life {
 		return k
 	}
 	return knowledge{}
@@ -172,7 +173,10 @@ func (a *announcements) learn(m *member.Member, told *account) (ok, isNews bool)
 	}
 	before := a.of(m.Name)
 	k := knowledge{life: m.Stamp.Life, parts: told.parts, release: cmp.Or(told.release, before.release), zone: cmp.Or(told.zone, before.zone)}
-	a.known[m.Name], a.commonIsValid = k, a.commonIsValid && k.parts == before.parts
+	if k != before {
+		a.known[m.Name] = k
+	}
+	a.commonIsValid = a.commonIsValid && k.parts == before.parts
 	return true, k.release != before.release || k.zone != before.zone
 }
 
@@ -181,7 +185,7 @@ func (a *announcements) learn(m *member.Member, told *account) (ok, isNews bool)
 func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
 	order := t.life.Compare(a.view.Get(t.name).Stamp.Life)
 	isCurrent := order == 0 || order > 0 && solicited
-	k := a.known[t.name]
+	k, _ := a.lookUp(t.name)
 	switch {
 	case t.name == "" || !isCurrent:
 		return false

@@ -38,7 +38,7 @@ func (t *Table) isElsewhere(c *Claim) bool { return c.Addr.IsValid() && !sameAdd
 
 // Spoke records the source address of traffic under a name. Port 0 stands for the advertised port.
 func (t *Table) Spoke(name string, from netip.AddrPort) {
-	m := t.members[name]
+	m := t.members.find(name)
 	if name == "" || m == t.self {
 		return
 	}
@@ -128,7 +128,7 @@ func (t *Table) locate(m *entry, c Claim, trust Trust) Claim {
 
 // Found records that a live member has responded at another address, which is used from now on.
 func (t *Table) Found(c Claim) Change {
-	m := t.members[c.Name]
+	m := t.edit(c.Name)
 	if m == nil || m == t.self {
 		return Change{}
 	}

@@ -25,7 +25,8 @@ func (v View) Sums() []uint64 { return slices.Clone(v.t.fingerprint.buckets[:]) 
 
 // Publish sets the hash of a member's metadata, which is part of the fingerprint.
 func (t *Table) Publish(name string, values uint64) {
-	if m := t.members[name]; m != nil && m.Values != values {
+	m := t.edit(name)
+	if m != nil && m.Values != values {
 		m.Values = values
 		t.updateFingerprint(m)
 	}

@@ -13,6 +13,7 @@ func (t *Table) Distrust(now time.Duration) (changes []Change) {
 	t.CutOff = true
 	for _, m := range slices.Clone(t.ring) {
 		if m != t.self && m.State == Alive {
+			m = t.edit(m.Name)
 			c := m.Claim
 			c.State = Suspect
 			c.From = t.self.Name
@@ -65,7 +66,7 @@ func (t *Table) isDueToIsolation(m *entry, since time.Duration) bool {
 
 // releaseWithheldDeath disseminates a death from the time of an isolation, if the member still does not respond afterwards.
 func (t *Table) releaseWithheldDeath(c Claim) Change {
-	m := t.members[c.Name]
+	m := t.members.find(c.Name)
 	if t.CutOff || m == nil {
 		return Change{}
 	}

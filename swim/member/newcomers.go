@@ -59,6 +59,13 @@ func (t *Table) updateCaches(m, was *entry) {
 	}
 }
 
+// replace follows the copying of an entry.
+func (n *newcomers) replace(original, clone *entry) {
+	if i := slices.Index(n.earliest, original); i >= 0 {
+		n.earliest[i] = clone
+	}
+}
+
 func (n *newcomers) dropAddrs() {
 	n.byAddr = nil
 	n.hasAllAddrs = false
@@ -89,7 +96,8 @@ func (n *newcomers) addToAddr(m *entry) {
 
 // Heard records a message from a member.
 func (t *Table) Heard(now time.Duration, name string) {
-	if m := t.members[name]; m != nil {
+	m := t.edit(name)
+	if m != nil {
 		m.Heard = now
 		t.retime(m)
 	}

@@ -48,7 +48,8 @@ func supersedes(s State, i uint32, held State, j uint32) bool {
 //   - Under nekton's rules, another member's dead update only starts a short suspicion, and a node whose own probe has failed accepts a
 //     refutation only with an ack (recheck.go).
 func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
-	switch m := t.members[c.Name]; {
+	m := t.edit(c.Name)
+	switch {
 	case m == t.self:
 		return t.applyToSelf(c, trust)
 	case c.State == Alive:

@@ -61,7 +61,7 @@ func TestPrecedence(t *testing.T) {
 				}
 				tab := table("m", "a", "b", "c")
 				tab.cfg.Rules = rules
-				tab.setState(0, tab.members["m"], claim("m", c.held, 2))
+				tab.setState(0, tab.members.find("m"), claim("m", c.held, 2))
 				change := tab.Apply(0, claim("m", c.update, uint32(i+1)), Gossip)
 				var got any = tab.View().Get("m").State
 				if change.Meet {

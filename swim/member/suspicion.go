@@ -66,7 +66,7 @@ func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Chang
 
 // isNewAccuser reports whether a suspicion from a member is independent of the earlier ones. Deviation: the member must be alive.
 func (t *Table) isNewAccuser(s *Suspicion, name string) bool {
-	accuser := t.members[name]
+	accuser := t.members.find(name)
 	isAlive := accuser != nil && accuser.State == Alive
 	return isAlive && !slices.Contains(s.Accusers, name)
 }

@@ -35,7 +35,7 @@ type Table struct {
 
 	cfg        Config
 	self       *entry
-	members    map[string]*entry
+	members    entries
 	ring       []*entry // the live members, sorted by Place: the same order at all nodes
 	places     []uint64 // the Place of each of them, for binary search
 	suspects   []*entry
@@ -52,7 +52,7 @@ type Table struct {
 
 // New returns a list with one member, self.
 func New(cfg Config, self Claim) *Table {
-	t := &Table{cfg: cfg, members: map[string]*entry{}, lives: lives{self.Stamp.Boot}}
+	t := &Table{cfg: cfg, members: entries{own: map[string]*entry{}}, lives: lives{self.Stamp.Boot}}
 	t.addrs.other = map[string]otherAddrs{}
 	t.history.deaths = map[string]Suspicion{}
 	t.self = t.entryOf(self.Name)
@@ -62,17 +62,9 @@ func New(cfg Config, self Claim) *Table {
 	return t
 }
 
-// entryOf returns the entry of a member. It creates a missing one, for which the caller must call setState.
-func (t *Table) entryOf(name string) *entry {
-	if t.members[name] == nil {
-		t.members[name] = &entry{Claim: Claim{Name: name}, Place: Hash(name)}
-	}
-	return t.members[name]
-}
-
 // findSuspect returns the entry of a member if it is suspect, and otherwise nil.
 func (t *Table) findSuspect(name string) *entry {
-	if m := t.members[name]; m != nil && m.State == Suspect {
+	if m := t.members.find(name); m != nil && m.State == Suspect {
 		return m
 	}
 	return nil
@@ -163,7 +155,7 @@ func (t *Table) removeTombstones(now time.Duration) {
 			return
 		}
 		t.tombstones = t.tombstones[1:]
-		delete(t.members, oldest.Name)
+		t.members.forget(oldest.Name)
 		t.addrs.forget(oldest.Name)
 		t.history.forget(oldest.Name)
 	}

@@ -202,32 +202,32 @@ func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 		tab.Apply(0, c, Gossip)
 	}
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 3 {
+	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 3 {
 		t.Errorf("one suspect of 5 members: %d confirmations are expected, want 3", got)
 	}
 	suspect("b", "self")
 	suspect("c", "self")
-	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 1 {
+	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 1 {
 		t.Errorf("three suspects of 5 members: %d confirmations are expected, want 1", got)
 	}
-	if suspect("a", "b"); len(tab.members["a"].Suspicion.Accusers) != 1 {
+	if suspect("a", "b"); len(tab.members.find("a").Suspicion.Accusers) != 1 {
 		t.Error("a suspect has confirmed a suspicion")
 	}
-	if suspect("a", "d"); len(tab.members["a"].Suspicion.Accusers) != 2 {
+	if suspect("a", "d"); len(tab.members.find("a").Suspicion.Accusers) != 2 {
 		t.Error("an alive member's confirmation is not counted")
 	}
-	if got, want := tab.deadline(tab.members["a"]), 4*time.Second; got != want {
+	if got, want := tab.deadline(tab.members.find("a")), 4*time.Second; got != want {
 		t.Errorf("with all possible confirmations it ends after %v, want %v", got, want)
 	}
 
 	tab = table("a")
 	tab.Apply(time.Second, claim("newcomer", Alive, 2), Own)
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 0 {
+	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 0 {
 		t.Errorf("a member has joined since the suspect's last message: %d confirmations are expected, want 0", got)
 	}
 	tab.Heard(2*time.Second, "a")
-	if got := tab.expectedConfirmations(tab.members["a"], 3); got != 1 {
+	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 1 {
 		t.Errorf("the suspect was heard since then: %d confirmations are expected, want 1", got)
 	}
 }
@@ -239,13 +239,13 @@ func TestAnOutdatedDeadUpdateConfirms(t *testing.T) {
 	suspect := claim("a", Suspect, 3)
 	suspect.From = "self"
 	tab.Apply(time.Second, suspect, Own)
-	long := tab.deadline(tab.members["a"])
+	long := tab.deadline(tab.members.find("a"))
 	for _, from := range []string{"b", "c", "d"} {
 		dead := claim("a", Dead, 2)
 		dead.From = from
 		tab.Apply(time.Second, dead, Gossip)
 	}
-	if short := tab.deadline(tab.members["a"]); tab.members["a"].State != Suspect || short-time.Second > (long-time.Second)/3 {
+	if short := tab.deadline(tab.members.find("a")); tab.members.own["a"].State != Suspect || short-time.Second > (long-time.Second)/3 {
 		t.Errorf("after three dead updates the deadline is %v; without them, %v", short, long)
 	}
 }
@@ -276,10 +276,10 @@ func TestNextReturnsWhenExpireIsDue(t *testing.T) {
 	for _, mult := range []int{-1, 0, 1, 4} {
 		tb := table("b", "c", "d")
 		tb.cfg.SuspicionMult = mult
-		c := tb.members["b"].Claim
+		c := tb.members.own["b"].Claim
 		c.State, c.From = Suspect, "a"
 		tb.Apply(time.Second, c, Own)
-		for steps := 0; tb.members["b"].State == Suspect; steps++ {
+		for steps := 0; tb.members.own["b"].State == Suspect; steps++ {
 			if now := tb.Next(); len(tb.Expire(now)) == 0 || steps > 50 {
 				t.Fatalf("SuspicionMult %d: nothing is due at %v", mult, now)
 			}
@@ -302,7 +302,7 @@ func TestIndexesMatchTheMemberStates(t *testing.T) {
 			tab.TakeBack(now, now)
 		}
 		live, suspects, buried := 0, 0, 0
-		for _, m := range tab.members {
+		for _, m := range tab.members.own {
 			live += btoi(m.State.Live())
 			suspects += btoi(m.State == Suspect)
 			buried += btoi(m.State > Suspect)

@@ -20,7 +20,7 @@ func (v View) Self() Member { return v.t.self.member() }
 
 // Get returns the entry of a member. Its state is Unknown if there is none.
 func (v View) Get(name string) Member {
-	if m := v.t.members[name]; m != nil {
+	if m := v.t.members.find(name); m != nil {
 		return m.member()
 	}
 	return Member{}
@@ -49,7 +49,7 @@ func (v View) ShortestDeadline(name string) time.Duration {
 
 // Holds reports whether the list already has the state and the version of an update about another member.
 func (v View) Holds(c *Claim) bool {
-	m := v.t.members[c.Name]
+	m := v.t.members.find(c.Name)
 	if m == nil || m == v.t.self {
 		return false
 	}
@@ -79,7 +79,7 @@ func (v View) LivesOn(host netip.Addr) bool {
 }
 
 // Len returns the number of entries, including tombstones.
-func (v View) Len() int { return len(v.t.members) }
+func (v View) Len() int { return len(v.t.ring) + len(v.t.tombstones) }
 
 // Live returns the number of live members, including this node.
 func (v View) Live() int { return len(v.t.ring) }

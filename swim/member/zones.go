@@ -24,7 +24,7 @@ type Zone struct {
 
 // SetZone records the zone of a live member. That of another member is forgotten when it restarts, fails or leaves.
 func (t *Table) SetZone(name, zone string) {
-	m := t.members[name]
+	m := t.members.find(name)
 	isLive := m != nil && m.State.Live()
 	if !isLive || t.zones.of[name] == zone {
 		return
@@ -33,6 +33,7 @@ func (t *Table) SetZone(name, zone string) {
 	if z.of == nil {
 		z.of = map[string]string{}
 	}
+	m = t.edit(name) // the zone's ring must have the entry that later changes
 	z.remove(m)
 	z.of[name] = zone
 	z.insert(m)

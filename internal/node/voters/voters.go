@@ -41,6 +41,7 @@ type Voting struct {
 type run struct {
 	rng        *rand.Rand
 	peers      map[string]peer
+	settled    Settled
 	freshUntil time.Duration // until then, a member that joins may have heard of our previous list
 	promise    promise
 	change     *Change // the one that this node coordinates, or nil
@@ -155,7 +156,8 @@ func (v *Voting) others(view member.View) (names []string) {
 
 // Learn notes what a member's current process has said about itself: whether it supports this package, and its list, if not nil.
 func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, announced *Version) {
-	p, metBefore := v.peers[m.Name]
+	before, metBefore := v.lookUp(m.Name)
+	p := before
 	isNew := p.life != m.Stamp.Life
 	if isNew {
 		p = peer{life: m.Stamp.Life, differsSince: member.Never}
@@ -175,7 +177,9 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 		p.asked = true
 		v.rounds = append(v.rounds, &round{pending: []string{m.Name}})
 	}
-	v.peers[m.Name] = p
+	if p != before {
+		v.peers[m.Name] = p
+	}
 	v.noteYielder(now, m.Name, p)
 	if isNew {
 		differs := announced != nil && announced.Hash != v.version.Hash // it may have met us long before we met it
@@ -194,7 +198,7 @@ func (v *Voting) Joined(now time.Duration, name string, returned bool) {
 
 // Gone notes that a member was declared failed, or has left.
 func (v *Voting) Gone(name string) {
-	if p, ok := v.peers[name]; ok {
+	if p, ok := v.lookUp(name); ok {
 		p.wasGone = true
 		v.peers[name] = p
 	}
@@ -212,7 +216,7 @@ func (v *Voting) Forget(view member.View) {
 
 // peerOf returns what a member's current process has announced.
 func (v *Voting) peerOf(m *member.Member) peer {
-	if p, ok := v.peers[m.Name]; ok && p.life == m.Stamp.Life {
+	if p, ok := v.lookUp(m.Name); ok && p.life == m.Stamp.Life {
 		return p
 	}
 	return peer{differsSince: member.Never}

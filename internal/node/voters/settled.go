@@ -1,0 +1,27 @@
+package voters
+
+import "github.com/nekton-go/nekton/swim/member"
+
+// Settled has the members of a settled cluster in the simulator, which have announced that they have no list. All nodes share it.
+type Settled struct{ peers map[string]peer }
+
+// Settle returns those members.
+func Settle(members []member.Claim) Settled {
+	peers := map[string]peer{}
+	for _, m := range members {
+		peers[m.Name] = peer{life: m.Stamp.Life, differsSince: member.Never, supports: true, asked: true}
+	}
+	return Settled{peers}
+}
+
+// Settle makes the members known to a node that has just been opened.
+func (v *Voting) Settle(with Settled) { v.settled = with }
+
+// lookUp returns what the latest process of a member that has answered has announced.
+func (v *Voting) lookUp(name string) (p peer, ok bool) {
+	if p, ok = v.peers[name]; ok {
+		return p, true
+	}
+	p, ok = v.settled.peers[name]
+	return p, ok
+}
