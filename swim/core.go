@@ -38,6 +38,7 @@ type Core struct {
 	reach     reach
 	report    report
 	stalls    stalls
+	witnesses witnesses
 }
 
 // Tick runs the timers that are due. wall is the wall clock, as the time since an epoch that all members share.
@@ -62,6 +63,7 @@ func (c *Core) Receive(now time.Duration, from netip.AddrPort, p *Packet) {
 
 	out := c.probes.Receive(now, sender, p.Probe, c.view)
 	c.checkAck(p, out.Answered)
+	c.noteWitness(now, &p.Probe)
 	c.handleOutcome(now, out)
 
 	c.answerPingInAck(now, sender, p)

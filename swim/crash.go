@@ -108,8 +108,13 @@ func (c *Core) checkRefusal(now time.Duration, m member.Member) {
 	if c.probes.WasRefused(m) { // before the suspicion arrived; by now the address may be gone
 		c.noteRefusal(now, m.Name)
 	}
-	chosen := !c.members.Encrypted || c.cfg.Rand.IntN(c.view.Live()) < refusalCheckers
-	if chosen {
+	var isSpared bool
+	if c.members.Encrypted {
+		isSpared = c.cfg.Rand.IntN(c.view.Live()) >= refusalCheckers
+	} else {
+		isSpared = c.maybeAskWitness(m)
+	}
+	if !isSpared {
 		c.send(peerOf(m), probe.Message{})
 		c.probeFor(now, m, probe.Doubt)
 	}

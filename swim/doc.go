@@ -69,6 +69,7 @@
 //
 //	admission.go     a member is listed only after it has acked a ping; that probe uses TCP too
 //	window.go        the probes of a join, a mass start or a healed partition are paced by their acks
+//	spread.go        in a large cluster, the members do not all verify an event at once
 //	timers.go        the earliest timer of all suspects is cached
 //	life.go          instance IDs tell a restart from a refutation
 //	leave.go         a leave is acknowledged

@@ -23,7 +23,7 @@ func (c *Core) verifyChange(now time.Duration, change member.Change) {
 	case change.Check:
 		c.probeFor(now, m, probe.Doubt)
 	case hasJustLeft && m.Name != c.cfg.Self.Name:
-		c.send(peerOf(m), probe.Message{}) // if the leave was forged, the member refutes it
+		c.confirmLeave(m)
 	}
 }
 

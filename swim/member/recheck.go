@@ -81,7 +81,7 @@ func (t *Table) nextRecheck(m *entry, end time.Duration) time.Duration {
 	case s.Asked > 0 || t.CutOff:
 		return Never
 	case t.cfg.ForgivenPause > 0:
-		return max(s.Start, end-period) // a final probe, early enough to keep the fixed timeout
+		return max(s.Start, end-period-t.finalProbeLead(m)) // a final probe, early enough to keep the fixed timeout
 	case len(s.Accusers) <= t.expectedConfirmations(m, t.cfg.Confirmations):
 		return end // a final probe, because fewer members have confirmed than could have
 	}

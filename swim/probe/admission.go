@@ -83,7 +83,7 @@ func (p *Prober) nextQueued() time.Duration {
 	case a.probing >= maxProbing:
 		return member.Never
 	default:
-		return a.burst.next()
+		return max(a.burst.next(), p.spread.heldUntil)
 	}
 }
 
@@ -92,6 +92,7 @@ func (p *Prober) nextQueued() time.Duration {
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 	out := p.out.reset()
 	a := &p.admission
+	p.spread.resize(view)
 	for now >= p.nextQueued() {
 		if len(a.disputed) > 0 {
 			p.probeDisputed(now, view)

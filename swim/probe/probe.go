@@ -33,6 +33,7 @@ type Prober struct {
 	detours   detours
 	schedule  schedule
 	searches  searches
+	spread    spread
 	timing    timing
 }
 

@@ -81,7 +81,8 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 	switch _, measured := p.timing.byHash[member.Hash(m.Name)]; {
 	case why == Doubt && m.Refused: // the only question is whether it refuses this node too
 		out.Dials = append(out.Dials, Dial{To: Peer{m.Name, m.Addr}, Seq: p.rng.Uint32()})
-	case why.IsStranger() && len(m.Suspicion.Accusers) == 0: // a suspect that refutes has no time to queue
+	case why.IsStranger() && p.mayQueue(&m):
+		p.holdQueue(now, why)
 		p.admission.enqueue(m.Claim, why)
 	case why == Dispute:
 		if a := &p.admission; len(a.disputed) < maxQueued { // the next push-pull repeats what is dropped

@@ -37,6 +37,10 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 		p.nack(r)
 		return
 	}
+	answered := p.maybeAnswerAsWitness(now, r, &target) // spread.go: in a large cluster, a target that has just crashed is not pinged again
+	if answered {
+		return
+	}
 	// The nack is sent after 80 % of the prober's wait, so that it arrives in time (Lifeguard §IV-A). memberlist does not send its wait.
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
 	r.seq = p.rng.Uint32()

@@ -1,0 +1,69 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: spreading, which swim/spread.go explains. This part delays the pings to a joiner, and answers as a witness.
+type spread struct {
+	window    time.Duration // over which the members spread their pings; zero in a small cluster
+	heldUntil time.Duration // the queue of candidates waits until then
+}
+
+const (
+	// spreadAbove is how many members may ping one at once. Linux's default receive buffer holds 512 small packets, or 184 large ones.
+	spreadAbove = 128
+	// spreadPerMember is how much each further member widens the window, which allows 10,000 pings a second.
+	spreadPerMember = 100 * time.Microsecond
+)
+
+func (s *spread) resize(view member.View) {
+	s.window = time.Duration(max(0, view.Live()-spreadAbove)) * spreadPerMember
+}
+
+// mayQueue reports whether an admission probe can wait. That of a suspect cannot, since it has little time to refute. But only its
+// accusers probe for that reason. All others do when it has restarted or moved, which in a large cluster they must not do at once.
+func (p *Prober) mayQueue(m *member.Member) bool {
+	isAccuser := m.Suspicion.Silent > 0
+	return len(m.Suspicion.Accusers) == 0 || p.spread.window > 0 && !isAccuser
+}
+
+// holdQueue is called before a candidate is queued. If other members have announced it, they are all about to ping it, so each waits for a
+// random time. Most then need not go first, because the joiner pings them, at the pace of its acks. Later candidates share that wait.
+func (p *Prober) holdQueue(now time.Duration, why Reason) {
+	s := &p.spread
+	switch {
+	case why != Meet || s.window == 0:
+		s.heldUntil = 0
+	case len(p.admission.queue) == 0:
+		s.heldUntil = now + time.Duration(p.rng.Int64N(int64(s.window)))
+	}
+}
+
+// maybeAnswerAsWitness handles a ping-req for a member that seems to have crashed, and reports whether it did. All requests of a moment
+// share one connection attempt: one that the target has just refused, or one that is under way.
+func (p *Prober) maybeAnswerAsWitness(now time.Duration, r *relay, target *member.Member) bool {
+	seemsCrashed := target.State == member.Suspect && target.Refused && target.Stamp.Life == r.request.Life
+	if p.spread.window == 0 || !seemsCrashed {
+		return false
+	}
+	if refusedAt := target.Suspicion.Refused; refusedAt > 0 {
+		if now >= refusedAt+p.cfg.ProbeInterval/10 {
+			return false
+		}
+		r.refusal.refused = true
+		p.nack(r)
+		return true
+	}
+	i := slices.IndexFunc(p.relays, func(o *relay) bool { return !o.nacked && o.request.Name == target.Name })
+	if i < 0 {
+		return false
+	}
+	r.seq = p.relays[i].seq
+	r.next = p.relays[i].next
+	p.relays = append(p.relays, r)
+	return true
+}

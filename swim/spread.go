@@ -1,0 +1,85 @@
+package swim
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// Extension: spreading. Gossip tells all members of an event within milliseconds, and other extensions have each of them verify it with
+// the member concerned. Beyond spreadAbove members that would flood one host, so they take turns, or only some of them go:
+//
+//	a join or a restart       each member pings after a random delay                       probe/spread.go
+//	a leave                   a sample of the members tells the one that has left          confirmLeave
+//	a crash, without keys     √n witnesses connect, and each other member asks one         maybeAskWitness
+//	a crash, with keys        a sample connects, and gossips that it was refused           crash.go
+//	a fixed suspicion ends    each member makes its final probe a random time earlier      member/spread.go
+//
+// The witnesses are the suspect's successors on the ring. The question is a ping-req, whose random number makes the answer as hard to forge
+// as a refused connection. A member that gets no answer, or not that one, connects itself when the suspect is declared dead.
+type witnesses struct {
+	asked map[string]question // by suspect
+}
+
+// A question is a ping-req to a witness.
+type question struct {
+	seq   uint32
+	about member.Stamp
+}
+
+// spreadAbove is the same as in probe/spread.go.
+const spreadAbove = 128
+
+// confirmLeave tells a member that it has left. If that update was forged, the member refutes it.
+func (c *Core) confirmLeave(m member.Member) {
+	n := c.view.Live()
+	isChosen := n <= spreadAbove || c.cfg.Rand.IntN(n) < spreadAbove
+	if isChosen {
+		c.send(peerOf(m), probe.Message{})
+	}
+}
+
+// maybeAskWitness asks a witness whether a suspect refuses connections, unless this node has to find out itself. It reports whether it did.
+func (c *Core) maybeAskWitness(m member.Member) bool {
+	w := &c.witnesses
+	n := c.view.Live()
+	hasAsked := w.asked[m.Name].about == m.Stamp
+	if n <= spreadAbove || hasAsked || c.dialect != nil {
+		return false
+	}
+	ring := c.view.Ring()
+	count := int(math.Sqrt(float64(n)))
+	first := ring.Search(m.Place) + 1
+	isWitness := (c.view.Position()-first+n)%n < count
+	witness := ring.At(first + c.cfg.Rand.IntN(count))
+	if isWitness || !isAlive(witness) {
+		return false
+	}
+	if len(w.asked) >= 2*c.view.Suspects() {
+		maps.DeleteFunc(w.asked, func(name string, _ question) bool { return c.view.Get(name).State != member.Suspect })
+	}
+	if w.asked == nil {
+		w.asked = map[string]question{}
+	}
+	q := question{c.cfg.Rand.Uint32(), m.Stamp}
+	w.asked[m.Name] = q
+	c.send(peerOf(witness), probe.Message{
+		Kind: probe.PingReq, Seq: q.seq, Name: m.Name, Life: m.Stamp.Life, Addr: m.Says(), Wait: c.cfg.ProbeTimeout,
+	})
+	return true
+}
+
+// noteWitness counts a witness's refusal as this node's own.
+func (c *Core) noteWitness(now time.Duration, answer *probe.Message) {
+	if answer.Kind != probe.Nack || !answer.Refused {
+		return
+	}
+	for name, q := range c.witnesses.asked {
+		if q.seq == answer.Seq && c.view.Get(name).Stamp == q.about {
+			c.members.Refused(now, name)
+		}
+	}
+}
