@@ -97,6 +97,8 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	c.freeze = newFreezeDetector(c.ttl, voters, c.began, c.token)
 	time.Sleep(tokenPause)
 	second := c.clock()
+	ctx, cancel := context.WithTimeout(ctx, c.usable()/2) // the first renewal needs as long again
+	defer cancel()
 	_, err = c.runRound(ctx, voters)
 	if err != nil {
 		return err

@@ -165,7 +165,7 @@ func TestOneVoterWithoutBatchesDoesNotLimitANode(t *testing.T) {
 func TestAShortTTLDoesNotWaitBehindABacklogOfLongOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		holderOf := func(name string, ttl time.Duration) *holder { return newHolder(&candidate{name: name, ttl: ttl}) }
-		o := &outbox{isQueued: map[*holder]bool{}}
+		o := &outbox{isOverdue: map[*holder]bool{}}
 		overdue, long, ended := holderOf("overdue", MaxTerm), holderOf("long", MaxTerm), holderOf("ended", MaxTerm)
 		o.add(nil, []*holder{overdue, ended})
 		ended.stop(nil)

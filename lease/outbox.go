@@ -25,10 +25,10 @@ type outbox struct {
 	voter     string
 	batchesTo atomic.Uint64 // the Instance of the voter that has announced support for batches; zero if none has
 
-	mu        sync.Mutex // guards what follows
-	voters    []string   // the list to send, which includes voter
-	queue     []queued   // the most urgent first
-	isQueued  map[*holder]bool
+	mu        sync.Mutex       // guards what follows
+	voters    []string         // the list to send, which includes voter
+	queue     []queued         // the most urgent first
+	isOverdue map[*holder]bool // for each holder in queue: its next renewal has become due too
 	inFlight  int
 	latency   time.Duration // the moving average of the time for a request
 	isFailing bool          // the latest renewal got no answer, or was refused for a reason that affects all leases
@@ -44,7 +44,7 @@ func (l *Leases) outboxOf(voter string) *outbox {
 	l.outboxMu.Lock()
 	defer l.outboxMu.Unlock()
 	if l.outboxes[voter] == nil {
-		l.outboxes[voter] = &outbox{Leases: l, voter: voter, isQueued: map[*holder]bool{}}
+		l.outboxes[voter] = &outbox{Leases: l, voter: voter, isOverdue: map[*holder]bool{}}
 	}
 	return l.outboxes[voter]
 }
@@ -54,19 +54,23 @@ func (o *outbox) add(voters []string, holders []*holder) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.voters = voters
-	now := time.Now()
 	for _, h := range holders {
-		if o.isQueued[h] {
-			continue
+		if _, isQueued := o.isOverdue[h]; isQueued {
+			o.isOverdue[h] = true
+		} else {
+			o.insertLocked(h)
 		}
-		o.isQueued[h] = true
-		q := queued{h, now.Add(h.ttl / 2)} // a short TTL cannot wait behind the backlog of long ones
-		if isShardLease(h.name) {
-			q.sendBy = time.Time{}
-		}
-		i := sort.Search(len(o.queue), func(i int) bool { return o.queue[i].sendBy.After(q.sendBy) })
-		o.queue = slices.Insert(o.queue, i, q)
 	}
+}
+
+func (o *outbox) insertLocked(h *holder) {
+	q := queued{h, time.Now().Add(h.ttl / 2)} // a short TTL cannot wait behind the backlog of long ones
+	if isShardLease(h.name) {
+		q.sendBy = time.Time{}
+	}
+	i := sort.Search(len(o.queue), func(i int) bool { return o.queue[i].sendBy.After(q.sendBy) })
+	o.queue = slices.Insert(o.queue, i, q)
+	o.isOverdue[h] = false
 }
 
 // flush starts requests until the queue is empty or maxInFlight is reached. The end of each request flushes again.
@@ -97,16 +101,24 @@ func (o *outbox) batchSize() int {
 	return 1
 }
 
-// takeLocked removes up to n renewals from the queue, and drops those of holders that have stopped.
+// takeLocked removes up to n renewals from the queue, and drops those of holders that have stopped. An overdue holder is queued again at
+// once, so that a backlog delays all holders evenly, and none by a whole interval.
 func (o *outbox) takeLocked(n int) (holders []*holder) {
+	var overdue []*holder
 	for len(o.queue) > 0 && len(holders) < n {
 		h := o.queue[0].holder
 		o.queue[0] = queued{}
 		o.queue = o.queue[1:]
-		delete(o.isQueued, h)
 		if h.held.Err() == nil {
 			holders = append(holders, h)
+			if o.isOverdue[h] {
+				overdue = append(overdue, h)
+			}
 		}
+		delete(o.isOverdue, h)
+	}
+	for _, h := range overdue {
+		o.insertLocked(h)
 	}
 	return holders
 }

@@ -208,9 +208,9 @@ func TestACandidateDoesNotUseATokenFromBeforeAnotherTerm(t *testing.T) {
 			case r.Term == pollTerm:
 				return ttl / 5, 0
 			case r.Number == 0:
-				return 0, ttl * 7 / 10
+				return 0, ttl * 79 / 100
 			}
-			return ttl * 7 / 10, 0
+			return ttl * 44 / 100, 0
 		})
 		e.stand(ttl, "w")
 		time.Sleep(ttl * 13 / 10)

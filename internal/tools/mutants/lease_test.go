@@ -25,7 +25,7 @@ var leaseMutants = []mutant{
 	{"renewals are never batched", "lease.TestRequestsForRenewalsDoNotGrow", "lease/outbox.go", "return maxBatch", "return 1"},
 	{"every voter gets batches", "lease.TestOneVoterWithoutBatches", "lease/vote.go", "if answer.Batches {", "if true {"},
 	{"a batch without a handler is not repeated", "lease.TestABatchThatFindsNoHandler", "lease/outbox.go", "o.add(voters, holders)", ""},
-	{"renewals wait in order of arrival", "lease.TestAShortTTLDoesNotWait", "lease/outbox.go", "now.Add(h.ttl / 2)", "now"},
+	{"renewals wait in order of arrival", "lease.TestAShortTTLDoesNotWait", "lease/outbox.go", "time.Now().Add(h.ttl / 2)", "time.Now()"},
 	{"a voter grants a lease to two", "lease.TestOneHolderThroughRandomFaults", "lease/lender.go",
 		"	case isTaken:", "	case isTaken && now.steady < 0:"},
 	{"a voter that has just started grants", "lease.TestExhaustivelyOneHolder", "lease/lender.go",
