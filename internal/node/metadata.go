@@ -29,11 +29,13 @@ func (n *Node) applyValues(now time.Duration, out values.Outcome) {
 			n.emit(now, Event{Kind: Published, Name: u.Name})
 		}
 	}
-	if out.Gossip {
-		n.core.News()
-	}
 	if out.Churn {
 		n.core.Churn()
+	} else if out.Gossip {
+		n.core.News()
+	}
+	if out.Fills {
+		n.core.LeftOver()
 	}
 	if out.Renew {
 		n.core.Renew(now)

@@ -54,14 +54,14 @@ func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
 	added := n.values.PiggybackOnClaims(p)
 	n.valuesFirst = !n.valuesFirst // so that neither kind starves the other
 	if n.valuesFirst {
-		n.values.Piggyback(view, p, added)
+		n.values.Piggyback(now, view, p, added)
 	}
 	leftOver, hurry := n.broadcasts.Piggyback(now, view, p)
 	if leftOver {
 		n.core.LeftOver()
 	}
 	if !n.valuesFirst {
-		n.values.Piggyback(view, p, added)
+		n.values.Piggyback(now, view, p, added)
 	}
 	return hurry
 }

@@ -11,6 +11,7 @@ import (
 type duplicates struct {
 	count   int
 	ignored bool
+	sentAt  time.Duration // when TakeOften last offered the item
 }
 
 func (d *duplicates) ignoreIf(urgent bool) { d.ignored = urgent }
@@ -34,8 +35,8 @@ func (q *Queue[T]) Heard(item T) {
 const ringSettles = 5 * time.Second
 
 // HeardOften is Heard for items that may change at any rate, and reports whether the item has reached its limit and was dropped. The
-// factor log n of the limit makes up for random targets. While rounds follow the graph of rounds.go, a copy therefore counts log n times,
-// so that a change costs each member the same in a group of any size.
+// factor log n of the limit makes up for random targets. While rounds follow the graph of rounds.go, one round is enough if a copy arrives
+// from each predecessor, since then nothing suggests that packets are lost. So a change costs each member the same in a group of any size.
 func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (dropped bool) {
 	e := q.entries[item]
 	if e == nil {
@@ -44,7 +45,7 @@ func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (drop
 	weight := 1
 	followsGraph := q.fanout > 1 && isGraphUsable(view)
 	if followsGraph && !view.HasNewcomers(now-ringSettles) {
-		weight = digits(view.Live())
+		weight = q.graphWeight(view.Live())
 	}
 	e.duplicates.count += weight
 	dropped = q.isSpent(e, q.Copies(view.Live()))
@@ -52,4 +53,31 @@ func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (drop
 		q.Drop(item)
 	}
 	return dropped
+}
+
+// graphWeight returns how many transmissions a duplicate replaces among n members. Below 100 of them, log n leaves a single copy after
+// the first round, which is cheap and worth keeping.
+func (q *Queue[T]) graphWeight(n int) int {
+	if n < 100 {
+		return digits(n)
+	}
+	afterRound := q.Copies(n) - q.fanout
+	duplicates := q.fanout - 1 // the first copy is none
+	return (afterRound + duplicates - 1) / duplicates
+}
+
+// TakeOften is Take for such items. One that has been through a round is not offered again for the time wait, in which its duplicates
+// can arrive.
+func (q *Queue[T]) TakeOften(now, wait time.Duration, n int, fits func(T) bool) {
+	q.take(n, func(e *entry[T]) bool {
+		d := &e.duplicates
+		isSameRound := now == d.sentAt
+		return e.sent >= q.fanout && !isSameRound && now < d.sentAt+wait
+	}, func(e *entry[T]) bool {
+		added := fits(e.item)
+		if added {
+			e.duplicates.sentAt = now
+		}
+		return added
+	})
 }

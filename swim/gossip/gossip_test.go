@@ -76,13 +76,16 @@ func TestDuplicatesCountTowardTheLimit(t *testing.T) {
 	}
 }
 
-// After its first round, an item ends with three duplicates among any number of members, unless the graph may miss members.
+// After its first round, an item ends with three duplicates, or two among 100 members or more, unless the graph may miss members.
 func TestFrequentItemsCostTheSameInAnyGroup(t *testing.T) {
 	for _, tt := range []struct {
 		members, suspects int
 		now               time.Duration
 		want              int
-	}{{9, 0, time.Minute, 3}, {99, 0, time.Minute, 3}, {300, 1, time.Minute, 3}, {300, 2, time.Minute, 9}, {300, 0, time.Second, 9}} {
+	}{
+		{9, 0, time.Minute, 3}, {99, 0, time.Minute, 3}, {300, 1, time.Minute, 2}, {1000, 0, time.Minute, 2},
+		{300, 2, time.Minute, 9}, {300, 0, time.Second, 9},
+	} {
 		table := member.New(member.Config{MaxMembers: tt.members}, member.Claim{Name: "self"})
 		for i := range tt.members - 1 {
 			c := member.Claim{Name: fmt.Sprint(i), Addr: netip.MustParseAddrPort("10.0.0.1:7946"), State: member.Alive}
@@ -136,7 +139,8 @@ func TestTheGraphReachesAllMembers(t *testing.T) {
 	}
 }
 
-// Under churn, rounds run at a twentieth of the interval. Other updates keep their average of one per interval, and are not delayed.
+// Under churn, rounds run at a sixth of the interval, or at a twentieth if packets are full. Other updates keep their average of one per
+// interval, and are not delayed.
 func TestChurnHasFrequentRounds(t *testing.T) {
 	view := member.New(member.Config{MaxMembers: 1}, member.Claim{Name: "a"}).View()
 	count := func(news func(*Rounds)) (rounds int) {
@@ -153,7 +157,12 @@ func TestChurnHasFrequentRounds(t *testing.T) {
 		}
 		return rounds
 	}
-	if churn, fresh := count((*Rounds).Churn), count((*Rounds).Fresh); churn < 1000 || churn > 1060 || fresh > 60 {
-		t.Errorf("in 10 s, churn has %d rounds and other updates %d; want about 1000 and 55", churn, fresh)
+	if churn, fresh := count((*Rounds).Churn), count((*Rounds).Fresh); churn < 300 || churn > 310 || fresh > 60 {
+		t.Errorf("in 10 s, churn has %d rounds and other updates %d; want about 300 and 55", churn, fresh)
+	}
+	for _, hurry := range []func(*Rounds){(*Rounds).LeftOver, (*Rounds).Fresh} {
+		if rounds := count(func(r *Rounds) { r.Churn(); hurry(r) }); rounds < 1000 || rounds > 1060 {
+			t.Errorf("in 10 s, churn with full packets or other updates has %d rounds, want about 1000", rounds)
+		}
 	}
 }

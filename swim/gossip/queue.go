@@ -59,6 +59,11 @@ const maxMisses = 8
 // Take chooses the items for one packet among n members, and counts them as sent. It offers the least-sent items first (SWIM §4.1), and
 // among those the newest. fits adds an item to the packet, and reports whether there was room.
 func (q *Queue[T]) Take(n int, fits func(T) bool) {
+	q.take(n, func(*entry[T]) bool { return false }, func(e *entry[T]) bool { return fits(e.item) })
+}
+
+// take is Take without the entries for which skip returns true.
+func (q *Queue[T]) take(n int, skip, fits func(*entry[T]) bool) {
 	if len(q.entries) == 0 {
 		return
 	}
@@ -67,7 +72,11 @@ func (q *Queue[T]) Take(n int, fits func(T) bool) {
 	for rank, list := range q.ranks {
 		for tried := 0; tried < len(list) && misses < maxMisses; {
 			i := q.offerIndex(len(list), tried)
-			added := fits(list[i].item)
+			if skip(list[i]) {
+				tried++
+				continue
+			}
+			added := fits(list[i])
 			if added {
 				taken = append(taken, list[i])
 				list = slices.Delete(list, i, i+1)

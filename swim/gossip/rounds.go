@@ -20,14 +20,17 @@ type Rounds struct {
 	rng      *rand.Rand
 	last     time.Duration // the start of the latest round
 	next     time.Duration // when the next regular round is due
+	churnAt  time.Duration // when the next round for churn is due, at their average rate
 	fresh    bool          // there is an update that no round has carried
 	churn    bool          // one of them is a metadata change
+	hasOther bool          // one of them is not
 	leftOver bool          // the last round had no room for one
 }
 
 const (
 	maxEarlyRounds = 5  // how many rounds may run ahead of the average for new updates
-	hurryFactor    = 20 // how many rounds run per interval under a backlog or churn
+	hurryFactor    = 20 // how many rounds run per interval under a backlog
+	churnFactor    = 6  // and how many on average while metadata keeps changing
 )
 
 // NewRounds returns a schedule with a fanout of nodes, and on average at most one round per interval. If interval is zero, there are none.
@@ -36,32 +39,43 @@ func NewRounds(interval time.Duration, nodes int, rng *rand.Rand) *Rounds {
 }
 
 // Fresh reports a new update, for which a round may run early.
-func (r *Rounds) Fresh() { r.fresh = r.Rules == member.Nekton }
+func (r *Rounds) Fresh() {
+	r.fresh = r.Rules == member.Nekton
+	r.hasOther = r.fresh
+}
 
-// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, it waits only a twentieth of
-// the interval after the previous round. That bounds both the delay per hop and the packet rate.
+// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, further ones run at a
+// higher average rate. Steady changes thus wait a few milliseconds at each hop, and share packets.
 func (r *Rounds) Churn() {
-	r.Fresh()
+	r.fresh = r.Rules == member.Nekton
 	r.churn = r.fresh
 }
 
-// LeftOver reports that a new update did not fit. The next round follows the graph, but is not early.
+// LeftOver reports that a new update did not fit, or soon will not. The next round follows the graph. It is early only for churn, which
+// then has nothing to gain by waiting.
 func (r *Rounds) LeftOver() { r.leftOver = true }
 
 // Hurry reports a backlog. The next round runs within a twentieth of the interval.
 func (r *Rounds) Hurry(now time.Duration) {
 	if r.interval > 0 {
 		r.next = min(r.next, now+r.interval/hurryFactor)
+		r.hasOther = true
 	}
 }
 
 // Next returns the earliest time of the next round.
 func (r *Rounds) Next() time.Duration {
-	if r.churn && r.interval > 0 {
-		return min(r.budgeted(), r.last+r.interval/hurryFactor)
+	if !r.churn || r.interval <= 0 {
+		return r.budgeted()
 	}
-	return r.budgeted()
+	soonest := min(r.budgeted(), r.last+r.interval/hurryFactor)
+	if r.hasOther || r.leftOver {
+		return soonest
+	}
+	return max(soonest, r.churnAt-maxEarlyRounds*r.churnGap())
 }
+
+func (r *Rounds) churnGap() time.Duration { return r.interval / churnFactor }
 
 // budgeted returns when the average of one round per interval allows the next one.
 func (r *Rounds) budgeted() time.Duration {
@@ -95,10 +109,14 @@ func (r *Rounds) begin(now time.Duration) (followsGraph bool) {
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
+	if r.churn {
+		r.churnAt = min(max(r.churnAt, now), now+maxEarlyRounds*r.churnGap()) + r.churnGap()
+	}
 	hasNewUpdates := r.fresh || r.leftOver
 	followsGraph = hasNewUpdates && r.Rules == member.Nekton
 	r.fresh = false
 	r.churn = false
+	r.hasOther = false
 	r.leftOver = false
 	r.last = now
 	return followsGraph

@@ -22,13 +22,16 @@ func (r *Replicator) Receive(now time.Duration, view member.View, from string, p
 func (r *Replicator) WantsRounds() bool { return r.queue.Len()+len(r.arrivals) > 0 }
 
 // Piggyback adds queued changes to a packet, as far as there is room. added is the result of PiggybackOnClaims.
-func (r *Replicator) Piggyback(view member.View, p *swim.Packet, added []string) {
+func (r *Replicator) Piggyback(now time.Duration, view member.View, p *swim.Packet, added []string) {
 	if r.queue.Len() == 0 {
 		return
 	}
+	if p.Probe.Kind == 0 {
+		r.unsent = 0
+	}
 	copies := r.queue.Copies(view.Live())
 	offered := make([]string, 0, 32) // on the stack, for a usual packet
-	r.queue.Take(view.Live(), func(name string) bool {
+	r.queue.TakeOften(now, r.cfg.GossipInterval, view.Live(), func(name string) bool {
 		offered = append(offered, name)
 		if slices.Contains(added, name) {
 			return true

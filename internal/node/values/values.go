@@ -30,6 +30,7 @@ type Replicator struct {
 	store      *store.Store
 	rng        *rand.Rand
 	queue      *gossip.Queue[string] // members whose changes are still to be gossiped
+	unsent     int                   // bytes of the peers' changes that were queued since the last round
 	early      early
 	pull       pull
 	arrivals   map[string]*arrival   // nil if there are none, because a map never shrinks
@@ -43,6 +44,7 @@ type Outcome struct {
 	Updates   []Update
 	Gossip    bool           // there is a change that no packet has carried yet
 	Churn     bool           // it is ours, or follows earlier metadata: a mass start, where all metadata is new, needs no extra rounds
+	Fills     bool           // such changes nearly fill a packet, so their round should not wait for more
 	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
 	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
 	PullUntil time.Duration  // if not zero, the current push-pull fetches large values, and no other is needed before
@@ -107,6 +109,9 @@ func (r *Replicator) noteUpdate(u Update, forward bool) {
 	}
 }
 
+// spareChanges is for how many further changes a packet must have room, or else its round hurries. They arrive in bunches.
+const spareChanges = 6
+
 // merge applies a delta that the member from has sent. forward says that other members may lack it.
 func (r *Replicator) merge(now time.Duration, view member.View, from string, delta []byte, forward bool) {
 	id, life, ok := store.About(delta)
@@ -137,6 +142,10 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	if merged.News {
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
 		r.out.Churn = r.out.Churn || forward && !isFirst
+		if forward {
+			r.unsent += len(delta)
+			r.out.Fills = r.unsent+spareChanges*len(delta) > r.cfg.Budget
+		}
 	} else if err == nil {
 		dropped := r.queue.HeardOften(now, m.Name, view) // a duplicate: the sender spreads it too
 		if dropped {

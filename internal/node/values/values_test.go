@@ -77,7 +77,7 @@ func TestAGossipedChangeIsReportedAndForwardedOnce(t *testing.T) {
 	a, b := newPeer(t, "a", 10), newPeer(t, "b", 10)
 	a.list(0, "b")
 	p := swim.Packet{Room: 1400}
-	b.Piggyback(b.view, &p, nil)
+	b.Piggyback(0, b.view, &p, nil)
 	want := []Update{{Name: "b", Hash: b.store.Hash("b"), Changed: true}}
 	if out := a.Receive(0, a.view, "b", p.Pieces[0]); !slices.Equal(out.Updates, want) || !out.Gossip {
 		t.Errorf("first copy: %+v", out)
@@ -185,7 +185,7 @@ func TestDuplicatesEndTheGossipOfAChange(t *testing.T) {
 		}
 		sent := 0
 		for ; a.queue.Has("b"); sent++ {
-			a.Piggyback(a.view, &swim.Packet{Room: 1400}, nil)
+			a.Piggyback(0, a.view, &swim.Packet{Room: 1400}, nil)
 		}
 		if sent != want {
 			t.Errorf("after %d duplicates, a change is sent %d times, want %d", duplicates, sent, want)
@@ -205,7 +205,7 @@ func TestABurstDoesNotFillThePacketsOfLaterChanges(t *testing.T) {
 		a.Publish()
 		for left = 1400; a.queue.Has("a"); {
 			p := swim.Packet{Room: 1400}
-			a.Piggyback(a.view, &p, nil)
+			a.Piggyback(0, a.view, &p, nil)
 			left = min(left, p.Room)
 		}
 		return left

@@ -42,7 +42,7 @@ func TestAProcessCrashIsDetected(t *testing.T) {
 // only one's own refusal counts.
 func TestWithKeysFewAskASuspect(t *testing.T) {
 	t.Parallel()
-	size := seeds(100, 500)
+	const size = 100 // beyond 128, they ask witnesses
 	for _, tt := range []struct {
 		keys        string
 		least, most int

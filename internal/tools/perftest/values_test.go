@@ -46,7 +46,7 @@ func churn(c *cluster, writers []int, period time.Duration, done func() bool) {
 	}
 }
 
-// Each member changes a value once a second. That is far beyond the early rounds of gossip, and still each hop waits 10 ms at most.
+// Each member changes a value once a second. That is far beyond the early rounds of gossip, and still each hop waits 33 ms at most.
 // The copies are inspected at each change.
 func TestValuesStayFreshUnderLoad(t *testing.T) {
 	t.Parallel()
@@ -54,7 +54,7 @@ func TestValuesStayFreshUnderLoad(t *testing.T) {
 		nodes   int
 		oldest  time.Duration // how long after a change a copy may still lack it
 		packets int           // per node and second
-	}{{16, 10 * time.Millisecond, 70}, {64, 50 * time.Millisecond, 220}, {300, 100 * time.Millisecond, 330}} {
+	}{{16, 10 * time.Millisecond, 70}, {64, 150 * time.Millisecond, 100}, {300, 200 * time.Millisecond, 100}} {
 		if tt.nodes > 16 && !long() {
 			continue
 		}
@@ -80,7 +80,7 @@ func TestValuesStayFreshUnderLoad(t *testing.T) {
 	}
 }
 
-// A change of 20 bytes takes 50 with its header, and a packet about as many. Each member sends a change about four times. At 300 changes
+// A change of 20 bytes takes 50 with its header, and a packet about as many. Each member sends a change three or four times. At 300 changes
 // a second they share packets, and at 30 each has the three packets of a round to itself.
 func TestAChangeCostsFewBytes(t *testing.T) {
 	t.Parallel()
