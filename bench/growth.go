@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -84,17 +86,18 @@ func measureGrowth(t *testing.T, start kind, members int) (g growth) {
 	}
 	g.third = c.settle(t, len(c.all), func() []peer {
 		c.Split(zone)
+		minority := c.all[split:]
+		until(t, time.Now(), minority, func(m peer) bool { return m.known() == len(minority) })
 		return c.all[:split]
 	})
 	if _, ok := c.all[0].(ours); ok {
-		g.heal = c.heal(t, c.all[split:])
+		g.heal = c.heal(t)
 	}
 	return g
 }
 
 // heal ends a partition once the gossip about it has ended on both sides.
-func (c *cluster) heal(t *testing.T, minority []peer) episode {
-	until(t, time.Now(), minority, func(m peer) bool { return m.known() == len(minority) })
+func (c *cluster) heal(t *testing.T) episode {
 	time.Sleep(30 * time.Second)
 	suspicions := func() (sum float64) {
 		for _, m := range c.all {
@@ -111,30 +114,44 @@ func (c *cluster) heal(t *testing.T, minority []peer) episode {
 	return e
 }
 
-// growthRows prints the episodes for each size. memberlist takes much CPU time, so it runs only in small clusters.
+// medianEpisode returns one kind of episode from the run in which it took the median time.
+func medianEpisode(runs []growth, of func(growth) episode) episode {
+	if len(runs) == 0 {
+		return episode{}
+	}
+	byTime := func(a, b growth) int { return cmp.Compare(of(a).took, of(b).took) }
+	return of(slices.SortedFunc(slices.Values(runs), byTime)[len(runs)/2])
+}
+
+// growthRows prints the episodes for each size. memberlist takes much CPU time, so it runs only in small clusters. Its times vary
+// widely, so both libraries run several times there.
 func (b *bench) growthRows() {
 	for _, text := range strings.Split(b.size.growth, ",") {
 		members, err := strconv.Atoi(text)
 		if err != nil || members < 2*restarts {
 			b.Fatalf("-sizes: %q is not a number of at least %d members", text, 2*restarts)
 		}
-		var g [2]growth
+		var g [2][]growth
+		runs := [2]int{b.size.runs, b.size.runs}
+		if members > wave {
+			runs = [2]int{0, 1}
+		}
 		for i, start := range kinds {
-			if i == 1 || members <= wave {
-				b.virtual(func(t *testing.T) { g[i] = measureGrowth(t, start, members) })
+			for range runs[i] {
+				b.virtual(func(t *testing.T) { g[i] = append(g[i], measureGrowth(t, start, members)) })
 			}
 		}
 		for _, row := range []struct {
-			what         string
-			theirs, ours episode
+			what string
+			of   func(growth) episode
 		}{
-			{"mass start", g[0].start, g[1].start},
-			{"one join (last: connections to the joiner)", g[0].join, g[1].join},
-			{"rolling restart, per restart", g[0].restart, g[1].restart},
-			{"a third is cut off", g[0].third, g[1].third},
-			{"the partition heals (last: suspicions)", g[0].heal, g[1].heal},
+			{"mass start", func(g growth) episode { return g.start }},
+			{"one join (last: connections to the joiner)", func(g growth) episode { return g.join }},
+			{"rolling restart, per restart", func(g growth) episode { return g.restart }},
+			{"a third is cut off, until both sides agree", func(g growth) episode { return g.third }},
+			{"the partition heals (last: suspicions)", func(g growth) episode { return g.heal }},
 		} {
-			fmt.Fprintf(b.out, "| %d members: %s | %v | %v |\n", members, row.what, row.theirs, row.ours)
+			fmt.Fprintf(b.out, "| %d members: %s | %v | %v |\n", members, row.what, medianEpisode(g[0], row.of), medianEpisode(g[1], row.of))
 		}
 	}
 }

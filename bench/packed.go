@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton"
 )
 
 // A packedHost is the result of starting many nodes at once on loopback, in one process that has one core.
@@ -21,8 +23,11 @@ type packedHost struct {
 	RSS, Goroutines, Files float64 // per node; the peak of the RSS is in bytes, and zero without /proc
 }
 
-// packedEnv makes this program measure a packedHost, and print it as JSON. It holds the index of the kind, and the number of nodes.
+// packedEnv makes this program measure a packedHost, and print it as JSON. It holds an index of packedKinds, and the number of nodes.
 const packedEnv = "NEKTON_BENCH_PACKED"
+
+// packedKinds are the two libraries, and nekton without the idle connections that detect a crash.
+var packedKinds = [3]kind{kinds[0], kinds[1], startNekton(nekton.Timing{NoIdleStreams: true})}
 
 // settlingPerNode gives nekton's nodes the time to open their idle connections before the resources are counted.
 const settlingPerNode = 25 * time.Millisecond
@@ -33,7 +38,7 @@ func runPackedHost(setting string) error {
 		return fmt.Errorf("%s: %w", packedEnv, err)
 	}
 	before, all, errs := resources(), make([]peer, members), make([]error, members)
-	first, seed, err := kinds[library](name(0), nil, "")
+	first, seed, err := packedKinds[library](name(0), nil, "")
 	if err != nil {
 		return err
 	}
@@ -43,7 +48,7 @@ func runPackedHost(setting string) error {
 	var starting sync.WaitGroup
 	for i := 1; i < members; i++ {
 		starting.Go(func() {
-			all[i], _, errs[i] = kinds[library](name(i), nil, seed)
+			all[i], _, errs[i] = packedKinds[library](name(i), nil, seed)
 			for list, ok := all[i].(*theirs); ok && list.Memberlist != nil && errs[i] != nil && time.Since(began).Seconds() < impatience; {
 				_, errs[i] = list.Join([]string{seed}) // its seed rejects joins beyond 128 at a time
 			}
@@ -81,9 +86,9 @@ func resources() (h packedHost) {
 func (b *bench) packedRows() {
 	self, err := os.Executable()
 	b.check(err)
-	var runs [2][]packedHost
+	var runs [len(packedKinds)][]packedHost
 	for range b.size.packedRuns {
-		for i := range kinds {
+		for i := range packedKinds {
 			child := exec.Command(self)
 			child.Env = append(os.Environ(), "GOMAXPROCS=1", fmt.Sprintf("%s=%d %d", packedEnv, i, b.size.packed))
 			child.Stderr = os.Stderr
@@ -109,6 +114,14 @@ func (b *bench) packedRows() {
 	row("False positives, in all", plain, func(h packedHost) float64 { return h.Failures })
 	row("CPU time per node, until convergence", duration, func(h packedHost) float64 { return h.CPU })
 	row("Peak RSS per node", bytes, func(h packedHost) float64 { return h.RSS })
-	row("Goroutines per node", plain, func(h packedHost) float64 { return h.Goroutines })
-	row("File descriptors per node", plain, func(h packedHost) float64 { return h.Files })
+	for _, resource := range []struct {
+		what string
+		of   func(packedHost) float64
+	}{
+		{"Goroutines per node", func(h packedHost) float64 { return h.Goroutines }},
+		{"File descriptors per node", func(h packedHost) float64 { return h.Files }},
+	} {
+		row(resource.what, plain, resource.of)
+		b.figure(resource.what+", with NoIdleStreams", plain, func(i int) float64 { return median(all(resource.of)([2]int{0, 2}[i])) })
+	}
 }

@@ -19,6 +19,7 @@ type freshness struct {
 	published map[string][]time.Time // by member and number of the change
 	from, to  time.Time              // only changes in this interval count
 	delays    []float64              // seconds
+	delivered int                    // of those, the ones at which the member saw that very version
 	pending   int                    // deliveries of the counted changes that have yet to happen
 	seen      []map[string]int       // for each watcher, how many changes of each member have arrived
 	oldest    []float64              // the age of the oldest copy anywhere, sampled every second
@@ -70,6 +71,9 @@ func (f *freshness) watcher() func(of, value string) {
 		for ; err == nil && next[of] <= number; next[of]++ {
 			if at := f.published[of][next[of]]; f.counts(at) {
 				f.delays, f.pending = append(f.delays, time.Since(at).Seconds()), f.pending-1
+				if next[of] == number {
+					f.delivered++
+				}
 			}
 		}
 	}
@@ -147,6 +151,9 @@ func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
 	}
 	what := fmt.Sprintf("Metadata, %d members, each 1 change/s: ", members)
 	b.percentiles(what+"delay", func(i int) []float64 { return fresh[i].delays })
+	share := func(i int) float64 { return 100 * float64(fresh[i].delivered) / float64(len(fresh[i].delays)) }
+	b.row(what+"share of the versions that a member sees", func(i int) float64 { return 100 / share(i) },
+		func(i int) string { return fmt.Sprintf("%.0f%%", share(i)) })
 	b.figure(what+"bytes per node per second", bytes, func(i int) float64 { return usages[i].bytes })
 	b.figure(what+"packets per node per second", plain, func(i int) float64 { return usages[i].packets })
 	b.figure(what+"CPU time per node per second", duration, func(i int) float64 { return usages[i].cpu })
