@@ -28,11 +28,13 @@
 // # The model
 //
 // A [Node] does no I/O: it takes inputs and the current time, and returns what to send. The simulator treats it as a black box, and
-// queries its members, metadata and quorum status as an application would. CPUs are infinitely fast, and the network has no queues.
+// queries its members, metadata and quorum status as an application would. CPUs are infinitely fast, except for reading packets.
 // To test an application together with nekton, use package nektontest.
 //
 //	language.go, action.go    commands and their parser
 //	cluster.go, process.go    nodes, processes, TCP connections
+//	socket.go                 the receive queue
+//	settled.go                clusters that start settled
 //	pause.go                  paused and stalled processes
 //	expect.go, invariants.go  expectations and invariants
 //	random.go, shrink.go      random scenarios and their minimization
