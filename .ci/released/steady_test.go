@@ -1,0 +1,45 @@
+//go:build go1.25
+
+package released
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/nektontest"
+)
+
+// Today's nodes repeat a change less often, and in slower rounds. Nodes of both releases must still get every last value.
+func TestSteadyChangesArriveDespiteLoss(t *testing.T) {
+	play(t, func(c *cluster) {
+		const members, changes = 24, 12
+		c.faulty = true
+		var all []node
+		for i := range members {
+			all = append(all, c.start([]release{current, old}[i%2], fmt.Sprint("n", i)))
+		}
+		c.agree()
+		time.Sleep(6 * time.Second) // until no member is a newcomer
+		c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+		c.network.Lose(0.2)
+		for change := range changes {
+			for _, n := range all {
+				if err := n.Set("load", fmt.Sprint(change)); err != nil {
+					c.Fatal(err)
+				}
+				time.Sleep(250 * time.Millisecond / members)
+			}
+		}
+		until(c, "all have the last values", func() string {
+			for name, n := range c.nodes {
+				for _, m := range n.view().Members {
+					if got := m.Values["load"]; got != fmt.Sprint(changes-1) {
+						return fmt.Sprintf("%s has %v of %s", name, got, m.Name)
+					}
+				}
+			}
+			return ""
+		})
+	})
+}
