@@ -52,17 +52,17 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## benchmark nekton against its peers, idle and under load; 10 to 15 minutes
-	@cd bench && go run . -chart ../docs/reference/benchmarks.png
+bench: ## benchmark nekton against its peers, and update docs/reference/benchmarks.md and the README; about 15 minutes
+	@cd bench && go run . -write ..
 
-bench-large: ## print the table of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
-	@cd bench && go run . -rows growth -sizes 300,1000
+bench-large: ## print the rows of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
+	@cd bench && go run . -rows growth -sizes 300,1000 -limit 30m
 
-bench-quick: ## run the benchmarks at the smallest sizes, as a smoke test
-	@cd bench && go run . -quick
+bench-quick: ## run the benchmarks at the smallest sizes, and update a temporary copy of the pages, as a smoke test
+	@cd bench && go run . -quick -write ..
 
-bench-election: ## compare leader election with etcd and hashicorp/raft; needs etcd, and about 20 minutes
-	@go -C bench/election run .
+bench-election: ## compare leader election with etcd and hashicorp/raft, and update that table; needs etcd, and about 10 minutes
+	@go -C bench/election run . -write ../..
 
 papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/internals/papers.md; about 5 minutes of CPU
 	@go -C internal/tools/papers run . -docs ../../../docs/internals

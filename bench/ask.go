@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/rpc"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,8 +120,7 @@ func (b *bench) askRows() {
 	b.check(err)
 	defer client.Close()
 	var took, cpu [2][]float64
-	var ratios []float64
-	for range b.size.askRuns { // in turns, so that both meet the same load of the machine
+	for range b.size.runs { // in turns, so that both meet the same load of the machine
 		var trips [2]roundTrips
 		b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
 		b.check(withEcho(func(ctx context.Context, n *nekton.Node) error {
@@ -131,17 +129,10 @@ func (b *bench) askRows() {
 		for i, r := range trips {
 			took[i], cpu[i] = append(took[i], r.took...), append(cpu[i], r.cpu)
 		}
-		ratios = append(ratios, trips[1].cpu/trips[0].cpu)
 	}
-	const what = "Ask of 100 B on loopback, against net/rpc: "
+	const what = "`Ask` of 100 B, against net/rpc: "
 	b.percentiles(what+"round trip", func(i int) []float64 { return took[i] })
-	b.row(what+"CPU time", func(i int) float64 { return median(cpu[i]) }, func(i int) string { return span(cpu[i], duration) })
-	b.alone(what+"ratio of CPU times in one run", span(ratios, plain))
-}
-
-// span shows the lowest and the highest of some figures.
-func span(all []float64, show func(float64) string) string {
-	return show(slices.Min(all)) + " to " + show(slices.Max(all))
+	b.times(what+"CPU time of both ends", func(i int) []float64 { return cpu[i] })
 }
 
 // leaseRows counts the connections that candidates open while other members hold the leases.

@@ -83,7 +83,7 @@ func (b *bench) broadcastRows() {
 	}{
 		{"2 kB/s", 2, 0, 2 * b.size.load},
 		{"1 MB/s", 1000, 0, b.size.load / 3},
-		{"100 kB/s, 20% loss", 100, 0.2, b.size.load / 3},
+		{"100 kB/s, 20% UDP loss", 100, 0.2, b.size.load / 3},
 	} {
 		var floods [2]flood
 		for i, start := range kinds {
@@ -92,8 +92,8 @@ func (b *bench) broadcastRows() {
 		what := fmt.Sprintf("Broadcast, %s: ", run.what)
 		b.percentiles(what+"delay", func(i int) []float64 { return floods[i].delays })
 		b.figure(what+"bytes sent per byte delivered", plain, func(i int) float64 { return floods[i].overhead })
-		b.row(what+"lost, out of order, refused", func(i int) float64 { return floods[i].lost }, func(i int) string {
-			return fmt.Sprintf("%.3g%%, %.3g%%, %.3g%%", 100*floods[i].lost, 100*floods[i].reordered, 100*floods[i].refused)
-		})
+		b.figure(what+"lost", percent, func(i int) float64 { return floods[i].lost })
+		b.figure(what+"out of order", percent, func(i int) float64 { return floods[i].reordered })
+		b.figure(what+"refused", percent, func(i int) float64 { return floods[i].refused })
 	}
 }

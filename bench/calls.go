@@ -39,8 +39,11 @@ func (b *bench) callRows() {
 		}
 		theirs := rendezvous.New(names, xxhash.Sum64String)
 		took := timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }, func(key string) { n.Owners(key, 1) })
-		b.percentiles(fmt.Sprintf("Owner of a key among %d members, against go-rendezvous", b.size.table/10),
-			func(i int) []float64 { return took[i] })
+		b.percentiles("Owner of a key among {table/10} members, against go-rendezvous", func(i int) []float64 { return took[i] })
+
+		_, p := b.place(b.size.table / 10)
+		b.alone("Owner of a key among {table/10} members in a `Placement`, p50 / p99",
+			p50p99(timeCalls(b.size.calls, func(key string) { p.Owners(key, 1) })[0]))
 
 		b.check(n.Set("address", "10.0.0.7:8080"))
 		self, _ := n.Member(n.Name())
@@ -49,7 +52,7 @@ func (b *bench) callRows() {
 				b.Fatal(err)
 			}
 		}
-		b.alone("Get of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)[0]))
-		b.alone("Get of a string: allocations", plain(testing.AllocsPerRun(1000, func() { get("") })))
+		b.alone("`Get` of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)[0]))
+		b.alone("`Get` of a string: allocations", plain(testing.AllocsPerRun(1000, func() { get("") })))
 	})
 }

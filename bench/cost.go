@@ -30,9 +30,8 @@ func (b *bench) costRows() {
 	costs := [2]cost{costOfMemberlist(table), costOfNekton(table)}
 	b.figure("CPU time per ping, no sockets", duration, func(i int) float64 { return costs[i].ping })
 	b.figure("CPU time per ping with 20 known updates, no sockets", duration, func(i int) float64 { return costs[i].gossip })
-	b.figure(fmt.Sprintf("CPU time per push-pull, %d members in sync, no sockets", table), duration,
-		func(i int) float64 { return costs[i].pushPull })
-	b.alone(fmt.Sprintf("CPU time to set a value and look up a member, %d members", table), duration(costs[1].set))
+	b.figure("CPU time per forced push-pull, {table} members in sync", duration, func(i int) float64 { return costs[i].pushPull })
+	b.alone("CPU time to set a value and look up a member, of {table}", duration(costs[1].set))
 }
 
 func perRun(f func(b *testing.B)) float64 {

@@ -39,7 +39,7 @@ func measureCrowds(size sizes) (crowds [2]crowd, err error) {
 			_ = busy.Wait()
 		}()
 	}
-	for range size.crowds {
+	for range size.realRuns {
 		for i, start := range kinds {
 			if err := crowds[i].gather(start, size.members); err != nil {
 				return crowds, err
@@ -90,8 +90,7 @@ func (c *crowd) gather(start kind, members int) error {
 func (b *bench) crowdRows() {
 	crowds, err := measureCrowds(b.size)
 	b.check(err)
-	b.times(fmt.Sprintf("Convergence after a mass start, loopback, %d busy processes", b.size.busy),
-		func(i int) []float64 { return crowds[i].took })
-	b.figure(fmt.Sprintf("Requests lost, 64 concurrent of 1 MB, %d busy processes", b.size.busy), plain,
+	b.times("Mass start on loopback, beside {busy} busy processes", func(i int) []float64 { return crowds[i].took })
+	b.figure("Requests lost beside {busy} busy processes, 64 concurrent of 1 MB", plain,
 		func(i int) float64 { return float64(crowds[i].lost) })
 }

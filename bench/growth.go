@@ -1,9 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,18 +11,15 @@ import (
 type episode struct {
 	took float64 // seconds until all members list exactly those that they can reach
 	usage
-	note string
-}
-
-func (e episode) String() string {
-	if e == (episode{}) {
-		return "–"
-	}
-	return fmt.Sprintf("%s; %s; %s; %s%s", duration(e.took), bytes(e.bytes), plain(e.dials), duration(e.cpu), e.note)
 }
 
 // growth holds the episodes of one cluster, in the order in which they happen.
-type growth struct{ start, join, restart, third, heal episode }
+type growth struct {
+	start, join, restart, third, heal episode
+
+	toJoiner   float64 // connections that the joiner has accepted
+	suspicions float64 // per member, while the partition heals
+}
 
 const (
 	aftermath = 2 * time.Second // how long the cost of an event is still counted after the lists agree
@@ -66,7 +60,7 @@ func measureGrowth(t *testing.T, start kind, members int) (g growth) {
 		c.all = append(c.all, c.add(t, start, members))
 		return c.all
 	})
-	g.join.note = fmt.Sprintf("; %d", c.hosts[members].accepts.Load())
+	g.toJoiner = float64(c.hosts[members].accepts.Load())
 
 	g.restart = c.settle(t, members*restarts, func() []peer {
 		for i := 1; i <= restarts; i++ {
@@ -91,13 +85,13 @@ func measureGrowth(t *testing.T, start kind, members int) (g growth) {
 		return c.all[:split]
 	})
 	if _, ok := c.all[0].(ours); ok {
-		g.heal = c.heal(t)
+		g.heal, g.suspicions = c.heal(t)
 	}
 	return g
 }
 
-// heal ends a partition once the gossip about it has ended on both sides.
-func (c *cluster) heal(t *testing.T) episode {
+// heal ends a partition once the gossip about it has ended on both sides. It also returns the suspicions per member.
+func (c *cluster) heal(t *testing.T) (episode, float64) {
 	time.Sleep(30 * time.Second)
 	suspicions := func() (sum float64) {
 		for _, m := range c.all {
@@ -110,48 +104,61 @@ func (c *cluster) heal(t *testing.T) episode {
 		c.Heal()
 		return c.all
 	})
-	e.note = "; " + plain(suspicions()-before)
-	return e
+	return e, suspicions() - before
 }
 
-// medianEpisode returns one kind of episode from the run in which it took the median time.
-func medianEpisode(runs []growth, of func(growth) episode) episode {
-	if len(runs) == 0 {
-		return episode{}
-	}
-	byTime := func(a, b growth) int { return cmp.Compare(of(a).took, of(b).took) }
-	return of(slices.SortedFunc(slices.Values(runs), byTime)[len(runs)/2])
-}
-
-// growthRows prints the episodes for each size. memberlist takes much CPU time, so it runs only in small clusters. Its times vary
-// widely, so both libraries run several times there.
 func (b *bench) growthRows() {
-	for _, text := range strings.Split(b.size.growth, ",") {
+	if b.growth == "" {
+		b.growthRowsOf("{growth}", b.size.growth, b.size.runs)
+		return
+	}
+	for text := range strings.SplitSeq(b.growth, ",") {
 		members, err := strconv.Atoi(text)
 		if err != nil || members < 2*restarts {
 			b.Fatalf("-sizes: %q is not a number of at least %d members", text, 2*restarts)
 		}
-		var g [2][]growth
-		runs := [2]int{b.size.runs, b.size.runs}
-		if members > wave {
-			runs = [2]int{0, 1}
+		b.growthRowsOf(withCommas(members), members, 1)
+	}
+}
+
+// growthRowsOf emits the median of each figure. memberlist takes much CPU time, so it runs only in small clusters.
+func (b *bench) growthRowsOf(label string, members, count int) {
+	var runs [2][]growth
+	for i, start := range kinds {
+		if i == 0 && members > wave {
+			continue
 		}
-		for i, start := range kinds {
-			for range runs[i] {
-				b.virtual(func(t *testing.T) { g[i] = append(g[i], measureGrowth(t, start, members)) })
-			}
-		}
-		for _, row := range []struct {
-			what string
-			of   func(growth) episode
-		}{
-			{"mass start", func(g growth) episode { return g.start }},
-			{"one join (last: connections to the joiner)", func(g growth) episode { return g.join }},
-			{"rolling restart, per restart", func(g growth) episode { return g.restart }},
-			{"a third is cut off, until both sides agree", func(g growth) episode { return g.third }},
-			{"the partition heals (last: suspicions)", func(g growth) episode { return g.heal }},
-		} {
-			fmt.Fprintf(b.out, "| %d members: %s | %v | %v |\n", members, row.what, medianEpisode(g[0], row.of), medianEpisode(g[1], row.of))
+		for range count {
+			b.virtual(func(t *testing.T) { runs[i] = append(runs[i], measureGrowth(t, start, members)) })
 		}
 	}
+	row := func(what string, show func(float64) string, of func(growth) float64) {
+		middle := func(i int) float64 {
+			var all []float64
+			for _, g := range runs[i] {
+				all = append(all, of(g))
+			}
+			return median(all)
+		}
+		if len(runs[0]) == 0 {
+			b.alone(what, show(middle(1)))
+		} else {
+			b.figure(what, show, middle)
+		}
+	}
+	episodeRows := func(what string, of func(growth) episode) {
+		row(what+": time", duration, func(g growth) float64 { return of(g).took })
+		row(what+": bytes per member", bytes, func(g growth) float64 { return of(g).bytes })
+		row(what+": TCP connections per member", plain, func(g growth) float64 { return of(g).dials })
+		row(what+": CPU time per member", duration, func(g growth) float64 { return of(g).cpu })
+	}
+	episodeRows("Mass start of "+label, func(g growth) episode { return g.start })
+	episodeRows("One join to "+label, func(g growth) episode { return g.join })
+	row("One join to "+label+": connections to the joiner", plain, func(g growth) float64 { return g.toJoiner })
+	episodeRows("One restart among "+label, func(g growth) episode { return g.restart })
+	episodeRows("A third of "+label+" is cut off, until both sides agree", func(g growth) episode { return g.third })
+
+	runs[0] = nil // memberlist does not heal partitions
+	episodeRows("A partition of "+label+" heals", func(g growth) episode { return g.heal })
+	row("A partition of "+label+" heals: suspicions per member", plain, func(g growth) float64 { return g.suspicions })
 }

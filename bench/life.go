@@ -84,16 +84,10 @@ func (b *bench) convergenceRows() {
 			b.virtual(func(t *testing.T) { lives[i].live(t, start, b.size.members) })
 		}
 	}
-	var forgiven []float64
-	b.virtual(func(t *testing.T) { forgiven = measureForgiven(t, b.size.members) })
-	if b.picture != "" {
-		b.check(chart(b.picture, lives))
-	}
-	b.times("Detection latency, process crash", func(i int) []float64 { return lives[i].deaths })
-	b.times("Detection latency, host failure", func(i int) []float64 { return lives[i].losses })
-	b.alone(fmt.Sprintf("Detection latency, host failure, ForgivenPause %.0f s", forgivenPause.Seconds()), seconds(forgiven))
-	b.times("Convergence after a mass start, one seed", func(i int) []float64 { return lives[i].joins })
-	b.times("Idle: propagation of one metadata change to all members", func(i int) []float64 { return lives[i].values })
-	b.figure("Idle: packets per node per second", plain, func(i int) float64 { return median(lives[i].packets) })
-	b.figure("Idle: bytes per node per second, with headers", plain, func(i int) float64 { return median(lives[i].bytes) })
+	b.charted("All member lists show a process crash", func(i int) []float64 { return lives[i].deaths })
+	b.charted("All member lists show a host failure", func(i int) []float64 { return lives[i].losses })
+	b.charted("Mass start, one seed", func(i int) []float64 { return lives[i].joins })
+	b.charted("One metadata change reaches every node", func(i int) []float64 { return lives[i].values })
+	b.figure("Idle: packets per node and second", plain, func(i int) float64 { return median(lives[i].packets) })
+	b.figure("Idle: bytes per node and second", bytes, func(i int) float64 { return median(lives[i].bytes) })
 }

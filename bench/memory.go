@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"runtime"
 	"testing"
 	"time"
@@ -60,7 +59,9 @@ func (b *bench) memoryRows() {
 		b.virtual(func(t *testing.T) { large[i] = measureHeap(t, start, more) })
 	}
 	added := float64(more - few)
-	what := fmt.Sprintf("Heap per member, from %d to %d members", few, more)
-	b.figure(what, bytes, func(i int) float64 { return (large[i].bare - small[i].bare) / added })
-	b.figure(what+", with one value each", bytes, func(i int) float64 { return (large[i].withValues - small[i].withValues) / added })
+	bare := func(i int) float64 { return (large[i].bare - small[i].bare) / added }
+	withValues := func(i int) float64 { return (large[i].withValues - small[i].withValues) / added }
+	b.figure("Heap per further member, up to {3*members}", bytes, bare)
+	b.figure("Heap per further member, with a value of 20 bytes", bytes, withValues)
+	b.figure("Heap for 10,000 members with such a value (computed)", bytes, func(i int) float64 { return 10_000 * withValues(i) })
 }

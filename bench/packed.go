@@ -23,22 +23,25 @@ type packedHost struct {
 	RSS, Goroutines, Files float64 // per node; the peak of the RSS is in bytes, and zero without /proc
 }
 
-// packedEnv makes this program measure a packedHost, and print it as JSON. It holds an index of packedKinds, and the number of nodes.
+// packedEnv makes this program measure a packedHost, and print it as JSON. It holds the index of the kind, and the number of nodes.
 const packedEnv = "NEKTON_BENCH_PACKED"
-
-// packedKinds are the two libraries, and nekton without the idle connections that detect a crash.
-var packedKinds = [3]kind{kinds[0], kinds[1], startNekton(nekton.Timing{NoIdleStreams: true})}
 
 // settlingPerNode gives nekton's nodes the time to open their idle connections before the resources are counted.
 const settlingPerNode = 25 * time.Millisecond
+
+// packedKinds are the two libraries, and nekton without its idle connections.
+func packedKinds() [3]kind {
+	return [3]kind{kinds[0], kinds[1], startNekton(nekton.Timing{NoIdleStreams: true})}
+}
 
 func runPackedHost(setting string) error {
 	var library, members int
 	if _, err := fmt.Sscan(setting, &library, &members); err != nil {
 		return fmt.Errorf("%s: %w", packedEnv, err)
 	}
+	start := packedKinds()[library]
 	before, all, errs := resources(), make([]peer, members), make([]error, members)
-	first, seed, err := packedKinds[library](name(0), nil, "")
+	first, seed, err := start(name(0), nil, "")
 	if err != nil {
 		return err
 	}
@@ -48,7 +51,7 @@ func runPackedHost(setting string) error {
 	var starting sync.WaitGroup
 	for i := 1; i < members; i++ {
 		starting.Go(func() {
-			all[i], _, errs[i] = packedKinds[library](name(i), nil, seed)
+			all[i], _, errs[i] = start(name(i), nil, seed)
 			for list, ok := all[i].(*theirs); ok && list.Memberlist != nil && errs[i] != nil && time.Since(began).Seconds() < impatience; {
 				_, errs[i] = list.Join([]string{seed}) // its seed rejects joins beyond 128 at a time
 			}
@@ -82,13 +85,13 @@ func resources() (h packedHost) {
 	return packedHost{RSS: 1024 * h.RSS, Goroutines: float64(runtime.NumGoroutine()), Files: float64(len(files))}
 }
 
-// packedRows measures both libraries in turns, each run in a process of its own.
+// packedRows measures the kinds in turns, each run in a process of its own.
 func (b *bench) packedRows() {
 	self, err := os.Executable()
 	b.check(err)
-	var runs [len(packedKinds)][]packedHost
-	for range b.size.packedRuns {
-		for i := range packedKinds {
+	var runs [3][]packedHost
+	for range b.size.realRuns {
+		for i := range packedKinds() {
 			child := exec.Command(self)
 			child.Env = append(os.Environ(), "GOMAXPROCS=1", fmt.Sprintf("%s=%d %d", packedEnv, i, b.size.packed))
 			child.Stderr = os.Stderr
@@ -99,29 +102,25 @@ func (b *bench) packedRows() {
 			runs[i] = append(runs[i], h)
 		}
 	}
-	all := func(of func(packedHost) float64) func(int) []float64 {
-		return func(i int) (values []float64) {
-			for _, h := range runs[i] {
-				values = append(values, of(h))
-			}
-			return values
+	middle := func(kind int, of func(packedHost) float64) float64 {
+		var values []float64
+		for _, h := range runs[kind] {
+			values = append(values, of(h))
 		}
+		return median(values)
 	}
 	row := func(what string, show func(float64) string, of func(packedHost) float64) {
-		b.figure(what, show, func(i int) float64 { return median(all(of)(i)) })
+		b.figure(what, show, func(i int) float64 { return middle(i, of) })
 	}
-	b.times("Convergence after a mass start", all(func(h packedHost) float64 { return orNever(h.Took) }))
-	row("False positives, in all", plain, func(h packedHost) float64 { return h.Failures })
-	row("CPU time per node, until convergence", duration, func(h packedHost) float64 { return h.CPU })
-	row("Peak RSS per node", bytes, func(h packedHost) float64 { return h.RSS })
-	for _, resource := range []struct {
-		what string
-		of   func(packedHost) float64
-	}{
-		{"Goroutines per node", func(h packedHost) float64 { return h.Goroutines }},
-		{"File descriptors per node", func(h packedHost) float64 { return h.Files }},
-	} {
-		row(resource.what, plain, resource.of)
-		b.figure(resource.what+", with NoIdleStreams", plain, func(i int) float64 { return median(all(resource.of)([2]int{0, 2}[i])) })
+	resourceRows := func(what string, show func(float64) string, of func(packedHost) float64) {
+		row(what, show, of)
+		b.figure(what+", with `NoIdleStreams`", show, func(i int) float64 { return middle(2*i, of) })
 	}
+	const what = "{packed} nodes on one core: "
+	row(what+"mass start on real sockets", duration, func(h packedHost) float64 { return orNever(h.Took) })
+	row(what+"false positives", plain, func(h packedHost) float64 { return h.Failures })
+	row(what+"CPU time per node", duration, func(h packedHost) float64 { return h.CPU })
+	resourceRows(what+"peak RSS per node", bytes, func(h packedHost) float64 { return h.RSS })
+	resourceRows(what+"goroutines per node", plain, func(h packedHost) float64 { return h.Goroutines })
+	resourceRows(what+"file descriptors per node", plain, func(h packedHost) float64 { return h.Files })
 }

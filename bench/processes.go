@@ -6,17 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton/bench/either"
 )
 
-const (
-	idleProcesses = 12
-	processHeader = "| Idle processes on loopback, per process | memberlist v0.7.0 | nekton |"
-)
+const idleProcesses = 12
 
 // A process runs one of the programs in the directory idle, which link only one library each.
 type process struct {
@@ -97,13 +93,9 @@ func (b *bench) numberAfter(file, label string) (number float64) {
 // processRows runs a cluster of each library at the same time, so that other load on the machine affects them alike.
 func (b *bench) processRows() {
 	if _, err := os.Stat("/proc/self/schedstat"); err != nil {
-		b.alone("Not measured on this "+runtime.GOOS+" system", err.Error())
-		return
+		b.Skip("this group needs Linux: ", err)
 	}
-	dir := b.TempDir()
-	build := exec.Command("go", "build", "-o", dir, "github.com/nekton-go/nekton/bench/idle/...")
-	build.Stderr = os.Stderr
-	b.check(build.Run())
+	dir := b.buildIdlePrograms()
 	var clusters [2][]process
 	for i, library := range either.Libraries {
 		clusters[i] = b.startProcesses(filepath.Join(dir, library))
@@ -117,7 +109,7 @@ func (b *bench) processRows() {
 	for _, all := range clusters {
 		b.stopProcesses(all)
 	}
-	what := fmt.Sprintf("%d members: ", idleProcesses)
+	what := fmt.Sprintf("An idle process among %d: ", idleProcesses)
 	b.figure(what+"CPU time per second", duration, func(i int) float64 { return (after[i].cpu - before[i].cpu) / span.Seconds() })
 	b.figure(what+"RSS", bytes, func(i int) float64 { return after[i].rss })
 	b.figure(what+"file descriptors", plain, func(i int) float64 { return after[i].files })

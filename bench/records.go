@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/gob"
-	"fmt"
 	"testing"
 	"time"
 
@@ -11,11 +10,25 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// recordRows prints the rows for values that fit no packet. They have no peer, because memberlist limits metadata to 512 bytes.
-func (b *bench) recordRows() {
-	b.rewriteRows(churn{members: b.size.members * 3 / 4, size: 2000, period: time.Second, span: b.size.load / 3, roundTrip: 2 * latency})
-	b.rewriteRows(churn{members: b.size.members / 2, size: 5000, period: time.Second, span: b.size.load, roundTrip: 150 * time.Millisecond})
+// rewriteRows measures values that fit no packet. They have no peer, because memberlist limits metadata to 512 bytes.
+func (b *bench) rewriteRows() {
+	b.rewrite("{3/4*members} members rewrite 2 kB/s, round trip 1 ms: ",
+		churn{members: b.size.members * 3 / 4, size: 2000, period: time.Second, span: b.size.load / 3, roundTrip: 2 * latency})
+	b.rewrite("{members/2} members rewrite 5 kB/s, round trip 150 ms: ",
+		churn{members: b.size.members / 2, size: 5000, period: time.Second, span: b.size.load, roundTrip: 150 * time.Millisecond})
+}
 
+func (b *bench) rewrite(what string, load churn) {
+	var fresh *freshness
+	var u usage
+	b.virtual(func(t *testing.T) { fresh, u = changeValues(t, kinds[1], load) })
+	b.alone(what+"delay, p50 / p99", p50p99(fresh.delays))
+	b.alone(what+"age of the oldest copy", duration(median(fresh.oldest)))
+	b.alone(what+"bytes per node and second", bytes(u.bytes))
+	b.alone(what+"TCP connections per node and second", plain(u.dials))
+}
+
+func (b *bench) recordRows() {
 	gob.Register(record{})
 	b.readRow("one text of 5 kB", record{Updated: time.Now(), Text: numberedValue(0, 5000)})
 	labels := map[string]string{}
@@ -23,15 +36,6 @@ func (b *bench) recordRows() {
 		labels[numberedValue(i, 20)] = numberedValue(i, 30)
 	}
 	b.readRow("a map of 100 labels", record{Updated: time.Now(), Labels: labels})
-}
-
-func (b *bench) rewriteRows(load churn) {
-	var fresh *freshness
-	var u usage
-	b.virtual(func(t *testing.T) { fresh, u = changeValues(t, kinds[1], load) })
-	what := fmt.Sprintf("%d members rewrite %d B every %v, round trip %v: ", load.members, load.size, load.period, load.roundTrip)
-	b.alone(what+"delay, p50 / p99; oldest copy", p50p99(fresh.delays)+"; "+seconds(fresh.oldest))
-	b.alone(what+"bytes; TCP connections per node per second", bytes(u.bytes)+"; "+plain(u.dials))
 }
 
 // A record is what a node of package gossip publishes.
@@ -62,7 +66,7 @@ func (b *bench) readRow(shape string, r record) {
 			b.Fatal("a record is missing")
 		}
 	}
-	what := fmt.Sprintf("GetStoreKeyValue, %d unchanged records with %s, against decoding them: CPU time", b.size.members, shape)
+	what := "`GetStoreKeyValue`, {members} unchanged records with " + shape + ", against decoding them: CPU time"
 	took := [2]float64{cpuPerCall(b.size.calls/50, decode), cpuPerCall(b.size.calls/50, read)}
 	b.figure(what, duration, func(i int) float64 { return took[i] })
 }

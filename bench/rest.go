@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"runtime"
 	"syscall"
 	"time"
@@ -12,24 +11,6 @@ import (
 type rest struct {
 	cpu     float64 // seconds
 	garbage float64 // bytes
-}
-
-// measureRests measures both libraries in turns, and takes the least, because other work on the
-// machine only adds to it.
-func measureRests(size sizes) (rests [2]rest, err error) {
-	for i := range rests {
-		rests[i] = rest{math.Inf(1), math.Inf(1)}
-	}
-	for range size.rounds {
-		for i, start := range kinds {
-			r, err := measureRest(start, size)
-			if err != nil {
-				return rests, err
-			}
-			rests[i] = rest{min(rests[i].cpu, r.cpu), min(rests[i].garbage, r.garbage)}
-		}
-	}
-	return rests, nil
 }
 
 func measureRest(start kind, size sizes) (rest, error) {
@@ -72,8 +53,12 @@ func used() (cpu, garbage float64) {
 }
 
 func (b *bench) idleRows() {
-	rests, err := measureRests(b.size)
-	b.check(err)
-	b.figure("Idle: allocations per node per second", bytes, func(i int) float64 { return rests[i].garbage })
-	b.figure("Idle: CPU time per node per second", duration, func(i int) float64 { return rests[i].cpu })
+	var rests [2]rest
+	for i, start := range kinds {
+		var err error
+		rests[i], err = measureRest(start, b.size)
+		b.check(err)
+	}
+	b.figure("Idle: allocations per node and second", bytes, func(i int) float64 { return rests[i].garbage })
+	b.figure("Idle: CPU time per node and second", duration, func(i int) float64 { return rests[i].cpu })
 }

@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	shardKeys   = 1000
-	shardZones  = 3
-	shardHeader = "| 1,000 keys, three voters in three zones | `Owners` | package `shard` |"
+	shardKeys  = 1000
+	shardZones = 3
 )
 
 // A ledger records which members run which keys.
@@ -221,30 +220,27 @@ func (r shardRun) failHost(name string) {
 	r.Crash(name)
 }
 
-// shardRows prints the table "Sharding" of docs/reference/benchmarks.md. Each cell is one run, except for the failovers.
+// shardRows compares Node.Owners with package shard. Each cell is one run, except for the failovers.
 func (b *bench) shardRows() {
-	n, large, phases := 10, 50, 5
-	if b.size.runs == 1 {
-		n, large, phases = 4, 5, 1
-	}
-	whole := func(n float64) string { return fmt.Sprintf("%.0f", n) }
+	b.hasPeer = false
+	n := b.size.sharders
 	t := b.playShards(n, withServe, shardRun.flap)
-	b.figure("A member flaps ten times: key moves", whole, func(i int) float64 { return t[i].moves })
+	b.figure("A member flaps ten times: key moves", plain, func(i int) float64 { return t[i].moves })
 	t = b.playShards(n, withServe, rollingRestart(2*time.Second, time.Second))
-	b.figure("Rolling restart: key moves", whole, func(i int) float64 { return t[i].moves })
+	b.figure("Rolling restart: key moves", plain, func(i int) float64 { return t[i].moves })
 	b.alone("Rolling restart: longest time without an owner", duration(t[1].gap))
 	t = b.playShards(n, withRun, rollingRestart(2*time.Second, time.Second))
-	b.alone("Rolling restart with `Run`: key moves", whole(t[1].moves))
+	b.alone("Rolling restart with `Run`: key moves", plain(t[1].moves))
 	b.alone("Rolling restart with `Run`: longest time without an owner", duration(t[1].gap))
 	t = b.playShards(n, withServe, shardRun.cutZone)
-	b.figure("A zone is cut off for 120 s: key-seconds with two owners", whole, func(i int) float64 { return t[i].overlap })
-	b.failoverRows(n, phases)
-	b.shardTrafficAndHandoff(n)
-	b.shardTrafficAndHandoff(large)
+	b.figure("A zone is cut off for 120 s: key-seconds with two owners", plain, func(i int) float64 { return t[i].overlap })
+	b.failoverRows(n, b.size.runs)
+	b.shardTrafficAndHandoff("{sharders}", n)
+	b.shardTrafficAndHandoff("{manyShards}", b.size.manyShards)
 	b.placementRows()
 }
 
-// failoverRows prints the slowest of several runs, whose faults are spread over the time between two check-ins.
+// failoverRows emits the slowest of several runs, whose faults are spread over the time between two check-ins.
 func (b *bench) failoverRows(members, phases int) {
 	const checkInInterval = 1250 * time.Millisecond
 	for _, c := range []struct {
@@ -274,8 +270,8 @@ func (b *bench) failoverRows(members, phases int) {
 	}
 }
 
-func (b *bench) shardTrafficAndHandoff(members int) {
-	what := func(text string) string { return fmt.Sprintf("%s, %d members", text, members) }
+func (b *bench) shardTrafficAndHandoff(label string, members int) {
+	what := func(text string) string { return text + ", " + label + " members" }
 	const window = 20 * time.Second
 	var rates [2]float64
 	t := b.playShards(members, withServe, func(r shardRun) {
@@ -290,23 +286,25 @@ func (b *bench) shardTrafficAndHandoff(members int) {
 		time.Sleep(5 * time.Second)
 	})
 	b.alone(what("Planned handover of the slowest key"), duration(t[1].gap))
-	b.alone(what("Idle traffic of a voter"), fmt.Sprintf("%.1f kB/s", rates[0]/1e3))
-	b.alone(what("Idle traffic of another member"), fmt.Sprintf("%.1f kB/s", rates[1]/1e3))
+	b.alone(what("Idle traffic of a voter"), bytes(rates[0])+"/s")
+	b.alone(what("Idle traffic of another member"), bytes(rates[1])+"/s")
+}
+
+// place returns so many members in three zones, for Owners and as a placement.
+func (b *bench) place(n int) (members []nekton.Member, p *shard.Placement) {
+	var zoned []shard.Member
+	for i := range n {
+		members = append(members, nekton.Member{Name: fmt.Sprint("m", i)})
+		zoned = append(zoned, shard.Member{Name: members[i].Name, Zone: fmt.Sprint(i % shardZones)})
+	}
+	p, err := shard.NewPlacement(zoned)
+	b.check(err)
+	return members, p
 }
 
 // placementRows compares the pure functions.
 func (b *bench) placementRows() {
-	place := func(n int) (members []nekton.Member, p *shard.Placement) {
-		var zoned []shard.Member
-		for i := range n {
-			members = append(members, nekton.Member{Name: fmt.Sprint("m", i)})
-			zoned = append(zoned, shard.Member{Name: members[i].Name, Zone: fmt.Sprint(i % shardZones)})
-		}
-		p, err := shard.NewPlacement(zoned)
-		b.check(err)
-		return members, p
-	}
-	members, p := place(10)
+	members, p := b.place(10)
 	zoneOf := func(name string) byte { return name[1] % shardZones }
 	var shared [2]float64
 	for i := range shardKeys {
@@ -318,11 +316,5 @@ func (b *bench) placementRows() {
 			shared[1]++
 		}
 	}
-	percent := func(n float64) string { return fmt.Sprintf("%.0f %%", 100*n/shardKeys) }
-	b.figure("10 members: keys with both of two replicas in one zone", percent, func(i int) float64 { return shared[i] })
-	amidMany(b.size.table/10, func(n *nekton.Node) {
-		_, p := place(b.size.table / 10)
-		took := timeCalls(b.size.calls, func(key string) { n.Owners(key, 1) }, func(key string) { p.Owners(key, 1) })
-		b.percentiles(fmt.Sprintf("owner of a key among %d members", b.size.table/10), func(i int) []float64 { return took[i] })
-	})
+	b.figure("Keys with both of two replicas in one zone", percent, func(i int) float64 { return shared[i] / shardKeys })
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/nekton-go/nekton"
 )
 
 // A trouble is what members do in virtual time when packets are late, and when hosts stand still.
@@ -64,21 +62,6 @@ func (c *cluster) isMissedWithin(who int, span time.Duration) (dead bool) {
 	return dead
 }
 
-// forgivenPause is that of a program that wants to know of a dead host within five seconds.
-const forgivenPause = 3 * time.Second
-
-// measureForgiven returns after how many seconds all know of dead hosts then.
-func measureForgiven(t *testing.T, members int) (took []float64) {
-	start := startNekton(nekton.Timing{ForgivenPause: forgivenPause})
-	c := newCluster(t, start, members)
-	defer c.stop()
-	time.Sleep(time.Minute)
-	for i := range min(changes, members-1) {
-		took = append(took, c.detect(t, start, i+1, c.loseHost))
-	}
-	return took
-}
-
 func (b *bench) faultRows() {
 	var troubles [2]trouble
 	var rejected [2]int
@@ -87,11 +70,11 @@ func (b *bench) faultRows() {
 		b.virtual(func(t *testing.T) { rejected[i] = measureRejects(t, start, b.size.pauses) })
 	}
 	b.figure("False positives per 1,000 members per day", plain, func(i int) float64 { return troubles[i].calledDead })
-	b.row(fmt.Sprintf("False positives after %.0f s of firewall REJECT, %d members", rejectTime.Seconds(), rejectMembers),
-		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], b.size.pauses) })
+	b.emit(b.compare(fmt.Sprintf("False positives after %.0f s of firewall REJECT, %d members", rejectTime.Seconds(), rejectMembers),
+		func(i int) float64 { return float64(rejected[i]) }, func(i int) string { return fmt.Sprintf("%d of %d", rejected[i], b.size.pauses) }))
 	for j, delay := range delays {
-		what := fmt.Sprintf("Delay up to %d ms: ", delay.Milliseconds())
-		b.figure(what+"packets per node per second", plain, func(i int) float64 { return troubles[i].packets[j] })
-		b.figure(what+"bytes per node per second", plain, func(i int) float64 { return troubles[i].bytes[j] })
+		what := fmt.Sprintf("Delays up to %d ms: ", delay.Milliseconds())
+		b.figure(what+"packets per node and second", plain, func(i int) float64 { return troubles[i].packets[j] })
+		b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return troubles[i].bytes[j] })
 	}
 }

@@ -19,7 +19,7 @@ type freshness struct {
 	published map[string][]time.Time // by member and number of the change
 	from, to  time.Time              // only changes in this interval count
 	delays    []float64              // seconds
-	delivered int                    // of those, the ones at which the member saw that very version
+	skipped   int                    // of the deliveries in delays, those that came only as a later version
 	pending   int                    // deliveries of the counted changes that have yet to happen
 	seen      []map[string]int       // for each watcher, how many changes of each member have arrived
 	oldest    []float64              // the age of the oldest copy anywhere, sampled every second
@@ -71,8 +71,8 @@ func (f *freshness) watcher() func(of, value string) {
 		for ; err == nil && next[of] <= number; next[of]++ {
 			if at := f.published[of][next[of]]; f.counts(at) {
 				f.delays, f.pending = append(f.delays, time.Since(at).Seconds()), f.pending-1
-				if next[of] == number {
-					f.delivered++
+				if next[of] < number {
+					f.skipped++
 				}
 			}
 		}
@@ -94,6 +94,9 @@ func (f *freshness) sampleOldest() {
 	}
 	f.oldest = append(f.oldest, oldest.Seconds())
 }
+
+// delivered returns the share of the versions that the members have seen.
+func (f *freshness) delivered() float64 { return 1 - float64(f.skipped)/float64(len(f.delays)) }
 
 func (f *freshness) isComplete() bool {
 	f.mu.Lock()
@@ -141,37 +144,34 @@ func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) 
 	return f, u
 }
 
-// valueRows prints the rows for steady change. TCP connections are so rare that they are shown only for a long run.
-func (b *bench) valueRows(members int, span time.Duration, withDials bool) {
+// valueRows measures steady change. The label is the name of the size.
+func (b *bench) valueRows(label string, members int, span time.Duration) {
 	var fresh [2]*freshness
 	var usages [2]usage
 	load := churn{members: members, size: valueSize, period: time.Second, span: span}
 	for i, start := range kinds {
 		b.virtual(func(t *testing.T) { fresh[i], usages[i] = changeValues(t, start, load) })
 	}
-	what := fmt.Sprintf("Metadata, %d members, each 1 change/s: ", members)
+	what := label + " members, each 1 change/s: "
 	b.percentiles(what+"delay", func(i int) []float64 { return fresh[i].delays })
-	share := func(i int) float64 { return 100 * float64(fresh[i].delivered) / float64(len(fresh[i].delays)) }
-	b.row(what+"share of the versions that a member sees", func(i int) float64 { return 100 / share(i) },
-		func(i int) string { return fmt.Sprintf("%.0f%%", share(i)) })
-	b.figure(what+"bytes per node per second", bytes, func(i int) float64 { return usages[i].bytes })
-	b.figure(what+"packets per node per second", plain, func(i int) float64 { return usages[i].packets })
-	b.figure(what+"CPU time per node per second", duration, func(i int) float64 { return usages[i].cpu })
-	if withDials {
-		b.figure(what+"TCP connections per node per second", plain, func(i int) float64 { return usages[i].dials })
-	}
+	b.share(what+"versions delivered", func(i int) float64 { return fresh[i].delivered() })
+	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return usages[i].bytes })
+	b.figure(what+"packets per node and second", plain, func(i int) float64 { return usages[i].packets })
+	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return usages[i].cpu })
+	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return usages[i].dials })
 }
 
-// changeRow prints what one change costs each member when changes seldom share a packet, including the idle traffic.
-func (b *bench) changeRow() {
+// changeRows measures what one change costs each member when changes seldom share a packet, including the idle traffic.
+func (b *bench) changeRows() {
 	const period = 10 * time.Second
 	var fresh *freshness
 	var u usage
 	load := churn{members: b.size.large, size: valueSize, period: period, span: period / 2}
 	b.virtual(func(t *testing.T) { fresh, u = changeValues(t, kinds[1], load) })
 	perChange := u.bytes * period.Seconds() / float64(b.size.large)
-	b.alone(fmt.Sprintf("Metadata, %d members, each 1 change in %v: bytes per member and change; delay, p50 / p99", b.size.large, period),
-		bytes(perChange)+"; "+p50p99(fresh.delays))
+	const what = "{large} members, each 1 change in 10 s: "
+	b.alone(what+"delay, p50 / p99", p50p99(fresh.delays))
+	b.alone(what+"bytes per member and change", bytes(perChange))
 }
 
 // changeOneKey returns the usage per change of one key, in a cluster of four whose writer has published so many other keys.
@@ -197,9 +197,11 @@ func changeOneKey(t *testing.T, others int) usage {
 }
 
 func (b *bench) keyRows() {
-	for _, others := range []int{0, b.size.table} {
+	row := func(what string, others int) {
 		var u usage
 		b.virtual(func(t *testing.T) { u = changeOneKey(t, others) })
-		b.alone(fmt.Sprintf("One changed key beside %d others, 4 members: CPU time, bytes", others), duration(u.cpu)+", "+bytes(u.bytes))
+		b.alone(what+": CPU time; bytes", duration(u.cpu)+"; "+bytes(u.bytes))
 	}
+	row("One changed key", 0)
+	row("One changed key beside {table} others", b.size.table)
 }

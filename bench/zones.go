@@ -158,7 +158,7 @@ func (r zoneRun) broadcastFactor() (factor, delivered float64) {
 
 func (b *bench) zoneRows() {
 	const unzoned = 2 // the index of nekton without Config.Zone
-	members := min(99, b.size.large)
+	members := b.size.zoned
 	var small, large, factor, delivered [3]float64
 	for i, start := range []kind{kinds[0], startInZone, unzoned: kinds[1]} {
 		b.virtual(func(t *testing.T) {
@@ -175,12 +175,14 @@ func (b *bench) zoneRows() {
 			factor[i], delivered[i] = r.broadcastFactor()
 		})
 	}
-	what := fmt.Sprintf("Three zones, %d members: ", members)
-	percent := func(share float64) string { return fmt.Sprintf("%.3g%%", 100*share) }
-	showFactor := func(i int) string { return fmt.Sprintf("%.3g ×; %s", factor[i], percent(delivered[i])) }
-	b.row(what+"broadcast bytes across zones at 20 kB/s, against the minimum; delivered", func(i int) float64 { return factor[i] }, showFactor)
-	b.alone("The same without `Config.Zone`", showFactor(unzoned))
-	b.figure(what+"share of metadata bytes that cross zones", percent, func(i int) float64 { return small[i] })
-	b.alone("The same without `Config.Zone`", percent(small[unzoned]))
-	b.alone("Values of 2 kB, with and without `Config.Zone`", percent(large[1])+"; "+percent(large[unzoned]))
+	times := func(factor float64) string { return plain(factor) + " ×" }
+	rows := func(what string, ours int) {
+		column := [2]int{0, ours}
+		b.figure(what+"broadcast bytes across zones, against the minimum", times, func(i int) float64 { return factor[column[i]] })
+		b.share(what+"broadcasts delivered", func(i int) float64 { return delivered[column[i]] })
+		b.figure(what+"share of metadata bytes across zones", percent, func(i int) float64 { return small[column[i]] })
+		b.alone(what+"that share for values of 2 kB", percent(large[ours]))
+	}
+	rows("{zoned} members with `Config.Zone`: ", 1)
+	rows("{zoned} members without `Config.Zone`: ", unzoned)
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/nekton-go/nekton/lease"
 )
 
 // A cluster is the processes of one system.
@@ -22,6 +24,7 @@ type cluster struct {
 	hosts   []string
 	nodes   [size]*process
 	servers [size]*process // of etcd
+	started time.Time      // when its latest process was
 	history history
 	done    chan report // of jobs
 }
@@ -42,10 +45,20 @@ func newCluster(system, dir string) *cluster {
 	return c
 }
 
-func (c *cluster) hasLocks() bool { return c.system != "raft" }
+func hasLocks(system string) bool { return system != "raft" }
+
+// settle waits until the quiet period of the latest process is over, and then for a random phase of the renewals.
+func (c *cluster) settle() {
+	time.Sleep(time.Until(c.started.Add(lease.MaxTerm + time.Second)))
+	time.Sleep(rand.N(ttl / 3))
+}
 
 // start starts an application process, and its etcd server if that is needed and not running.
 func (c *cluster) start(i int) error {
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
+		return err
+	}
+	c.started = time.Now()
 	config := nodeConfig{System: c.system, Index: i, Path: filepath.Join(c.dir, fmt.Sprint(c.system, i))}
 	for _, host := range c.hosts {
 		config.Addrs = append(config.Addrs, host+port)

@@ -63,10 +63,14 @@ func (p *process) signal(s syscall.Signal) {
 	_ = p.cmd.Process.Signal(s) // fails only if it has exited
 }
 
+// stopTimeout is how long a process has to exit before it is killed.
+const stopTimeout = 20 * time.Second
+
 // stop sends a signal if the process is running, and waits for it to exit.
 func (p *process) stop(s syscall.Signal) {
 	if p.isRunning() {
 		p.signal(s)
+		defer time.AfterFunc(stopTimeout, func() { p.signal(syscall.SIGKILL) }).Stop()
 		<-p.exited
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -21,17 +22,22 @@ type figure struct {
 func seconds(d time.Duration) []figure      { return []figure{{", s", d.Seconds()}} }
 func milliseconds(d time.Duration) []figure { return []figure{{", ms", 1000 * d.Seconds()}} }
 
+const (
+	handoverName = "Graceful handover"
+	handovers    = 3 // in each run, because short times need more samples
+)
+
 func scenarios() []scenario {
-	handover := scenario{"Graceful handover", signalLeader(syscall.SIGTERM, milliseconds)}
-	return []scenario{
+	handover := scenario{handoverName, signalLeader(syscall.SIGTERM, milliseconds)}
+	return slices.Concat([]scenario{
 		{"Full restart", fullRestart},
 		{"Rolling restart, 2 s apart", rollingRestart},
 		{"Leader killed", signalLeader(syscall.SIGKILL, seconds)},
 		{"Leader paused", signalLeader(syscall.SIGSTOP, seconds)},
-		handover, handover, handover, // short times need more samples
+	}, slices.Repeat([]scenario{handover}, handovers), []scenario{
 		{"One contended lock", contendedLock},
 		{"1,000 locks at once", heldLocks},
-	}
+	})
 }
 
 func coldStart(c *cluster) ([]figure, error) {
@@ -87,7 +93,7 @@ func signalLeader(signal syscall.Signal, unit func(time.Duration) []figure) func
 }
 
 func contendedLock(c *cluster) ([]figure, error) {
-	if !c.hasLocks() {
+	if !hasLocks(c.system) {
 		return nil, nil
 	}
 	began := time.Now()
@@ -99,7 +105,7 @@ func contendedLock(c *cluster) ([]figure, error) {
 }
 
 func heldLocks(c *cluster) ([]figure, error) {
-	if !c.hasLocks() {
+	if !hasLocks(c.system) {
 		return nil, nil
 	}
 	total, err := c.order(jobHoldMany, 1)

@@ -85,7 +85,7 @@ var below = map[string][]string{
 	},
 	"internal/leak":          {},
 	"internal/tools/apitest": {}, "internal/tools/chaos": {}, "internal/tools/lint": {}, "internal/tools/mutants": {},
-	"internal/tools/perftest": {}, "internal/tools/released": {},
+	"internal/tools/perftest": {}, "internal/tools/released": {}, "internal/tools/tables": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.

@@ -37,19 +37,21 @@ func TestDetectionAndQuorumLossTimes(t *testing.T) {
 		{"largest minority", 20 * time.Second, func(c *cluster, _ int) time.Duration { return partition(c, numbers(0, (len(c.nodes)-1)/2)) }},
 	}
 	for _, size := range []int{3, 5, 10, 64, 100} {
-		row := fmt.Sprintf("| %d |", size)
-		for _, column := range columns {
-			var took []time.Duration
-			for seed := range 21 {
-				c := start(t, size, setting{seed: seed, voters: true})
-				c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)
-				took = append(took, column.measure(c, seed%size))
+		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			row := fmt.Sprintf("| %d |", size)
+			for _, column := range columns {
+				var took []time.Duration
+				for seed := range 21 {
+					c := start(t, size, setting{seed: seed, voters: true})
+					c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)
+					took = append(took, column.measure(c, seed%size))
+				}
+				row += fmt.Sprintf(" %.2f s (%.2f s) |", median(took).Seconds(), slowest(took).Seconds())
+				if slowest(took) > column.bound {
+					t.Errorf("%d members, %s: the slowest run took %v, want at most %v", size, column.name, slowest(took), column.bound)
+				}
 			}
-			row += fmt.Sprintf(" %.2f s (%.2f s) |", median(took).Seconds(), slowest(took).Seconds())
-			if slowest(took) > column.bound {
-				t.Errorf("%d members, %s: the slowest run took %v, want at most %v", size, column.name, slowest(took), column.bound)
-			}
-		}
-		t.Log(row)
+			t.Log(row)
+		})
 	}
 }

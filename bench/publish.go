@@ -1,0 +1,121 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nekton-go/nekton/internal/tools/tables"
+)
+
+// The marks of the blocks that this command writes.
+const (
+	tableMark     = "make bench"
+	simulatorMark = "make bench: simulator" // tables of which a quick run measures only the smallest clusters
+	lossesMark    = "make bench: losses"
+	machineMark   = "make bench: machine"
+)
+
+const chartFile = "docs/reference/benchmarks.png"
+
+// A publication is the results of one run on their way into the pages.
+type publication struct {
+	options
+	results []result
+	byLabel map[string]tables.Row // by the label that a page has
+	missing []string              // labels without a result
+}
+
+// publish writes the page of benchmarks, the README's table and the chart. With -rows, the rows of the other groups stay.
+func publish(o options, results []result) (err error) {
+	if o.quick {
+		if o.root, err = copyPages(o.root); err != nil {
+			return err
+		}
+	}
+	p := &publication{options: o, results: results, byLabel: map[string]tables.Row{}}
+	for _, r := range results {
+		p.byLabel[fullSizes().label(r.Label)] = r.row(o.sizes())
+	}
+	if err := tables.Update(filepath.Join(o.root, tables.Benchmarks), p.writeBenchmarks); err != nil {
+		return err
+	}
+	err = tables.Update(filepath.Join(o.root, tables.README), func(page *tables.Page) error { return p.fill(page, tableMark) })
+	err = errors.Join(err, chart(filepath.Join(o.root, chartFile), results))
+	log.Print("The pages are in ", o.root)
+	if len(p.missing) > 0 {
+		err = errors.Join(err, fmt.Errorf("not measured:\n\t%s", strings.Join(p.missing, "\n\t")))
+	}
+	return err
+}
+
+func (p *publication) isPartial() bool { return p.rows != "" }
+
+func (p *publication) writeBenchmarks(page *tables.Page) error {
+	machine := tables.Machine()
+	if p.quick {
+		machine = "A smoke test at the smallest sizes, whose figures mean nothing."
+	} else if p.isPartial() && !strings.Contains(string(*page), "<!-- "+machineMark+" -->\n"+machine+"\n") {
+		return errors.New("the other rows are from another machine or month; measure all groups")
+	}
+	return errors.Join(
+		page.Rewrite(machineMark, func([]string) []string { return []string{machine} }),
+		p.fill(page, tableMark),
+		p.fill(page, simulatorMark),
+		page.RewriteRows(lossesMark, p.losses))
+}
+
+func (p *publication) fill(page *tables.Page, mark string) error {
+	rows := map[string]tables.Row{}
+	if p.isPartial() {
+		_ = page.RewriteRows(mark, func(old []tables.Row) []tables.Row { // Fill reports a missing mark
+			for _, row := range old {
+				rows[row[0]] = row
+			}
+			return old
+		})
+	}
+	maps.Copy(rows, p.byLabel)
+	missing, err := page.Fill(mark, rows)
+	if !p.quick || mark != simulatorMark {
+		p.missing = append(p.missing, missing...)
+	}
+	return err
+}
+
+// losses returns every row in which the peer is better, whether or not another table lists it.
+func (p *publication) losses(old []tables.Row) (rows []tables.Row) {
+	if p.isPartial() {
+		rows = slices.DeleteFunc(old, func(row tables.Row) bool { return p.byLabel[row[0]] != nil })
+	}
+	for _, r := range p.results {
+		if r.Loses {
+			rows = append(rows, r.row(p.sizes()))
+		}
+	}
+	return rows
+}
+
+// copyPages returns a temporary directory with a copy of the pages.
+func copyPages(root string) (string, error) {
+	dir, err := os.MkdirTemp("", "bench")
+	if err != nil {
+		return "", err
+	}
+	for _, name := range []string{tables.Benchmarks, tables.README} {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			return "", err
+		}
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644)); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
+}

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/nekton-go/nekton/internal/tools/tables"
+)
+
+// A result is one measured row.
+type result struct {
+	Label   string     // with the names of sizes: see sizes.label
+	Cells   []string   // usually those of the peer and of nekton
+	Loses   bool       // the peer is better
+	Seconds [2]float64 // the medians in a row of the chart
+}
+
+func (r result) row(size sizes) tables.Row {
+	return append(tables.Row{size.label(r.Label)}, r.Cells...)
+}
+
+// A bench measures one group, and prints its results as they come.
+type bench struct {
+	*testing.T
+	options
+	size    sizes
+	out     *json.Encoder
+	hasPeer bool // unless both columns are nekton's
+}
+
+// measureGroup is the main function of a group's process. Virtual time is for tests only, so it runs as one.
+func measureGroup(o options) {
+	out := json.NewEncoder(os.Stdout)
+	os.Stdout = os.Stderr // for the output of package testing
+	testing.Init()
+	test := testing.InternalTest{Name: o.group, F: func(t *testing.T) {
+		b := &bench{T: t, options: o, size: o.sizes(), out: out, hasPeer: true}
+		b.check(flag.Set("test.benchtime", b.size.benchtime))
+		i := slices.Index(groupNames(), o.group)
+		if i < 0 {
+			t.Fatal("no such group")
+		}
+		groups()[i].measure(b)
+	}}
+	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{test}, nil, nil)
+}
+
+// check ends the group after an error.
+func (b *bench) check(err error) {
+	if err != nil || b.Failed() {
+		b.Fatal(err)
+	}
+}
+
+// virtual runs f in virtual time.
+func (b *bench) virtual(f func(*testing.T)) {
+	synctest.Test(b.T, f)
+	b.check(nil)
+}
+
+func (b *bench) emit(r result) { b.check(b.out.Encode(r)) }
+
+// margin is the factor by which a figure must be worse to count as such.
+const margin = 1.05
+
+// compare makes a row for the peer (0) and nekton (1), with the better cell in bold. A lower cost is better.
+func (b *bench) compare(what string, cost func(i int) float64, show func(i int) string) result {
+	r := result{Label: what, Cells: []string{show(0), show(1)}}
+	switch {
+	case r.Cells[0] == r.Cells[1]:
+	case cost(1) > margin*cost(0):
+		r.Cells[0], r.Loses = "**"+r.Cells[0]+"**", b.hasPeer
+	case cost(0) > margin*cost(1):
+		r.Cells[1] = "**" + r.Cells[1] + "**"
+	}
+	return r
+}
+
+// figure emits a row in which less is better.
+func (b *bench) figure(what string, show func(float64) string, of func(i int) float64) {
+	b.emit(b.compare(what, of, func(i int) string { return show(of(i)) }))
+}
+
+// share emits a row of shares, in which more is better.
+func (b *bench) share(what string, of func(i int) float64) {
+	b.emit(b.compare(what, func(i int) float64 { return 1 - of(i) }, func(i int) string { return percent(of(i)) }))
+}
+
+// times emits the medians of durations in seconds.
+func (b *bench) times(what string, of func(i int) []float64) {
+	b.figure(what, duration, func(i int) float64 { return median(of(i)) })
+}
+
+// charted is like times, and also puts the row into the chart.
+func (b *bench) charted(what string, of func(i int) []float64) {
+	medians := [2]float64{median(of(0)), median(of(1))}
+	r := b.compare(what, func(i int) float64 { return medians[i] }, func(i int) string { return duration(medians[i]) })
+	r.Seconds = medians
+	b.emit(r)
+}
+
+// percentiles emits the p50 and the p99 of durations in seconds.
+func (b *bench) percentiles(what string, of func(i int) []float64) {
+	b.emit(b.compare(what+", p50 / p99", func(i int) float64 { return median(of(i)) }, func(i int) string { return p50p99(of(i)) }))
+}
+
+// alone emits a row that has no peer.
+func (b *bench) alone(what, figure string) {
+	b.emit(result{Label: what, Cells: []string{"–", figure}})
+}
+
+func p50p99(all []float64) string {
+	all = slices.Sorted(slices.Values(all))
+	return duration(all[len(all)/2]) + " / " + duration(all[len(all)*99/100])
+}
+
+// plain shows a number with three significant digits, or as a whole number if it has more.
+func plain(n float64) string {
+	if n >= 999.5 {
+		return withCommas(int(math.Round(n)))
+	}
+	return fmt.Sprintf("%.3g", n)
+}
+
+func percent(share float64) string { return plain(100*share) + "%" }
+
+func bytes(n float64) string {
+	switch {
+	case n >= 999.5e3:
+		return plain(n/1e6) + " MB"
+	case n >= 999.5:
+		return plain(n/1e3) + " kB"
+	}
+	return fmt.Sprintf("%.0f B", n)
+}
+
+// duration shows a number of seconds.
+func duration(d float64) string {
+	switch {
+	case math.IsInf(d, 1):
+		return fmt.Sprintf("over %d s", impatience)
+	case d >= 0.9995:
+		return plain(d) + " s"
+	case d >= 0.9995e-3:
+		return plain(d*1e3) + " ms"
+	}
+	return plain(d*1e6) + " µs"
+}

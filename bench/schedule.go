@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// measureAll runs the groups that need one core side by side, and then the others one at a time. It prints each group when it ends.
+func measureAll(ctx context.Context, o options, groups []group) ([]result, error) {
+	began := time.Now()
+	progress := func(g group, text string) {
+		log.Printf("%6v %s: %s", time.Since(began).Round(time.Second), g.name, text)
+	}
+	results, failures := make([][]result, len(groups)), make([]error, len(groups))
+	measure := func(i int) {
+		g, started := groups[i], time.Now()
+		progress(g, fmt.Sprintf("group %d of %d", i+1, len(groups)))
+		var err error
+		results[i], err = measureInChild(ctx, o, g)
+		text := ""
+		for _, r := range results[i] {
+			text += r.row(o.sizes()).String() + "\n"
+		}
+		fmt.Print(text)
+		if err != nil {
+			failures[i] = fmt.Errorf("group %s: %w", g.name, err)
+			progress(g, "FAILED: "+err.Error())
+			return
+		}
+		progress(g, fmt.Sprint("took ", time.Since(started).Round(time.Second)))
+	}
+	var running errgroup.Group
+	running.SetLimit(runtime.NumCPU())
+	for i, g := range groups {
+		if g.needs == oneCore {
+			running.Go(func() error { measure(i); return nil })
+		}
+	}
+	_ = running.Wait() // the errors are in failures
+	for i, g := range groups {
+		if g.needs == idleMachine {
+			measure(i)
+		}
+	}
+	return slices.Concat(results...), errors.Join(failures...)
+}
+
+// measureInChild runs a group in a new process, so that neither its heap nor its panic affects another. After an error, it returns the
+// results that were complete.
+func measureInChild(ctx context.Context, o options, g group) (results []result, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, o.limit, fmt.Errorf("it takes longer than -limit %v", o.limit))
+	defer cancel()
+	child := exec.CommandContext(ctx, self, "-group", g.name, fmt.Sprint("-quick=", o.quick), "-sizes="+o.growth)
+	child.Stderr, child.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
+	output, err := child.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := child.Start(); err != nil {
+		return nil, err
+	}
+	defer syscall.Kill(-child.Process.Pid, syscall.SIGKILL) // what a failed group leaves running would slow the next one
+	for decoder := json.NewDecoder(output); err == nil; {
+		var r result
+		if err = decoder.Decode(&r); err == nil {
+			results = append(results, r)
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return results, errors.Join(err, child.Wait(), context.Cause(ctx))
+}
