@@ -252,7 +252,7 @@ func TestEverNewNamesLevelOff(t *testing.T) {
 		if laterAllocations > allocations*11/10 {
 			t.Errorf("%d names take %d allocations, and the next take %d", names, allocations, laterAllocations)
 		}
-		for _, field := range []string{"nekton.cluster.goneByName", "member.Table.members"} {
+		for _, field := range []string{"nekton.cluster.goneByName", "member.entries.own"} {
 			if got := laterElements[field]; got < bound || got > bound+3 {
 				t.Errorf("%s has %d elements, want the %d remembered members and the live ones", field, got, bound)
 			}
