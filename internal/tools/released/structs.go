@@ -6,8 +6,8 @@ import (
 	"go/token"
 	"go/types"
 	"maps"
+	"path"
 	"slices"
-	"strings"
 )
 
 // checkStructs fails if a struct that had only exported fields in a release has an unexported one today. apidiff takes that for
@@ -37,7 +37,13 @@ func checkStructs(release, today string) error {
 
 // isReleasedBreak reports whether a field has to stay although it broke earlier programs, because a later release needs it.
 func isReleasedBreak(name, field string) bool {
-	return strings.HasSuffix(name, "/nekton.Message") && field == "ctx" // for Message.Context
+	switch path.Base(name) + "." + field {
+	case "nekton.Message.ctx": // for Message.Context
+		return true
+	case "nekton.AnswerError.noHandler": // for errors.Is with ErrNoHandler
+		return true
+	}
+	return false
 }
 
 // unexportedFields returns the unexported fields of each struct that applications can name, in all modules of a tree's workspace.
@@ -48,11 +54,11 @@ func unexportedFields(tree string) (map[string][]string, error) {
 	}
 	compiled := packages.importer(token.NewFileSet(), nil)
 	fields := map[string][]string{}
-	for path, listed := range packages {
-		if listed.DepOnly || listed.Name == "main" || len(listed.GoFiles) == 0 || isInternal(path) {
+	for importPath, listed := range packages {
+		if listed.DepOnly || listed.Name == "main" || len(listed.GoFiles) == 0 || isInternal(importPath) {
 			continue
 		}
-		p, err := compiled.Import(path)
+		p, err := compiled.Import(importPath)
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +66,7 @@ func unexportedFields(tree string) (map[string][]string, error) {
 			object := p.Scope().Lookup(name)
 			_, isType := object.(*types.TypeName)
 			if s, isStruct := object.Type().Underlying().(*types.Struct); isType && isStruct && object.Exported() {
-				fields[path+"."+name] = unexportedFieldsOf(s)
+				fields[importPath+"."+name] = unexportedFieldsOf(s)
 			}
 		}
 	}
