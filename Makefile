@@ -15,13 +15,13 @@ demo: ## run the demo: a real cluster on loopback, with injected faults
 
 lab: ## build the lab as a static site in the directory LAB
 	mkdir -p $(LAB)/drawing
-	cp internal/tools/lab/page/* $(LAB)
-	cp internal/drawing/*.js internal/drawing/*.css $(LAB)/drawing
-	cp internal/tools/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
-	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/tools/lab/wasm
+	cp internal/lab/page/* $(LAB)
+	cp internal/lab/drawing/*.js internal/lab/drawing/*.css $(LAB)/drawing
+	cp internal/lab/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(LAB)
+	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(LAB)/lab.wasm ./internal/lab/wasm
 
 picture: ## update the screenshot docs/internals/lab.png, with Chromium
-	go -C internal/tools/lab/browser run . -out ../../../../docs/internals/lab.png
+	go -C internal/lab/browser run . -out ../../../docs/internals/lab.png
 
 test: ## run all tests, also those that the README's short command leaves out
 	go test -tags examples ./cmd/... ./... ./memberlist/... ./metrics/...
@@ -35,13 +35,13 @@ random: ## check the protocol invariants in SEEDS random simulations, starting a
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
 chaos: ## run the whole-library simulations for DURATION each, starting at seed FROM
-	go test ./internal/tools/chaos -timeout 0 -for $(DURATION) -from $(FROM)
+	go test ./internal/test/chaos -timeout 0 -for $(DURATION) -from $(FROM)
 
 mutants: ## run the mutation tests: each injected bug must fail the test named with it
-	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 -v ./internal/tools/mutants
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 -v ./internal/test/mutants
 
 safety-mutants: ## inject only the bugs in the safety rules of lease and shard
-	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 ./internal/tools/mutants -run 'Noticed/^(candidate|rule_..):'
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 ./internal/test/mutants -run 'Noticed/^(candidate|rule_..):'
 
 fuzz: ## run every fuzz target for FUZZTIME
 	@git grep --untracked -o '^func Fuzz\w*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \
@@ -65,10 +65,10 @@ bench-election: ## compare leader election with etcd and hashicorp/raft, and upd
 	@go -C bench/election run . -write ../..
 
 papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/internals/papers.md; about 5 minutes of CPU
-	@go -C internal/tools/papers run . -docs ../../../docs/internals
+	@go -C internal/lab/papers run . -docs ../../../docs/internals
 
 papers-quick: ## run those experiments in tiny clusters, as a smoke test
-	@go -C internal/tools/papers run . -quick
+	@go -C internal/lab/papers run . -quick
 
 lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/attach/hints"
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/hints"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/types"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/types"

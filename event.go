@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/hints"
+	"github.com/nekton-go/nekton/internal/attach/hints"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/types"
 )

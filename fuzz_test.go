@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"

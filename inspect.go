@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/inspect"

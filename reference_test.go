@@ -139,7 +139,8 @@ func TestReferenceListsEveryRejectionReason(t *testing.T) {
 
 func TestReferenceListsEveryLogMessage(t *testing.T) {
 	want := map[string]string{}
-	dirs := []string{".", "lease", "shard", "internal/hints", "internal/engine", "internal/logs", "internal/carrier", "internal/seal"}
+	dirs := []string{".", "lease", "shard", "internal/attach/hints", "internal/engine", "internal/logs", "internal/engine/carrier",
+		"internal/seal"}
 	for _, dir := range dirs {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/types"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nekton-go/nekton/internal/tools/tables"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // The marks of the blocks that this command writes.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/gossip"
-	"github.com/nekton-go/nekton/internal/gobwire"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/types"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/nekton-go/nekton/internal/tools/tables"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // A result is one measured row.

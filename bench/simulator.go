@@ -7,12 +7,12 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/tools/tables"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // fromTest runs tests of package perftest, which measure in the simulator, and emits a row for each match in their log.
 func (b *bench) fromTest(tests string, isLong bool, pattern string, row func(match []string) tables.Row) {
-	test := exec.Command("go", "test", "-count=1", "-v", "-run", tests, "./internal/tools/perftest")
+	test := exec.Command("go", "test", "-count=1", "-v", "-run", tests, "./internal/test/perftest")
 	test.Dir, test.Env = "..", os.Environ()
 	if isLong {
 		test.Env = append(test.Env, "NEKTON_LONG=1")

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/nekton-go/nekton/internal/gobwire"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"

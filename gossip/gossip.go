@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/gobwire"
+	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/seeds"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/seeds"
 	"github.com/nekton-go/nekton/transport"
 )
 

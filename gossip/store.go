@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/gobwire"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/types"
 )

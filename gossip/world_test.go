@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/gobwire"
 	"github.com/nekton-go/nekton/internal/leak"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"

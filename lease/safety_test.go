@@ -173,7 +173,7 @@ func (tr trial) run(t *testing.T, seed uint64, length time.Duration) *referee {
 }
 
 // Terms never overlap, a context ends a tenth of the TTL before the next term, and tokens increase. The mutants of the candidate's timing
-// and token arithmetic in internal/tools/mutants show that the adversary is strong enough.
+// and token arithmetic in internal/test/mutants show that the adversary is strong enough.
 func TestRealCandidatesAreSafeAgainstAnAdversary(t *testing.T) {
 	skipIfShort(t)
 	for name, trial := range map[string]trial{

@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/nekton-go/nekton/internal/attach"
-	"github.com/nekton-go/nekton/internal/drawing"
 	"github.com/nekton-go/nekton/internal/groups"
+	"github.com/nekton-go/nekton/internal/lab/drawing"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/types"
 )

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/types"
 )
 

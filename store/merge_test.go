@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/types"
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 // These tests check the claims of the papers, in their order, on simulated groups that run the papers' rules. Each fails without its
-// mechanism: see internal/tools/mutants. The period is one second.
+// mechanism: see internal/test/mutants. The period is one second.
 
 // A group is a simulated cluster whose members are called n0, n1 and so on.
 type group struct {

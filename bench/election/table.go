@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nekton-go/nekton/internal/tools/tables"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // A table collects samples by row and system.

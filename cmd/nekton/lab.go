@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/tools/lab"
+	"github.com/nekton-go/nekton/internal/lab"
 	"github.com/nekton-go/nekton/sim"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/tools/lab"
+	"github.com/nekton-go/nekton/internal/lab"
 )
 
 // ask sends a request to the page at 127.0.0.1:7901.

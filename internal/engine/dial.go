@@ -10,10 +10,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/seeds"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/sim"

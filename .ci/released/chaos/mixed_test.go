@@ -1,6 +1,6 @@
 //go:build go1.25
 
-// The script .ci/released/run adds the files of this directory to package internal/tools/chaos.
+// The script .ci/released/run adds the files of this directory to package internal/test/chaos.
 
 package chaos
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 )
 
 // A piece is what members tell each other about the sequence with an ID:

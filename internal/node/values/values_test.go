@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"

@@ -3,7 +3,7 @@ package voters
 import (
 	"encoding/binary"
 
-	"github.com/nekton-go/nekton/internal/fields"
+	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/node/entries"
 )
 

@@ -1,8 +1,8 @@
 // Command browser takes a screenshot of the lab or another page with headless Chromium. Its tests drive the lab and the dashboard as a user
 // would.
 //
-//	go run . -out ../../../../docs/internals/lab.png
-//	go run . -out ../../../../docs/status.png -url http://127.0.0.1:7900/
+//	go run . -out ../../../docs/internals/lab.png
+//	go run . -out ../../../docs/status.png -url http://127.0.0.1:7900/
 //
 // It needs Chromium: apt-get install chromium.
 package main
@@ -21,7 +21,7 @@ import (
 )
 
 // root is the directory of the main module.
-const root = "../../../.."
+const root = "../../.."
 
 // serve builds and starts nekton lab. It returns the page's URL and a function that stops the server.
 func serve(ctx context.Context, binary string) (url string, stop func(), err error) {

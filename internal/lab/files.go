@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/nekton-go/nekton/internal/drawing"
+	"github.com/nekton-go/nekton/internal/lab/drawing"
 )
 
 //go:embed page

@@ -56,7 +56,7 @@ type selection struct {
 
 // command returns how to repeat the run.
 func (s selection) command() string {
-	text := "go test ./internal/tools/chaos"
+	text := "go test ./internal/test/chaos"
 	if s.old != nil {
 		text = "RELEASES=" + s.old.commit + " .ci/released/run chaos"
 	}

@@ -59,7 +59,7 @@ func plant(t *testing.T, root, path, code, by string) {
 	}
 	folder, name, _ := strings.Cut(by, ".")
 	if slices.Contains([]string{"apitest", "chaos", "perftest"}, folder) {
-		folder = "internal/tools/" + folder
+		folder = "internal/test/" + folder
 	}
 	test := exec.Command("go", "test", "-overlay", overlay, "-vet", "off", "-failfast", "-timeout", "5m", "-run", "^"+name,
 		"-skip", "Stories/.*/trace", "./"+folder)

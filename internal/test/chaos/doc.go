@@ -5,11 +5,11 @@
 // Each invariant is checked while the assumptions that docs/reference/guarantees.md states for it hold, for each pair of members and for
 // UDP and TCP apart. It counts as checked only if its case has occurred.
 //
-//	go test ./internal/tools/chaos                      a few seeds
-//	go test ./internal/tools/chaos -for 3m -from 5000   as many as fit into three minutes
-//	go test ./internal/tools/chaos -seed 17 -count 50   one seed, many times; with -v, its history
-//	go test ./internal/tools/chaos -seed 17 -shrink 5   the features that its violation needs
-//	go test ./internal/tools/chaos -run Causes -cause-seeds 20
+//	go test ./internal/test/chaos                      a few seeds
+//	go test ./internal/test/chaos -for 3m -from 5000   as many as fit into three minutes
+//	go test ./internal/test/chaos -seed 17 -count 50   one seed, many times; with -v, its history
+//	go test ./internal/test/chaos -seed 17 -shrink 5   the features that its violation needs
+//	go test ./internal/test/chaos -run Causes -cause-seeds 20
 //	                                                    more seeds for each single fault
 //
 // A seed fixes the workload and the faults, but not the order of goroutines or the random choices of the nodes. A violation may

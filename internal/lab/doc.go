@@ -13,5 +13,5 @@
 //	moment.go     records the events of a run
 //	simulator.go  requests and responses
 //	source.go     links from protocol steps to the source code
-//	page/         the web page; the cluster visualization is in internal/drawing
+//	page/         the web page; the cluster visualization is in internal/lab/drawing
 package lab

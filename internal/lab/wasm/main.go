@@ -9,7 +9,7 @@ import (
 	"encoding/json"
 	"syscall/js"
 
-	"github.com/nekton-go/nekton/internal/tools/lab"
+	"github.com/nekton-go/nekton/internal/lab"
 )
 
 func main() {

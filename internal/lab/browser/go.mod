@@ -1,4 +1,4 @@
-module github.com/nekton-go/nekton/internal/tools/lab/browser
+module github.com/nekton-go/nekton/internal/lab/browser
 
 go 1.25.0
 
@@ -15,4 +15,4 @@ require (
 	golang.org/x/sync v0.10.0 // indirect
 )
 
-replace github.com/nekton-go/nekton => ../../../../
+replace github.com/nekton-go/nekton => ../../../

@@ -1,4 +1,4 @@
-module github.com/nekton-go/nekton/internal/tools/papers
+module github.com/nekton-go/nekton/internal/lab/papers
 
 go 1.25.0
 

@@ -147,7 +147,7 @@ func TestCommandErrorsAreReported(t *testing.T) {
 func TestLinksLeadToTheCode(t *testing.T) {
 	for what, place := range sources() {
 		name, at, _ := strings.Cut(place, "#L")
-		f, err := os.Open(filepath.Join("../../..", name))
+		f, err := os.Open(filepath.Join("../..", name))
 		if err != nil {
 			t.Fatal(what, err)
 		}
@@ -186,7 +186,7 @@ func TestThePagesReferencesExist(t *testing.T) {
 		}
 		return string(b)
 	}
-	protocol, err := os.ReadFile("../../../docs/protocol.md")
+	protocol, err := os.ReadFile("../../docs/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}

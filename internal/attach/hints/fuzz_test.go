@@ -3,7 +3,7 @@ package hints
 import (
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/codec"
+	"github.com/nekton-go/nekton/internal/encoding/codec"
 )
 
 // Whatever a member publishes under the key of a lease, it yields an announcement of that lease, or none.

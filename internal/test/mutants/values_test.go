@@ -28,7 +28,7 @@ var valuesMutants = []mutant{
 		"r.churn.recent = true", "r.churn.recent = false"},
 	{"duplicates of a change do not count", "internal/node/values.TestDuplicatesEndTheGossipOfAChange", "internal/node/values/values.go",
 		"r.queue.HeardOften(now, m.Name, view)", "false"},
-	{"a value may take any memory", "internal/codec.TestAValueTakesLimitedMemory", "internal/codec/weigh.go",
+	{"a value may take any memory", "internal/encoding/codec.TestAValueTakesLimitedMemory", "internal/encoding/codec/weigh.go",
 		"s.value(t); s.left < 0", "s.value(t); false"},
 	{"dropped members stay in the set of incomplete replicas", ".TestEverNewNamesLevelOff", "store/store.go",
 		"		delete(s.records, id)\n		delete(s.lacking, id)\n", "		delete(s.records, id)\n"},

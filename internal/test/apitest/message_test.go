@@ -370,7 +370,7 @@ func TestANetworkWithoutUDPWillDo(t *testing.T) {
 		})
 		c.nodes[5].Kill()
 		c.nodes = append(c.nodes[:5], c.nodes[6:]...)
-		c.until(5*time.Second, "the crash is known", func() bool { return c.all(7) }) // internal/tools/perftest judges the time
+		c.until(5*time.Second, "the crash is known", func() bool { return c.all(7) }) // internal/test/perftest judges the time
 		time.Sleep(time.Minute)
 		if !c.all(7) || c.nodes[0].Stats().FalseAlarms > 0 {
 			c.Errorf("a minute later: %v", c.nodes[0].Members())
