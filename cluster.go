@@ -2,16 +2,21 @@ package nekton
 
 import (
 	"cmp"
+	"log/slog"
 	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/attach/hints"
 	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/tree"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
 )
 
 // A cluster is a copy of the protocol's membership list, for the methods of [Node]. It is written under the engine's lock, and read
@@ -236,4 +241,84 @@ func (c *cluster) removeDeparted(m *Member) {
 // departedBy returns the number of listed departures up to and including time t.
 func (c *cluster) departedBy(t time.Time) int {
 	return sort.Search(len(c.departed), func(i int) bool { return c.departed[i].Since.After(t) })
+}
+
+// follow handles events of the engine, which calls it with its lock held.
+func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
+	n.cluster.applying.Lock()
+	defer n.cluster.applying.Unlock()
+	for _, e := range events {
+		switch e.Kind {
+		case node.Changed:
+			m := e.Change.Member
+			if e.Change.Replaced {
+				n.log(slog.LevelError, "duplicate node name: replaced by a newer process, shutting down; Config.Name must be unique",
+					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
+				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
+			}
+			if e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
+				n.cluster.restarted(m.Name, e.Left, n.inspector.Failures(m.Name))
+				n.logRestart(e)
+			}
+			n.show(us, m.Name)
+		case node.Published:
+			n.show(us, e.Name)
+		case node.Missed:
+			if d, ok := us.Missed(e.Name); ok {
+				n.cluster.setMissed(missedMember(now, d))
+			}
+		case node.Status:
+			n.logQuorum(us)
+			n.cluster.setMajority(us.Quorum.InQuorum())
+		case node.NewVoters:
+			attach.NoteNewVoters(n.attached)
+		case node.Message:
+			if m, ok := unpack(e.Name, e.Text); ok {
+				n.enqueueBroadcast(m)
+			}
+		case node.Skipped:
+			n.noteSkipped(e.Name, e.Count)
+		case node.Conflict:
+			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
+			if n.pace.Due(message) {
+				self, _ := n.Member(n.name)
+				n.log(slog.LevelWarn, message, "name", n.name, "addr", self.Addr, "other", e.Rival.Addr)
+			}
+		case node.Rejected:
+			if message := "dropped metadata or a broadcast from a member"; n.pace.Due(message) {
+				n.log(slog.LevelWarn, message, "member", e.Name, "error", e.Err)
+			}
+		}
+	}
+}
+
+// show copies a member's current state to n.cluster.
+func (n *Node) show(us *node.Node, name string) {
+	m := us.Core().View().Get(name)
+	if m.State == member.Unknown {
+		return
+	}
+	_, listed := n.Member(name)
+	if _, missed := us.Missed(name); missed && !listed {
+		return // the row is about an earlier process
+	}
+	if name == n.name && m.Addr.Addr().IsUnspecified() {
+		m.Addr = n.likely
+	}
+	shown := Member{
+		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Instance: m.Stamp.Boot, Release: us.Release(name),
+		Zone: us.Zone(name), Why: inspect.Why(us, &m), values: us.Values.Map(types.NodeId(name)), failures: n.inspector.Failures(name),
+	}
+	n.hints.Update(name, shown.values, shown.State == Alive && !us.Voting.IsOutranked(name))
+	n.cluster.set(shown)
+	n.logMember(listed, shown)
+}
+
+// missedMember describes a member whose departure this node has learned from a peer.
+func missedMember(now time.Duration, d node.Departure) Member {
+	m := Member{Name: d.Name, Addr: d.Addr, State: stateOf(d.State), Since: time.Now().Add(d.Since - now), Instance: d.Life.Boot}
+	if m.State == Failed {
+		m.Why = &report.Why{Told: true}
+	}
+	return m
 }

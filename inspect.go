@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
@@ -159,7 +159,7 @@ func (n *Node) report(q report.Question) report.Answer {
 	}
 	n.addLeases(&a)
 	a.RefusesLeases = n.unserved.hasLasted()
-	for _, group := range groups.Of(n.attached).All() {
+	for _, group := range attach.Groups(n.attached).All() {
 		a.Shards = append(a.Shards, group.Describe(q))
 	}
 	return a
@@ -168,7 +168,7 @@ func (n *Node) report(q report.Question) report.Answer {
 // overdueShards returns Stats.OverdueShards.
 func (n *Node) overdueShards() map[string]time.Duration {
 	waits := map[string]time.Duration{}
-	for _, group := range groups.Of(n.attached).All() {
+	for _, group := range attach.Groups(n.attached).All() {
 		name, wait := group.Overdue()
 		waits[name] = wait
 	}

@@ -2,11 +2,18 @@ package nekton
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -20,7 +27,7 @@ func (n *Node) log(level slog.Level, message string, facts ...any) {
 // copied, and a value that contains a pointer is formatted at once.
 func (n *Node) Logger() *slog.Logger { return logs.Snapshots(n.config.Logger) }
 
-// The functions of this file run under the engine's lock. They only count a change or queue its record: the goroutine of the log queue
+// The next three functions run under the engine's lock. They only count a change or queue its record: the goroutine of the log queue
 // formats and writes it.
 
 // logMember logs that a peer has joined, left or failed, if it has.
@@ -77,3 +84,156 @@ func votersOf(us *node.Node) (alive, missing []string) {
 	}
 	return alive, missing
 }
+
+// warnOfConfig logs settings that are accepted but have no effect, and are probably mistakes.
+func (n *Node) warnOfConfig() {
+	if nowhere, _ := n.config.nowhere(); len(nowhere) > 0 {
+		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", nowhere)
+	}
+	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // strings.Split of an unset variable
+		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
+	}
+	n.warnOfVoters(n.config.Voters)
+}
+
+// warnOfVoters logs a voter that no member can be. Such a voter still counts towards the size of the list; empty names do not.
+func (n *Node) warnOfVoters(names []string) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if err := node.CheckVoters(names); err != nil {
+		n.log(slog.LevelWarn, "invalid voter name; that voter always counts as missing", "error", err)
+	}
+}
+
+// A warning is a log message about a lasting condition, with its attributes.
+type warning struct {
+	message string
+	facts   []any
+}
+
+// warn logs each lasting condition when it begins, and when its attributes change.
+func (n *Node) warn() {
+	for {
+		select {
+		case <-time.After(logs.CheckInterval):
+		case <-n.ctx.Done():
+			return
+		}
+		n.cluster.forget()
+		for _, w := range n.warnings() {
+			if n.pace.DueLasting(w.message, w.facts...) {
+				n.log(slog.LevelWarn, w.message, w.facts...)
+			}
+		}
+	}
+}
+
+const (
+	settled     = 10              // protocol periods before a node warns
+	mostMembers = node.MaxMembers // that a node can list
+)
+
+// warnings returns the conditions that hold now. Those that take a path test are in package engine.
+func (n *Node) warnings() (list []warning) {
+	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
+	if uses := wornOut(n.keys.Uses()); uses > 0 {
+		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
+	}
+	if n.discovery.hangs() {
+		add("Config.Discover times out; check the discovery service, and that the function returns when its context ends")
+	} else if n.discovery.findsNothing() && n.alone() {
+		add("Config.Discover returns no address, and this node is alone; unless it is the first member, check the query, or set Config.Join")
+	}
+	n.engine.Do(func(now time.Duration, node *node.Node) {
+		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
+		if !node.IsOpen() {
+			return
+		}
+		if n.alone() && n.expectsOthers() {
+			add("cannot reach any other member; retrying", "error", n.whyAlone(now, node))
+		}
+		if rival := node.Voting.Conflict(); rival != nil {
+			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
+				"restart the nodes that have the wrong Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", rival)
+		}
+		if loser := node.Voting.Loser(); loser != nil {
+			add("a shorter voter list has a quorum too; its nodes stop, and this node goes on; "+
+				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", loser)
+		}
+		view := core.View()
+		if core.CutOff() || view.Others() == view.Suspects() {
+			return
+		}
+		if view.Live() == mostMembers && core.Stats().Full > 0 {
+			add("member limit reached; ignoring additional members", "listed", view.Live())
+		}
+		if now < enough {
+			return
+		}
+		switch addr := view.Self().Addr; {
+		case core.Apart() && n.config.Advertise != "":
+			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", addr)
+		case core.Apart():
+			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
+		}
+		switch never := unseen(node); {
+		case slices.ContainsFunc(never, n.looksLikeAddress):
+			add("some voters are unknown to this node; Config.Voters takes node names, not addresses", "voters", never, "members", n.namesOf(20))
+		case len(never) > 0:
+			add("some voters are unknown to this node; check that they are running under these names", "voters", never, "members", n.namesOf(20))
+		}
+		if others := otherVoters(now, node); len(others) > 0 {
+			add("some members have a different voter list and do not count toward this node's quorum; "+
+				"restart the nodes that have the wrong Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "others", others)
+		}
+	})
+	return list
+}
+
+// looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.
+func (n *Node) looksLikeAddress(voter string) bool {
+	host, _, _ := net.SplitHostPort(withPort(voter, defaultPort))
+	_, notIP := netip.ParseAddr(host)
+	return notIP == nil || strings.Contains(voter, ":") && isPlace(voter) && !strings.Contains(n.name, ":")
+}
+
+// unseen returns the voters that are unknown to this node's membership list.
+func unseen(node *node.Node) (names []string) {
+	for _, name := range node.Voting.List() {
+		if node.Core().View().Get(name).State == member.Unknown {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// otherVoters describes up to five voter lists that differ from this node's, each with the first member that has it.
+func otherVoters(now time.Duration, node *node.Node) (lists []string) {
+	has := map[string]string{}
+	for name, list := range node.PollOtherVoters(now) {
+		if text := fmt.Sprint(list); has[text] == "" || name < has[text] {
+			has[text] = name
+		}
+	}
+	for text, name := range has {
+		lists = append(lists, fmt.Sprintf("%s has %s", name, text))
+	}
+	slices.Sort(lists)
+	return lists[:min(len(lists), 5)]
+}
+
+// namesOf returns the names of the first members.
+func (n *Node) namesOf(most int) (names []string) {
+	for m := range n.cluster.list().All() {
+		if len(names) == most {
+			break
+		}
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// wornOut rounds uses down to a multiple of maxKeyUses, so that the warning repeats at each multiple.
+func wornOut(uses uint64) uint64 { return uses / maxKeyUses * maxKeyUses }
+
+// maxKeyUses is the number of encryptions with one key that triggers the first warning. The key's nonces last 65,000 times as long.
+const maxKeyUses = 1 << 32

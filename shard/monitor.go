@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/groups"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -33,7 +33,7 @@ type monitor struct {
 // startMonitor lists the group's monitor, and runs it until the group ends.
 func (g *Group) startMonitor() {
 	m := &monitor{group: g, began: time.Now(), latest: &sample{view: &view{}}}
-	list := groups.Of(g.node.AttachPoint())
+	list := attach.Groups(g.node.AttachPoint())
 	list.Add(m)
 	spawn(&g.tasks, func() {
 		defer list.Remove(m)
@@ -72,19 +72,19 @@ func (m *monitor) sample() *sample {
 	return m.latest
 }
 
-// Overdue is part of [groups.Group].
+// Overdue is part of [attach.Group].
 func (m *monitor) Overdue() (string, time.Duration) {
 	return m.group.config.Name, time.Duration(m.overdue.Load())
 }
 
-// AwaitsCheckIn is part of [groups.Group]. A voter does not wait, because the others may start only once it is ready.
+// AwaitsCheckIn is part of [attach.Group]. A voter does not wait, because the others may start only once it is ready.
 func (m *monitor) AwaitsCheckIn() bool {
 	g := m.group
 	mayServe := g.hasCalledServe.Load() || time.Since(m.began) < serveExpected
 	return mayServe && !g.hasCheckedIn.Load() && !g.isVoter(g.node.Name())
 }
 
-// Describe is part of [groups.Group].
+// Describe is part of [attach.Group].
 func (m *monitor) Describe(q report.Question) report.ShardView {
 	s := m.sample()
 	d := report.ShardView{

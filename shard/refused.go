@@ -18,14 +18,14 @@ type refusedGroup struct {
 	since time.Time
 }
 
-// Describe is part of [groups.Group].
+// Describe is part of [attach.Group].
 func (r *refusedGroup) Describe(report.Question) report.ShardView {
 	age := time.Since(r.since)
 	wait := report.Wait{Cause: groupRefused, Member: r.node.Name(), Detail: errTooManyGroups.Error(), For: age, Overdue: age >= overdueAfter}
 	return report.ShardView{Group: r.name, Waits: []report.Wait{wait}}
 }
 
-// Overdue is part of [groups.Group]. It goes by what the members say, because the other voters may be a quorum.
+// Overdue is part of [attach.Group]. It goes by what the members say, because the other voters may be a quorum.
 func (r *refusedGroup) Overdue() (string, time.Duration) {
 	for _, m := range r.node.Members() {
 		if s, err := nekton.Get[status](m, Config{Name: r.name}.key("status")); err == nil && s.Overdue {
@@ -35,7 +35,7 @@ func (r *refusedGroup) Overdue() (string, time.Duration) {
 	return r.name, 0
 }
 
-// AwaitsCheckIn is part of [groups.Group].
+// AwaitsCheckIn is part of [attach.Group].
 func (r *refusedGroup) AwaitsCheckIn() bool { return false }
 
 var errTooManyGroups = fmt.Errorf("it already votes for %d groups, which is the limit", MaxGroups)

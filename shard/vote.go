@@ -12,7 +12,6 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
-	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/lease"
 )
@@ -211,7 +210,7 @@ func (v *voter) reconcile() {
 // reportRefused replaces the groups that the node reports as refused. The names are sorted.
 func (v *voter) reportRefused(names []string) {
 	names = names[:min(len(names), MaxGroups)]
-	list := groups.Of(v.node.AttachPoint())
+	list := attach.Groups(v.node.AttachPoint())
 	for name, r := range v.refused {
 		if _, stays := slices.BinarySearch(names, name); !stays {
 			list.Remove(r)

@@ -16,7 +16,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/nekton-go/nekton/internal/attach"
-	"github.com/nekton-go/nekton/internal/groups"
 	"github.com/nekton-go/nekton/internal/lab/drawing"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
@@ -172,7 +171,7 @@ func (h *handler) serving(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !isLocal:
 		health(w, false, "this probe needs a status.Handler of the node itself")
-	case slices.ContainsFunc(groups.Of(node.AttachPoint()).All(), groups.Group.AwaitsCheckIn):
+	case slices.ContainsFunc(attach.Groups(node.AttachPoint()).All(), attach.Group.AwaitsCheckIn):
 		health(w, false, "no quorum of voters has accepted this shard member yet: check Config.Voters, and that SetKeys is called")
 	default:
 		h.ready(w, r)

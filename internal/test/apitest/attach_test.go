@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package nekton_test
+package apitest
 
 import (
 	"errors"

@@ -1,12 +1,10 @@
-// Package groups lists the shard groups of a node for its reports, metrics and probes. Package nekton cannot import package shard.
-package groups
+package attach
 
 import (
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -20,31 +18,32 @@ type Group interface {
 	AwaitsCheckIn() bool
 }
 
-// A List has the groups that a node has joined. It is safe for concurrent use.
-type List struct {
+// A GroupList has the shard groups that a node has joined, for its reports, metrics and probes: package nekton cannot import package
+// shard. It is safe for concurrent use.
+type GroupList struct {
 	mu     sync.Mutex // guards groups
 	groups []Group
 }
 
-// Of returns the list of a node.
-func Of(p attach.Point) *List { return attach.State(p, func() *List { return new(List) }) }
+// Groups returns the list of a node.
+func Groups(p Point) *GroupList { return State(p, func() *GroupList { return new(GroupList) }) }
 
 // Add lists a group.
-func (l *List) Add(g Group) {
+func (l *GroupList) Add(g Group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.groups = append(l.groups, g)
 }
 
 // Remove undoes Add.
-func (l *List) Remove(g Group) {
+func (l *GroupList) Remove(g Group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.groups = slices.DeleteFunc(l.groups, func(listed Group) bool { return listed == g })
 }
 
 // All returns the groups. The caller owns the slice.
-func (l *List) All() []Group {
+func (l *GroupList) All() []Group {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.groups)
