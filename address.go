@@ -28,11 +28,11 @@ func withPort(addr, port string) string {
 	return addr
 }
 
-// nowhere returns the invalid addresses in Join, and whether the node has another way to join.
-func (c *Config) nowhere() (list []string, joins bool) {
+// invalidSeeds returns the invalid addresses in Join, and whether the node has another way to join.
+func (c *Config) invalidSeeds() (list []string, joins bool) {
 	joins = c.Discover != nil
 	for _, addr := range c.Join {
-		if addr != "" && c.Network == nil && !isPlace(addr) {
+		if addr != "" && c.Network == nil && !isPeerAddress(addr) {
 			list = append(list, addr)
 		} else if addr != "" {
 			joins = true
@@ -45,15 +45,14 @@ func (c *Config) nowhere() (list []string, joins bool) {
 // because Windows has interfaces such as "Ethernet 2".
 func isAddress(addr string) bool {
 	host, _, err := net.SplitHostPort(withPort(addr, defaultPort))
-	_, literal := netip.ParseAddr(host)
-	return err == nil && (literal == nil || !strings.ContainsAny(host, " ,:"))
+	return err == nil && (isIP(host) || !strings.ContainsAny(host, " ,:"))
 }
 
-// isPlace reports whether addr is a valid peer address on the operating system's network. It does not resolve the host.
-func isPlace(addr string) bool {
+// isPeerAddress reports whether addr is a valid peer address on the operating system's network. It does not resolve the host.
+func isPeerAddress(addr string) bool {
 	host, port, err := net.SplitHostPort(withPort(addr, defaultPort))
-	number, bad := strconv.ParseUint(port, 10, 16)
-	return err == nil && bad == nil && number > 0 && isHost(host)
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	return err == nil && portErr == nil && number > 0 && isHost(host)
 }
 
 // canListen reports whether Listen has the form of a bind address. A Network may know ports by name.
@@ -63,16 +62,21 @@ func (c *Config) canListen() bool {
 		return false
 	}
 	_, portErr := strconv.ParseUint(port, 10, 16)
-	_, notNumber := strconv.Atoi(port)
-	return portErr == nil || c.Network != nil && notNumber != nil
+	_, numberErr := strconv.Atoi(port)
+	return portErr == nil || c.Network != nil && numberErr != nil
 }
 
 // isHost reports whether host can be an IP address or a hostname.
 func isHost(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil {
+	if isIP(host) {
 		return true
 	}
 	return host != "" && !strings.ContainsAny(host, ` ,:/'"`) && member.Printable(host)
+}
+
+func isIP(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err == nil
 }
 
 // resolver returns the resolver for the hostnames of a Network, or nil if only its Dial can resolve them.

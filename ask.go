@@ -12,7 +12,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/logs"
-	"github.com/nekton-go/nekton/internal/slots"
+	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -45,18 +45,18 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []by
 	}
 	ctx, cancel := context.WithTimeout(ctx, transport.DefaultStreamTimeout)
 	defer cancel()
-	r, err := n.ask(ctx, slots.Lane{Member: name, Topic: topic}, body)
+	r, err := n.ask(ctx, requests.Lane{Member: name, Topic: topic}, body)
 	err = withEnd(ctx, err)
-	if err == nil && r.err != nil && r.err.Error() == tooMany {
+	if err == nil && r.Err != nil && r.Err.Error() == requests.TooMany {
 		err = ErrBusy
 	}
 	if err != nil {
 		return nil, fmt.Errorf("nekton: ask %q: %w", name, err)
 	}
-	if r.err != nil {
-		return nil, &AnswerError{Member: name, Text: r.err.Error(), noHandler: r.err.Error() == noHandler(topic)}
+	if r.Err != nil {
+		return nil, &AnswerError{Member: name, Text: r.Err.Error(), noHandler: r.Err.Error() == requests.NoHandler(topic)}
 	}
-	return r.body, nil
+	return r.Body, nil
 }
 
 // withEnd adds the context's error to a custom cause, because callers test for [context.Canceled].
@@ -68,68 +68,70 @@ func withEnd(ctx context.Context, err error) error {
 }
 
 // ask gets the response of a member. The error says why there is none.
-func (n *Node) ask(ctx context.Context, to slots.Lane, body []byte) (reply, error) {
+func (n *Node) ask(ctx context.Context, to requests.Lane, body []byte) (requests.Reply, error) {
 	if ctx.Err() != nil {
-		return reply{}, context.Cause(ctx)
+		return requests.Reply{}, context.Cause(ctx)
 	}
 	if to.Member == n.name {
-		r, err := n.serveSelf(ctx, to.Topic, body)
+		n.engine.Responses.Add()
+		defer n.engine.Responses.Done()
+		r, err := n.server.ServeSelf(ctx, n.name, to.Topic, body)
 		return r, maybeHandled(err)
 	}
 	if _, live := n.Member(to.Member); !live && !n.cluster.failedLately(to.Member) {
-		return reply{}, ErrNoMember
+		return requests.Reply{}, ErrNoMember
 	}
 	ctx, stop := n.whileMember(ctx, to.Member)
 	defer stop()
-	limiter := n.capacityFor(to.Topic).slots
+	limiter := n.limiters.For(to.Topic)
 	slot, ok := limiter.Acquire(ctx, to)
 	if !ok {
-		return reply{}, whyUnsent(ctx, ErrBusy)
+		return requests.Reply{}, whyUnsent(ctx, ErrBusy)
 	}
 	defer limiter.Release(slot)
-	return n.send(ctx, to.Member, pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
+	return n.send(ctx, to.Member, requests.Pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 
 // send sends a request, and repeats it while it is certain that the member has not handled it.
-func (n *Node) send(ctx context.Context, name string, text []byte) (reply, error) {
+func (n *Node) send(ctx context.Context, name string, text []byte) (requests.Reply, error) {
 	for {
 		answer, err := []byte(nil), ErrNoMember
 		m, live := n.Member(name)
 		if live {
 			answer, err = n.engine.Ask(ctx, name, m.Addr, text)
 		} else if !n.cluster.failedLately(name) {
-			return reply{}, err
+			return requests.Reply{}, err
 		}
 		var refused *engine.RefusedError
 		var unsent *engine.UnsentError
 		switch {
 		case !live:
 		case err == nil:
-			return reply{body: answer}, nil
+			return requests.Reply{Body: answer}, nil
 		case errors.Is(err, engine.ErrAnother):
 			n.engine.Reconcile(ctx, name) // a push-pull tells each side which process the other is
 		case errors.As(err, &unsent):
 			if context.Cause(ctx) == errMemberGone {
-				return reply{}, ErrNoMember
+				return requests.Reply{}, ErrNoMember
 			}
 			// The member may be restarting, or this node's idle connections may be about to free a file descriptor.
 			if !transport.IsRefused(err) && !transport.IsHangUp(err) && !transport.IsExhausted(err) {
-				return reply{}, withDeadline(err)
+				return requests.Reply{}, withDeadline(err)
 			}
-		case errors.As(err, &refused) && refused.Reason == tooLate:
+		case errors.As(err, &refused) && refused.Reason == requests.TooLate:
 			<-ctx.Done() // the member's timer for the same deadline has fired first
-			return reply{}, maybeHandled(context.Cause(ctx))
+			return requests.Reply{}, maybeHandled(context.Cause(ctx))
 		case errors.As(err, &refused):
-			return reply{err: errors.New(refused.Reason)}, nil
+			return requests.Reply{Err: errors.New(refused.Reason)}, nil
 		default:
-			return reply{}, maybeHandled(withDeadline(err))
+			return requests.Reply{}, maybeHandled(withDeadline(err))
 		}
 		select {
 		case <-time.After(askAgain):
 		case <-ctx.Done():
-			return reply{}, whyUnsent(ctx, err)
+			return requests.Reply{}, whyUnsent(ctx, err)
 		case <-n.ctx.Done():
-			return reply{}, n.CloseCause()
+			return requests.Reply{}, n.CloseCause()
 		}
 	}
 }

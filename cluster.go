@@ -273,11 +273,9 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 		case node.NewVoters:
 			attach.NoteNewVoters(n.attached)
 		case node.Message:
-			if m, ok := unpack(e.Name, e.Text); ok {
-				n.enqueueBroadcast(m)
-			}
+			n.server.EnqueueBroadcast(e.Name, e.Text)
 		case node.Skipped:
-			n.noteSkipped(e.Name, e.Count)
+			n.server.NoteLostBroadcasts(e.Name, e.Count)
 		case node.Conflict:
 			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
 			if n.pace.Due(message) {

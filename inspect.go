@@ -158,7 +158,7 @@ func (n *Node) report(q report.Question) report.Answer {
 		inspect.AddValues(&a, n.encodedValues)
 	}
 	n.addLeases(&a)
-	a.RefusesLeases = n.unserved.hasLasted()
+	a.RefusesLeases = n.server.RefusesLeases()
 	for _, group := range attach.Groups(n.attached).All() {
 		a.Shards = append(a.Shards, group.Describe(q))
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -87,8 +86,8 @@ func votersOf(us *node.Node) (alive, missing []string) {
 
 // warnOfConfig logs settings that are accepted but have no effect, and are probably mistakes.
 func (n *Node) warnOfConfig() {
-	if nowhere, _ := n.config.nowhere(); len(nowhere) > 0 {
-		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", nowhere)
+	if invalid, _ := n.config.invalidSeeds(); len(invalid) > 0 {
+		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", invalid)
 	}
 	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // strings.Split of an unset variable
 		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
@@ -192,8 +191,10 @@ func (n *Node) warnings() (list []warning) {
 // looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.
 func (n *Node) looksLikeAddress(voter string) bool {
 	host, _, _ := net.SplitHostPort(withPort(voter, defaultPort))
-	_, notIP := netip.ParseAddr(host)
-	return notIP == nil || strings.Contains(voter, ":") && isPlace(voter) && !strings.Contains(n.name, ":")
+	if isIP(host) {
+		return true
+	}
+	return strings.Contains(voter, ":") && isPeerAddress(voter) && !strings.Contains(n.name, ":")
 }
 
 // unseen returns the voters that are unknown to this node's membership list.

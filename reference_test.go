@@ -140,7 +140,7 @@ func TestReferenceListsEveryRejectionReason(t *testing.T) {
 func TestReferenceListsEveryLogMessage(t *testing.T) {
 	want := map[string]string{}
 	dirs := []string{".", "lease", "shard", "internal/attach/hints", "internal/engine", "internal/logs", "internal/engine/carrier",
-		"internal/seal"}
+		"internal/seal", "internal/requests"}
 	for _, dir := range dirs {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {

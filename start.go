@@ -12,12 +12,11 @@ import (
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/engine/seeds"
-	"github.com/nekton-go/nekton/internal/inbox"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/slots"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/store"
@@ -40,13 +39,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{
-		name: c.Name, config: c,
-		cluster: newCluster(protocol.MaxMembers),
-
-		application: capacity{slots.New(applicationShared, applicationLimit), inbox.New[*call](maxWaitingBytes)},
-		internal:    capacity{slots.New(internalShared, internalLimit), inbox.New[*call](maxWaitingBytes / 4)},
-	}
+	n := &Node{name: c.Name, config: c, cluster: newCluster(protocol.MaxMembers), limiters: requests.NewLimiters()}
 	n.config.Logger = n.lines.Before(c.Logger)
 	n.changes = logs.NewSummarizer(n.config.Logger)
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
@@ -54,6 +47,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	_ = setKeys(&n.keys, c.Keys) // already validated by check
 	n.config.Keys = nil          // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
+	n.server = requests.NewServer(n.ctx, n.spawnIfRunning, n.config.Logger)
 	n.initAttachments()
 	if err := n.run(t, protocol, values); err != nil {
 		n.end(err)
@@ -114,7 +108,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
-		Logger: n.config.Logger, Follow: n.follow, Serve: n.serve, Tried: n.haveTried, Inspector: n.inspector, WarnsOfUDP: true,
+		Logger: n.config.Logger, Follow: n.follow, Serve: n.server.Serve, Tried: n.haveTried, Inspector: n.inspector, WarnsOfUDP: true,
 	})
 	for topic, h := range n.config.Handlers {
 		n.register(topic, h)

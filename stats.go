@@ -8,6 +8,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/swim/probe"
 )
 
@@ -84,12 +85,12 @@ func (n *Node) Stats() Stats {
 	s.Gone, s.Down, s.InMajority = n.cluster.forget(), n.cluster.down(), n.InMajority()
 	t := n.engine.Traffic()
 	s.PacketsSent, s.PacketsReceived, s.BytesSent, s.BytesReceived = t.PacketsOut, t.PacketsIn, t.PacketBytesOut, t.PacketBytesIn
-	s.MessagesLost, s.KeyUses, s.Refused = n.lost.Load(), n.keys.Uses(), n.engine.Refused()
+	s.MessagesLost, s.KeyUses, s.Refused = n.server.Lost(), n.keys.Uses(), n.engine.Refused()
 	if keys := inspect.Fingerprints(n.keys.Keys()); len(keys) > 0 {
 		s.KeyFingerprint = keys[0]
 	}
 	s.TCPBytesSent, s.TCPBytesReceived, s.Asks = n.engine.SentOnStreams(), n.engine.ReceivedOnStreams(), n.asks.read()
-	s.RequestsSkipped = n.skipped.Load()
+	s.RequestsSkipped = n.server.Skipped()
 	s.Leases = n.LeaseHints()
 	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.Counts()
 	s.OverdueShards = n.overdueShards()
@@ -129,7 +130,7 @@ type askCounter struct {
 
 // count records a call of Ask. It is meant to be deferred, so it takes a pointer to the call's error.
 func (c *askCounter) count(topic string, began time.Time, err *error) {
-	if isInternal(topic) {
+	if requests.IsInternal(topic) {
 		return
 	}
 	result, took := c.stats.counterOf(*err), time.Since(began)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/codec"
+	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/types"
 )
@@ -82,7 +83,7 @@ func TestTheLimitsStandOnThePage(t *testing.T) {
 	for _, want := range []string{
 		fmt.Sprintf("any other type | %d MiB |", MaxValue>>20),
 		fmt.Sprintf("| Memory of a decoded value | %d MiB |", codec.MaxDecoded>>20),
-		fmt.Sprintf("| Requests queued for all handlers | %d MiB or", maxWaitingBytes>>20),
+		fmt.Sprintf("| Requests queued for all handlers | %d MiB or", requests.MaxWaitingBytes>>20),
 	} {
 		if !strings.Contains(string(page), want) {
 			t.Errorf("docs/reference/limits.md does not say %q", want)
@@ -90,17 +91,11 @@ func TestTheLimitsStandOnThePage(t *testing.T) {
 	}
 }
 
-// A program can read whatever other members publish or send without a panic.
+// A program can read whatever other members publish without a panic.
 func FuzzWhatMembersSend(f *testing.F) {
-	f.Add(pack("topic", []byte("body")))
 	f.Add([]byte("\x82\xa1a\x93\x01\xc0\xcb\x3f\xf0\x00\x00\x00\x00\x00\x00\xa1b\x81\x01\xc4\x01x")) // a map, with a list and another map
 	f.Add([]byte("\x81\x91\x01\xcb\x7f\xf8\x00\x00\x00\x00\x00\x01"))                                // a map of a list to NaN
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, ok := unpack("a", b); ok {
-			if again := pack(m.Topic, m.Body); string(again) != string(b) {
-				t.Errorf("%q became %q", b, again)
-			}
-		}
 		m := Member{Name: "a", values: published(map[string][]byte{"key": b})}
 		if values := m.Values(); len(values) != 1 {
 			t.Errorf("%d values of one", len(values))

@@ -8,10 +8,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 )
 
 // topic is the topic of a single request. See also batchTopic and wakeTopic.
-const topic = "nekton/lease"
+const topic = attach.LeaseTopic
 
 // A request asks a voter to grant, renew or release a lease. It is sent as JSON, and other releases rely on the field names.
 type request struct {

@@ -24,7 +24,7 @@ func handlerGoroutines() (count int) {
 		return number
 	}
 	for _, stack := range stacks {
-		if bubble(stack) == bubble(stacks[0]) && strings.Contains(stack, "nekton.runHandler(") {
+		if bubble(stack) == bubble(stacks[0]) && strings.Contains(stack, ".runHandler(") {
 			count++
 		}
 	}

@@ -11,6 +11,9 @@ import (
 	"sync"
 )
 
+// LeaseTopic is the topic of package lease. A node reports such requests if they find no handler.
+const LeaseTopic = "nekton/lease"
+
 // A Point is where packages attach to one node. Its copies refer to the same state. It is safe for concurrent use.
 type Point struct{ state *state }
 

@@ -1,26 +1,24 @@
-package inbox
+package requests
 
 import (
 	"context"
 	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/nekton-go/nekton/internal/triage"
 )
 
 // fill gives a topic a reader, adds broadcasts of a kilobyte until its queue is full, and returns their number.
-func fill(in *Inbox[int], topic string) (count int) {
-	in.Read(context.Background(), topic)
-	for in.AddBroadcast(topic, count, 1024-overhead) == nil {
+func fill(in *inbox[int], topic string) (count int) {
+	in.read(context.Background(), topic)
+	for in.addBroadcast(topic, count, 1024-overhead) == nil {
 		count++
 	}
 	return count
 }
 
 // take returns the next count messages of a topic, which must be there.
-func take(in *Inbox[int], topic string, count int) (messages []int) {
-	next, _ := in.Read(context.Background(), topic)
+func take(in *inbox[int], topic string, count int) (messages []int) {
+	next, _ := in.read(context.Background(), topic)
 	for range count {
 		m, _ := next()
 		messages = append(messages, m)
@@ -29,12 +27,12 @@ func take(in *Inbox[int], topic string, count int) (messages []int) {
 }
 
 func TestMessagesAreTakenInOrderOfArrival(t *testing.T) {
-	in := New[int](0)
-	in.Read(context.Background(), "t")
+	in := newInbox[int](0)
+	in.read(context.Background(), "t")
 	addRequest := func(topic string, message, size int) error {
-		return in.AddRequest(topic, message, size, triage.Request{})
+		return in.addRequest(topic, message, size, timing{})
 	}
-	for i, add := range []func(string, int, int) error{addRequest, in.AddBroadcast, in.AddBroadcast, addRequest, in.AddBroadcast} {
+	for i, add := range []func(string, int, int) error{addRequest, in.addBroadcast, in.addBroadcast, addRequest, in.addBroadcast} {
 		if err := add("t", i, 0); err != nil {
 			t.Fatal(err)
 		}
@@ -45,23 +43,23 @@ func TestMessagesAreTakenInOrderOfArrival(t *testing.T) {
 }
 
 func TestARequestOvertakesABacklog(t *testing.T) {
-	in := New[int](0)
+	in := newInbox[int](0)
 	fill(in, "t")
-	for range MaxWaiting {
-		if in.AddRequest("t", -1, 0, triage.Request{}) != nil {
+	for range maxWaiting {
+		if in.addRequest("t", -1, 0, timing{}) != nil {
 			t.Fatal("broadcasts have taken the room of a request")
 		}
 	}
-	if in.AddRequest("t", -1, 0, triage.Request{}) != ErrFull {
+	if in.addRequest("t", -1, 0, timing{}) != errFull {
 		t.Error("requests have no limit")
 	}
-	if first := slices.Index(take(in, "t", 2*MaxWaiting), -1); first != MaxWaiting {
+	if first := slices.Index(take(in, "t", 2*maxWaiting), -1); first != maxWaiting {
 		t.Errorf("the first request has waited for %d broadcasts", first)
 	}
 }
 
 func TestStalledTopicsLeaveRoomToOthers(t *testing.T) {
-	in := New[int](0)
+	in := newInbox[int](0)
 	var counts []int
 	for topic := range 10 {
 		counts = append(counts, fill(in, fmt.Sprint(topic)))
@@ -78,32 +76,32 @@ func TestStalledTopicsLeaveRoomToOthers(t *testing.T) {
 }
 
 func TestANewReaderTakesOverTheQueueAndEndsThePreviousOne(t *testing.T) {
-	in := New[int](10)
-	if err := in.AddRequest("t", 0, 1, triage.Request{}); err != ErrNoReader {
+	in := newInbox[int](10)
+	if err := in.addRequest("t", 0, 1, timing{}); err != errNoReader {
 		t.Errorf("without a reader: %v", err)
 	}
-	previous, _ := in.Read(context.Background(), "t")
-	first, second := in.AddRequest("t", 1, 6, triage.Request{}), in.AddRequest("t", 2, 6, triage.Request{})
-	if first != nil || second != ErrFull {
+	previous, _ := in.read(context.Background(), "t")
+	first, second := in.addRequest("t", 1, 6, timing{}), in.addRequest("t", 2, 6, timing{})
+	if first != nil || second != errFull {
 		t.Errorf("two requests of 6 bytes with a limit of 10: %v, %v", first, second)
 	}
-	current, _ := in.Read(context.Background(), "t")
+	current, _ := in.read(context.Background(), "t")
 	if m, ok := previous(); ok {
 		t.Errorf("the previous reader got %d", m)
 	}
 	if m, ok := current(); m != 1 || !ok {
 		t.Errorf("the new reader got %d, %v", m, ok)
 	}
-	if err := in.AddRequest("t", 3, 10, triage.Request{}); err != nil {
+	if err := in.addRequest("t", 3, 10, timing{}); err != nil {
 		t.Errorf("a request that was taken still counts: %v", err)
 	}
 }
 
 func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
-	in := New[int](2)
-	_, removeReplaced := in.Read(context.Background(), "t")
-	next, remove := in.Read(context.Background(), "t")
-	_, _, _ = in.AddRequest("t", 1, 1, triage.Request{}), in.AddBroadcast("t", 2, 1), in.AddRequest("t", 3, 1, triage.Request{})
+	in := newInbox[int](2)
+	_, removeReplaced := in.read(context.Background(), "t")
+	next, remove := in.read(context.Background(), "t")
+	_, _, _ = in.addRequest("t", 1, 1, timing{}), in.addBroadcast("t", 2, 1), in.addRequest("t", 3, 1, timing{})
 	if got := removeReplaced(); got != nil {
 		t.Errorf("a replaced reader removes %v", got)
 	}
@@ -113,12 +111,12 @@ func TestRemovingAReaderReturnsItsRequestsAndFreesTheirRoom(t *testing.T) {
 	if m, ok := next(); ok {
 		t.Errorf("a removed reader gets %d", m)
 	}
-	if err := in.AddRequest("t", 4, 1, triage.Request{}); err != ErrNoReader {
+	if err := in.addRequest("t", 4, 1, timing{}); err != errNoReader {
 		t.Errorf("after the removal: %v", err)
 	}
-	in.Read(context.Background(), "t")
+	in.read(context.Background(), "t")
 	remove()
-	if err := in.AddRequest("t", 5, 2, triage.Request{}); err != nil {
+	if err := in.addRequest("t", 5, 2, timing{}); err != nil {
 		t.Errorf("a later reader, with all the room: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package triage
+package requests
 
 import (
 	"slices"
@@ -10,20 +10,20 @@ const ms = time.Millisecond
 
 // A history is the margins of a handler that runs one request at a time.
 type history struct {
-	Margins
+	margins
 	now time.Time
 }
 
 // request returns one that has waited until now.
-func (h *history) request(timeout, left time.Duration) Request {
-	return Request{Arrived: h.now.Add(left - timeout), Due: h.now.Add(left)}
+func (h *history) request(timeout, left time.Duration) timing {
+	return timing{arrived: h.now.Add(left - timeout), due: h.now.Add(left)}
 }
 
 // run observes a request with a timeout of one second.
 func (h *history) run(left, takes time.Duration) {
 	r, began := h.request(time.Second, left), h.now
 	h.now = h.now.Add(takes)
-	h.Observe(r, began, h.now, 1)
+	h.observe(r, began, h.now, 1)
 }
 
 func (h *history) margin() time.Duration { return h.of(h.request(time.Second, 0), h.now).length }
@@ -32,16 +32,16 @@ func TestNextPrefersTheFirstRequestThatCanFinish(t *testing.T) {
 	h := history{now: time.Now()}
 	h.run(10*ms, 100*ms)
 	for name, test := range map[string]struct {
-		queue []Request
+		queue []timing
 		want  int
 	}{
-		"all have time":                     {[]Request{h.request(time.Second, 200*ms), h.request(time.Second, 900*ms)}, 0},
-		"the first is too tight":            {[]Request{h.request(time.Second, 99*ms), h.request(time.Second, 200*ms)}, 1},
-		"none has time":                     {[]Request{h.request(time.Second, 10*ms), h.request(time.Second, 90*ms)}, 1},
-		"equals keep their order":           {[]Request{h.request(time.Second, 50*ms), h.request(time.Second, 50*ms)}, 0},
-		"another timeout has no margin yet": {[]Request{h.request(200*ms, 5*ms), h.request(time.Second, 900*ms)}, 0},
+		"all have time":                     {[]timing{h.request(time.Second, 200*ms), h.request(time.Second, 900*ms)}, 0},
+		"the first is too tight":            {[]timing{h.request(time.Second, 99*ms), h.request(time.Second, 200*ms)}, 1},
+		"none has time":                     {[]timing{h.request(time.Second, 10*ms), h.request(time.Second, 90*ms)}, 1},
+		"equals keep their order":           {[]timing{h.request(time.Second, 50*ms), h.request(time.Second, 50*ms)}, 0},
+		"another timeout has no margin yet": {[]timing{h.request(200*ms, 5*ms), h.request(time.Second, 900*ms)}, 0},
 	} {
-		if got := Next(&h.Margins, h.now, test.queue, func(r Request) Request { return r }); got != test.want {
+		if got := triage(&h.margins, h.now, test.queue, func(r timing) timing { return r }); got != test.want {
 			t.Errorf("%s: got request %d, want %d", name, got, test.want)
 		}
 	}
@@ -84,7 +84,7 @@ func TestAMarginShrinksToWhatRequestsNeed(t *testing.T) {
 
 func TestRemoveKeepsTheOrder(t *testing.T) {
 	for i, want := range [][]int{{1, 2}, {0, 2}, {0, 1}} {
-		if got := Remove([]int{0, 1, 2}, i); !slices.Equal(got, want) {
+		if got := removeAt([]int{0, 1, 2}, i); !slices.Equal(got, want) {
 			t.Errorf("without element %d: %v", i, got)
 		}
 	}

@@ -1,18 +1,28 @@
-// Package slots limits the requests that a node has outstanding, so that a dead or slow member cannot take the capacity of the others.
-package slots
+package requests
 
 import (
 	"context"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/nekton-go/nekton/internal/triage"
 )
 
-// A Limiter hands out one slot for each outstanding request.
+// Limits on requests in flight. Each occupies a TCP connection. For peers that keep none open, those come from the transport's 1,024
+// outbound slots, of which the protocol needs some.
+const (
+	applicationShared, applicationLimit = 384, 640
+	internalShared, internalLimit       = 96, 224
+)
+
+// NewLimiters returns the limiters for the requests that one node sends.
+func NewLimiters() Split[*Limiter] {
+	return Split[*Limiter]{newLimiter(applicationShared, applicationLimit), newLimiter(internalShared, internalLimit)}
+}
+
+// A Limiter hands out one slot for each outstanding request, so that a dead or slow member cannot take the capacity of the others. With a
+// fixed number for each member, a handful of dead members would exhaust the total.
 //
-// Requests for one topic at one member form a lane, and start in the order of package triage. A lane may grow while it holds less than
+// Requests for one topic at one member form a lane, and start in the order of triage. A lane may grow while it holds less than
 // half of the shared slots that are still free, which gives a single lane a third of them. The first request of a lane is not bound by
 // the shared slots, so a healthy member is served even when stalled lanes hold all of them.
 type Limiter struct {
@@ -27,38 +37,38 @@ type Limiter struct {
 // A usage describes a lane that holds slots.
 type usage struct {
 	slots   int
-	margins triage.Margins
+	margins margins
 }
 
 type waiter struct {
 	granted chan struct{} // closed when the request has its slot
-	request triage.Request
+	request timing
 }
 
 // A Lane is the destination of a request.
 type Lane struct{ Member, Topic string }
 
-// New returns a Limiter with limit slots, of which shared are available to requests that are not the first of their lane.
-func New(shared, limit int) *Limiter {
+// newLimiter returns a Limiter with limit slots, of which shared are available to requests that are not the first of their lane.
+func newLimiter(shared, limit int) *Limiter {
 	return &Limiter{shared: shared, limit: limit, held: map[Lane]usage{}, waiting: map[Lane][]waiter{}}
 }
 
 // A Slot is held by one request.
 type Slot struct {
 	lane     Lane
-	request  triage.Request
+	request  timing
 	acquired time.Time
 }
 
 // Acquire waits for a slot, and reports false if ctx ends first.
 func (f *Limiter) Acquire(ctx context.Context, l Lane) (Slot, bool) {
 	deadline, _ := ctx.Deadline()
-	request := triage.Request{Arrived: time.Now(), Due: deadline}
+	request := timing{arrived: time.Now(), due: deadline}
 	ok := f.await(ctx, l, request)
 	return Slot{l, request, time.Now()}, ok
 }
 
-func (f *Limiter) await(ctx context.Context, l Lane, request triage.Request) bool {
+func (f *Limiter) await(ctx context.Context, l Lane, request timing) bool {
 	granted := make(chan struct{})
 	f.mu.Lock()
 	f.waiting[l] = append(f.waiting[l], waiter{granted, request})
@@ -75,7 +85,7 @@ func (f *Limiter) await(ctx context.Context, l Lane, request triage.Request) boo
 	if i < 0 {
 		return true // it was granted meanwhile
 	}
-	f.waiting[l] = triage.Remove(f.waiting[l], i)
+	f.waiting[l] = removeAt(f.waiting[l], i)
 	f.grantLocked(l)
 	return false
 }
@@ -87,7 +97,7 @@ func (f *Limiter) Release(s Slot) {
 	defer f.mu.Unlock()
 	f.total--
 	u := f.held[l]
-	u.margins.Observe(s.request, s.acquired, time.Now(), u.slots)
+	u.margins.observe(s.request, s.acquired, time.Now(), u.slots)
 	u.slots--
 	f.held[l] = u
 	for other := range f.waiting {
@@ -103,9 +113,9 @@ func (f *Limiter) grantLocked(l Lane) {
 	queue := f.waiting[l]
 	for len(queue) > 0 && f.hasRoomLocked(l) {
 		u := f.held[l]
-		next := triage.Next(&u.margins, time.Now(), queue, func(w waiter) triage.Request { return w.request })
+		next := triage(&u.margins, time.Now(), queue, func(w waiter) timing { return w.request })
 		close(queue[next].granted)
-		queue = triage.Remove(queue, next)
+		queue = removeAt(queue, next)
 		f.total++
 		u.slots++
 		f.held[l] = u

@@ -1,12 +1,12 @@
-package slots
+package requests
 
 import (
 	"context"
 	"testing"
 )
 
-// fill takes the slots that a lane gets without waiting, and returns their number.
-func fill(f *Limiter, l Lane) (count int) {
+// fillLane takes the slots that a lane gets without waiting, and returns their number.
+func fillLane(f *Limiter, l Lane) (count int) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	for ; ; count++ {
@@ -17,14 +17,14 @@ func fill(f *Limiter, l Lane) (count int) {
 }
 
 func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
-	f := New(12, 14)
+	f := newLimiter(12, 14)
 	for i, want := range []int{4, 3, 2, 1, 1, 1, 1, 1, 0} {
-		if got := fill(f, Lane{Member: string(rune('a' + i))}); got != want {
+		if got := fillLane(f, Lane{Member: string(rune('a' + i))}); got != want {
 			t.Errorf("lane %d gets %d slots, want %d", i, got, want)
 		}
 	}
 	f.Release(Slot{lane: Lane{Member: "a"}})
-	if got := fill(f, Lane{Member: "z"}); got != 1 || len(f.waiting) != 0 {
+	if got := fillLane(f, Lane{Member: "z"}); got != 1 || len(f.waiting) != 0 {
 		t.Errorf("after a release, a new lane gets %d slots and %d lanes wait, want 1 and 0", got, len(f.waiting))
 	}
 }

@@ -1,4 +1,11 @@
-// Package triage chooses which of the waiting requests goes next.
+package requests
+
+import (
+	"math/bits"
+	"time"
+)
+
+// Triage chooses which of the waiting requests goes next.
 //
 // Requests start in order of arrival for as long as that works. An overloaded queue, however, starts each request just before its
 // deadline, and all of its work is wasted. So work that finishes late builds up a margin, and a request that has less time left than the
@@ -6,25 +13,21 @@
 //
 // The margin follows wasted work, not durations: a slow request that is answered in time says nothing about the next one, which may be
 // quick. For the same reason, requests share a margin only if their timeouts are within the same power of two.
-package triage
+//
+// Refusing such a request would turn a wrong estimate into failures, and serving the newest first would starve those that had time to wait.
 
-import (
-	"math/bits"
-	"time"
-)
-
-// A Request is what triage knows of a request.
-type Request struct {
-	Arrived time.Time
-	Due     time.Time // a later response is useless
+// A timing is what triage knows of a request.
+type timing struct {
+	arrived time.Time
+	due     time.Time // a later response is useless
 }
 
-func (r Request) timeout() time.Duration { return max(r.Due.Sub(r.Arrived), 0) }
+func (r timing) timeout() time.Duration { return max(r.due.Sub(r.arrived), 0) }
 
-func (r Request) class() int { return bits.Len64(uint64(r.timeout().Milliseconds())) }
+func (r timing) class() int { return bits.Len64(uint64(r.timeout().Milliseconds())) }
 
-// Margins holds what one queue has learned from its requests. The zero value keeps the order of arrival.
-type Margins struct{ byClass map[int]margin }
+// margins holds what one queue has learned from its requests. The zero value keeps the order of arrival.
+type margins struct{ byClass map[int]margin }
 
 type margin struct {
 	length time.Duration
@@ -37,7 +40,7 @@ const usefulPerWasted = 8
 
 // of returns the margin for a request. One that has not been needed for a whole timeout is forgotten, because requests that are always
 // passed could not correct it.
-func (ms *Margins) of(r Request, now time.Time) margin {
+func (ms *margins) of(r timing, now time.Time) margin {
 	m := ms.byClass[r.class()]
 	if now.Sub(m.needed) > r.timeout() {
 		return margin{}
@@ -45,11 +48,11 @@ func (ms *Margins) of(r Request, now time.Time) margin {
 	return m
 }
 
-// Observe learns from a request that has run from began until now, as one of up to concurrency at a time.
-func (ms *Margins) Observe(r Request, began, now time.Time, concurrency int) {
+// observe learns from a request that has run from began until now, as one of up to concurrency at a time.
+func (ms *margins) observe(r timing, began, now time.Time, concurrency int) {
 	m := ms.of(r, now)
-	waited, took := began.Sub(r.Arrived), now.Sub(began)
-	isLate := !now.Before(r.Due)
+	waited, took := began.Sub(r.arrived), now.Sub(began)
+	isLate := !now.Before(r.due)
 	switch {
 	case isLate:
 		wasted := min(took, waited) // a request that has hardly waited would be late in any order
@@ -69,24 +72,24 @@ func (ms *Margins) Observe(r Request, began, now time.Time, concurrency int) {
 	ms.byClass[r.class()] = m
 }
 
-// Next returns the index of the first request that has more time left than its margin, or else of the one that is due last. The queue
+// triage returns the index of the first request that has more time left than its margin, or else of the one that is due last. The queue
 // must not be empty.
-func Next[E any](ms *Margins, now time.Time, queue []E, request func(E) Request) int {
+func triage[E any](ms *margins, now time.Time, queue []E, request func(E) timing) int {
 	last := 0
 	for i, e := range queue {
 		r := request(e)
-		if r.Due.Sub(now) > ms.of(r, now).length {
+		if r.due.Sub(now) > ms.of(r, now).length {
 			return i
 		}
-		if r.Due.After(request(queue[last]).Due) {
+		if r.due.After(request(queue[last]).due) {
 			last = i
 		}
 	}
 	return last
 }
 
-// Remove deletes an element from a queue. Its cost grows with i, not with the length, and it frees the memory of an empty queue.
-func Remove[R any](queue []R, i int) []R {
+// removeAt deletes an element from a queue. Its cost grows with i, not with the length, and it frees the memory of an empty queue.
+func removeAt[R any](queue []R, i int) []R {
 	if len(queue) == 1 {
 		return nil
 	}

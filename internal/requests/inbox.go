@@ -1,9 +1,4 @@
-// Package inbox queues the broadcasts and requests of each topic until its handler takes them.
-//
-// Broadcasts come in lumps: after a partition, repair brings all that the members retain at once. So their queue is limited by bytes,
-// and holds twice as much as that. Requests are limited by number, and none waits behind more than MaxWaiting broadcasts.
-// Package triage decides their order.
-package inbox
+package requests
 
 import (
 	"context"
@@ -11,30 +6,32 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/nekton-go/nekton/internal/triage"
 )
 
 const (
-	// MaxWaiting is how many requests may wait for a topic, and how many broadcasts may do so whatever other topics hold.
-	MaxWaiting = 1000
-	// MaxBacklog is how many bytes of broadcasts may wait for a topic.
-	MaxBacklog = 32 << 20
-	// MaxBacklogs is the same for all topics together.
-	MaxBacklogs = 4 * MaxBacklog
+	// maxWaiting is how many requests may wait for a topic, and how many broadcasts may do so whatever other topics hold.
+	maxWaiting = 1000
+	// maxBacklog is how many bytes of broadcasts may wait for a topic.
+	maxBacklog = 32 << 20
+	// maxBacklogs is the same for all topics together.
+	maxBacklogs = 4 * maxBacklog
 
 	overhead = 100 // bytes that a broadcast counts besides its size
 )
 
 // The reasons why a message is not queued.
 var (
-	ErrNoReader = errors.New("the topic has no reader")
-	ErrFull     = errors.New("the queue is full")
-	ErrClosing  = errors.New("the inbox takes no more requests")
+	errNoReader = errors.New("the topic has no reader")
+	errFull     = errors.New("the queue is full")
+	errClosing  = errors.New("the inbox takes no more requests")
 )
 
-// An Inbox has a queue of messages for each topic that has a reader. It is safe for concurrent use.
-type Inbox[T comparable] struct {
+// An inbox has a queue of messages for each topic that has a reader. It is safe for concurrent use.
+//
+// Broadcasts come in lumps: after a partition, repair brings all that the members retain at once. So their queue is limited by bytes,
+// and holds twice as much as that. Handlers cannot pull from the retained log instead: it is ordered by sender, so each topic would need
+// a cursor in every sequence. Requests are limited by number, and none waits behind more than maxWaiting broadcasts.
+type inbox[T comparable] struct {
 	mu          sync.Mutex // guards what follows, and the queues
 	queues      map[string]*queue[T]
 	backlogs    int // bytes of broadcasts
@@ -47,32 +44,32 @@ type queue[T any] struct {
 	backlog              int           // bytes of broadcasts
 	taken                uint64        // broadcasts so far
 	wake                 chan struct{} // of the current reader; capacity 1, closed when there is another, or none
-	margins              triage.Margins
+	margins              margins
 }
 
 type entry[T any] struct {
 	message T
 	bytes   int
 	turn    uint64 // a request is next when so many broadcasts have been taken
-	request triage.Request
+	request timing
 }
 
-// New returns an Inbox whose waiting requests may take maxRequestBytes together.
-func New[T comparable](maxRequestBytes int) *Inbox[T] {
-	return &Inbox[T]{queues: map[string]*queue[T]{}, requestRoom: maxRequestBytes}
+// newInbox returns an inbox whose waiting requests may take maxRequestBytes together.
+func newInbox[T comparable](maxRequestBytes int) *inbox[T] {
+	return &inbox[T]{queues: map[string]*queue[T]{}, requestRoom: maxRequestBytes}
 }
 
-// AddBroadcast queues a broadcast of size bytes. A queue grows only while it is smaller than what is left of MaxBacklogs, so stalled
-// topics always leave some to the others. The error is ErrNoReader or ErrFull.
-func (in *Inbox[T]) AddBroadcast(topic string, message T, size int) error {
+// addBroadcast queues a broadcast of size bytes. A queue grows only while it is smaller than what is left of maxBacklogs, so stalled
+// topics always leave some to the others. The error is errNoReader or errFull.
+func (in *inbox[T]) addBroadcast(topic string, message T, size int) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q, size := in.queues[topic], size+overhead
 	if q == nil {
-		return ErrNoReader
+		return errNoReader
 	}
-	if len(q.broadcasts) >= MaxWaiting && q.backlog+size > min(MaxBacklog, MaxBacklogs-in.backlogs) {
-		return ErrFull
+	if len(q.broadcasts) >= maxWaiting && q.backlog+size > min(maxBacklog, maxBacklogs-in.backlogs) {
+		return errFull
 	}
 	q.broadcasts = append(q.broadcasts, entry[T]{message: message, bytes: size})
 	q.backlog, in.backlogs = q.backlog+size, in.backlogs+size
@@ -80,28 +77,28 @@ func (in *Inbox[T]) AddBroadcast(topic string, message T, size int) error {
 	return nil
 }
 
-// AddRequest queues a request of size bytes. The error is ErrNoReader, ErrClosing or ErrFull.
-func (in *Inbox[T]) AddRequest(topic string, message T, size int, r triage.Request) error {
+// addRequest queues a request of size bytes. The error is errNoReader, errClosing or errFull.
+func (in *inbox[T]) addRequest(topic string, message T, size int, r timing) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q := in.queues[topic]
 	if q == nil {
-		return ErrNoReader
+		return errNoReader
 	}
 	if in.isClosing {
-		return ErrClosing
+		return errClosing
 	}
-	if len(q.requests) >= MaxWaiting || size > in.requestRoom {
-		return ErrFull
+	if len(q.requests) >= maxWaiting || size > in.requestRoom {
+		return errFull
 	}
-	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), MaxWaiting)), r})
+	q.requests = append(q.requests, entry[T]{message, size, q.taken + uint64(min(len(q.broadcasts), maxWaiting)), r})
 	in.requestRoom -= size
 	q.wakeLocked()
 	return nil
 }
 
-// Withdraw removes a request, and reports whether it was still waiting.
-func (in *Inbox[T]) Withdraw(topic string, message T) bool {
+// withdraw removes a request, and reports whether it was still waiting.
+func (in *inbox[T]) withdraw(topic string, message T) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q := in.queues[topic]
@@ -116,17 +113,17 @@ func (in *Inbox[T]) Withdraw(topic string, message T) bool {
 	return true
 }
 
-// Observe notes that the reader of a topic, which runs up to concurrency requests at a time, has finished one.
-func (in *Inbox[T]) Observe(topic string, r triage.Request, began time.Time, concurrency int) {
+// observe notes that the reader of a topic, which runs up to concurrency requests at a time, has finished one.
+func (in *inbox[T]) observe(topic string, r timing, began time.Time, concurrency int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if q := in.queues[topic]; q != nil {
-		q.margins.Observe(r, began, time.Now(), concurrency)
+		q.margins.observe(r, began, time.Now(), concurrency)
 	}
 }
 
-// StopRequests removes and returns the waiting requests of all topics. Later ones get ErrClosing.
-func (in *Inbox[T]) StopRequests() (requests []T) {
+// stopRequests removes and returns the waiting requests of all topics. Later ones get errClosing.
+func (in *inbox[T]) stopRequests() (requests []T) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.isClosing = true
@@ -136,12 +133,12 @@ func (in *Inbox[T]) StopRequests() (requests []T) {
 	return requests
 }
 
-// Read returns the reader of a topic: a function that waits for the next message, and that any number of goroutines may share. Its ok is
-// false once ctx has ended, or a later call of Read has taken over the topic with its queued messages.
+// read returns the reader of a topic: a function that waits for the next message, and that any number of goroutines may share. Its ok is
+// false once ctx has ended, or a later call of read has taken over the topic with its queued messages.
 //
 // Calling remove also ends the reader. It leaves the topic without one, and returns the requests that were waiting; broadcasts are dropped.
 // It does nothing if the reader has already been removed or replaced.
-func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (message T, ok bool), remove func() (requests []T)) {
+func (in *inbox[T]) read(ctx context.Context, topic string) (next func() (message T, ok bool), remove func() (requests []T)) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q, wake := in.queues[topic], make(chan struct{}, 1)
@@ -167,7 +164,7 @@ func (in *Inbox[T]) Read(ctx context.Context, topic string) (next func() (messag
 }
 
 // remove deletes a queue and returns its requests, if wake belongs to its current reader.
-func (in *Inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (requests []T) {
+func (in *inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (requests []T) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if q.wake != wake {
@@ -182,14 +179,14 @@ func (in *Inbox[T]) remove(topic string, q *queue[T], wake chan struct{}) (reque
 }
 
 // take removes the next message of a queue, if there is one and wake belongs to its current reader.
-func (in *Inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
+func (in *inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	switch {
 	case q.wake != wake || len(q.requests)+len(q.broadcasts) == 0:
 		return message, false
 	case len(q.requests) > 0 && q.requests[0].turn <= q.taken:
-		next := triage.Next(&q.margins, time.Now(), q.requests, func(e entry[T]) triage.Request { return e.request })
+		next := triage(&q.margins, time.Now(), q.requests, func(e entry[T]) timing { return e.request })
 		message = in.takeRequestLocked(q, next)
 	default:
 		message = in.takeBroadcastLocked(q)
@@ -198,23 +195,23 @@ func (in *Inbox[T]) take(q *queue[T], wake chan struct{}) (message T, ok bool) {
 	return message, true
 }
 
-func (in *Inbox[T]) takeBroadcastLocked(q *queue[T]) T {
+func (in *inbox[T]) takeBroadcastLocked(q *queue[T]) T {
 	e := q.broadcasts[0]
-	q.broadcasts = triage.Remove(q.broadcasts, 0)
+	q.broadcasts = removeAt(q.broadcasts, 0)
 	q.taken++
 	q.backlog -= e.bytes
 	in.backlogs -= e.bytes
 	return e.message
 }
 
-func (in *Inbox[T]) takeRequestLocked(q *queue[T], i int) T {
+func (in *inbox[T]) takeRequestLocked(q *queue[T], i int) T {
 	e := q.requests[i]
-	q.requests = triage.Remove(q.requests, i)
+	q.requests = removeAt(q.requests, i)
 	in.requestRoom += e.bytes
 	return e.message
 }
 
-func (in *Inbox[T]) takeRequestsLocked(q *queue[T]) (requests []T) {
+func (in *inbox[T]) takeRequestsLocked(q *queue[T]) (requests []T) {
 	for len(q.requests) > 0 {
 		requests = append(requests, in.takeRequestLocked(q, 0))
 	}

@@ -1,13 +1,13 @@
-package nekton
+package requests
 
 import (
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/attach"
 )
 
 const (
-	leaseTopic = "nekton/lease" // of the requests of package lease
-
 	// A node is reported once it has refused lease requests for minUnserved, which allows for a slow start, and until unservedLifetime
 	// after the last one.
 	minUnserved      = 15 * time.Second
@@ -22,7 +22,7 @@ type unservedLeases struct {
 }
 
 func (u *unservedLeases) noteRequest(topic string, hasHandler bool) {
-	if topic != leaseTopic {
+	if topic != attach.LeaseTopic {
 		return
 	}
 	u.mu.Lock()
@@ -37,7 +37,9 @@ func (u *unservedLeases) noteRequest(topic string, hasHandler bool) {
 	}
 }
 
-func (u *unservedLeases) hasLasted() bool {
+// RefusesLeases returns the value of report.Answer.RefusesLeases.
+func (s *Server) RefusesLeases() bool {
+	u := &s.unserved
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.last.Sub(u.first) >= minUnserved && time.Since(u.last) < unservedLifetime
