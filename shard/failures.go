@@ -3,14 +3,26 @@ package shard
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
 )
 
 const (
+	minBackoff = time.Second
+	maxBackoff = 30 * time.Second // a call that has run for so long starts the backoff anew
+
+	// newTokenEvery limits the rosters that are issued only for failing keys, because every member has to acknowledge each.
+	newTokenEvery = maxBackoff
+
+	// errorsPerMinute limits the log. Keys share its slots by hash, so that one that always fails does not hide the errors of all others.
+	errorsPerMinute = 8
+	maxLoggedError  = 1000 // bytes
+
 	// maxAttempt is how long a call may take to fail, as by a timeout. One that has run for longer has done its work, and ends a series.
 	maxAttempt = 45 * time.Second
 	// seriesGap is the longest time between two errors of a series.
@@ -25,6 +37,22 @@ type failure struct {
 	count       int
 	ran         time.Duration // how long the latest call took to fail
 	text        string        // of its error
+
+	backoff time.Duration
+	retry   time.Time // when the key may start again
+}
+
+// next returns the series after one more call that has run for some time, and failed.
+func (f failure) next(now time.Time, ran time.Duration, text string) failure {
+	if f.count == 0 || ran > maxAttempt {
+		f = failure{first: now}
+	}
+	backoff := min(2*f.backoff, maxBackoff)
+	if backoff == 0 || ran >= maxBackoff {
+		backoff = minBackoff
+	}
+	wait := backoff/2 + rand.N(backoff/2) // keys that failed together do not all return together
+	return failure{first: f.first, last: now, count: f.count + 1, ran: ran, text: text, backoff: backoff, retry: now.Add(wait)}
 }
 
 // isOutlasted reports whether a call that has run for some time will probably not fail like the previous one.
@@ -51,12 +79,24 @@ func (l *failureLog) add(key, text string, ran time.Duration) {
 	if l.byKey == nil {
 		l.byKey = map[string]failure{}
 	}
-	now := time.Now()
-	old, continues := l.byKey[key]
-	if !continues || ran > maxAttempt {
-		old = failure{first: now}
+	l.byKey[key] = l.byKey[key].next(time.Now(), ran, text)
+}
+
+func (l *failureLog) isBackingOff(key string, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return now.Before(l.byKey[key].retry)
+}
+
+// endBackoff lets a key that is new to a session start at once. Its series goes on, or a loop around Run would hide it.
+func (l *failureLog) endBackoff(key string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f, ok := l.byKey[key]; ok {
+		f.backoff = 0
+		f.retry = time.Time{}
+		l.byKey[key] = f
 	}
-	l.byKey[key] = failure{first: old.first, last: now, count: old.count + 1, ran: ran, text: text}
 }
 
 // recent forgets the series that have ended, and returns a copy of the others.
@@ -73,12 +113,34 @@ type failedRun struct {
 	text string // names the key and the error
 }
 
-// noteFailure records the error of a call for the monitor.
+// noteFailure records the error of a call for its retry and for the monitor.
 func (r *runner) noteFailure(key string, c *call, err error) {
 	text := logs.Cut(fmt.Sprint(err), maxShown)
 	r.failures.add(key, text, time.Since(c.began))
 	if !r.serves {
 		text = fmt.Sprintf("an error of key %s: %s", logs.Cut(key, maxShown), text)
 		r.failedRun.CompareAndSwap(nil, &failedRun{list: r.wantedKeys.Load(), text: text})
+	}
+}
+
+// hasFailedToken reports whether a call has failed with the roster's number as its token. Storage may have rejected that, and only another
+// roster gives the key a higher one.
+func (v *view) hasFailedToken() bool {
+	for _, p := range v.peers {
+		if p.Serves && p.FailedToken == v.Number {
+			return true
+		}
+	}
+	return false
+}
+
+// reportFailure counts and logs the error of a call of Serve.
+func (g *Group) reportFailure(key string, err error) {
+	g.mu.Lock()
+	g.stats.Failures++
+	g.mu.Unlock()
+	if g.pace.Due(fmt.Sprint("key ", member.Hash(key)%errorsPerMinute)) {
+		text := logs.Cut(fmt.Sprint(err), maxLoggedError)
+		g.log.Warn("nekton: shard key failed, and will be retried", "key", logs.Cut(key, maxShown), "error", text)
 	}
 }

@@ -3,7 +3,6 @@ package shard
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -36,12 +35,11 @@ type runner struct {
 	calls   map[string]*call // by key, until a call has ended
 
 	// What follows belongs to the loop.
-	keys        *keyList         // the latest that it has applied
-	roster      roster           // likewise
-	term        term             // likewise
-	owned       map[string]bool  // by those keys and that roster
-	retries     map[string]retry // of the owned keys that have failed
-	failedToken int64            // see status
+	keys        *keyList        // the latest that it has applied
+	roster      roster          // likewise
+	term        term            // likewise
+	owned       map[string]bool // by those keys and that roster
+	failedToken int64           // see status
 }
 
 func (g *Group) newRunner(f keyFunc, stop func()) *runner {
@@ -52,7 +50,6 @@ func (g *Group) newRunner(f keyFunc, stop func()) *runner {
 		done:    make(chan struct{}),
 		calls:   map[string]*call{},
 		keys:    &keyList{},
-		retries: map[string]retry{},
 	}
 }
 
@@ -194,9 +191,9 @@ func (r *runner) reassign(v *view) (gained, lost int) {
 		r.owned[key] = true
 		if !old[key] {
 			gained++
+			r.failures.endBackoff(key)
 		}
 	}
-	maps.DeleteFunc(r.retries, func(key string, _ retry) bool { return !r.owned[key] })
 	return gained, len(old) + gained - len(r.owned)
 }
 
@@ -236,7 +233,6 @@ func (r *runner) maybeStop(key string, c *call, l listing, isAdmitted bool) {
 
 func (r *runner) remove(key string, c *call, failure error) {
 	if failure != nil && r.owned[key] {
-		r.retries[key] = r.retries[key].next(time.Now(), time.Since(c.began))
 		r.failedToken = max(r.failedToken, c.token)
 	}
 	r.callsMu.Lock()
@@ -267,7 +263,7 @@ func (r *runner) startOwned(v *view, t *tenure) (isBackingOff bool) {
 		switch {
 		case r.calls[key] != nil:
 		case isBusy[uint32(member.Hash(key))]:
-		case now.Before(r.retries[key].due):
+		case r.failures.isBackingOff(key, now):
 			isBackingOff = true
 		case t.check():
 			r.start(key, v.Number, t)
