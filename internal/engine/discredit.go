@@ -16,6 +16,8 @@ import (
 // A slow handler looks the same as a dead connection. Discredited connections are therefore tested, not closed. A request that finds no
 // other sends a ping on one, and opens a new connection at once. But if the latest such ping was answered, the alarm is probably false
 // again, and the request waits for about two round trips before it dials.
+//
+// Separate connections for leases would be simpler, but would help no other request.
 
 // pingRequest is a request without a body for the reserved topic "nekton/ping". It has no handler, so every release refuses it at once.
 const pingRequest = "\x0bnekton/ping"

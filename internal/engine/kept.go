@@ -20,7 +20,8 @@ import (
 )
 
 // A member that announces node.KeptRequests gets requests over connections that stay open. Each carries one request at a time, so a slow
-// handler blocks no other request, and a response needs no ID.
+// handler blocks no other request, and a response needs no ID. That costs a connection for each concurrent request. Multiplexing would
+// need flow control, a large message would delay all others, and one broken connection would leave every pending request in doubt.
 //
 //	── hello ───▶   a request frame with helloSeq and no message; it names the process
 //	◀─ ack ──────   helloSeq: the peer keeps the connection; 0: it serves one request

@@ -13,6 +13,9 @@ import (
 )
 
 // watchPaths is the only code that tests paths without a query. It runs at most one test in each interval, until Close.
+//
+// It tests only for a reason: a stalled connection, a failed dial, or a long time without an ack. Periodic large pings would add a third to
+// the idle traffic.
 func (e *Engine) watchPaths() {
 	acks := ackCount{since: time.Now()}
 	for {

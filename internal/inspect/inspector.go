@@ -3,6 +3,10 @@
 //
 //	Client ──TCP──▶ engine ─▶ ServeQuery ─▶ the API package's report function ─▶ Report
 //	                              └─▶ forward ──TCP──▶ another member
+//
+// A query is piggybacked on a ping over TCP, in an entry that a node skips if it does not know it. With a new frame type, the client would
+// have to know the node's version, and a reserved topic would not reach package gossip, which has no topics. The first node forwards
+// queries to the others, because operators often reach only one port.
 package inspect
 
 import (
