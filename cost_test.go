@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -86,9 +87,7 @@ func bytesPerCall(f func()) uint64 {
 
 // A change of one of many values costs the work of one, at the node that makes it and at those that read it.
 func TestAChangeCostsAChangeAndNotATable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	setting(t, func(t *testing.T, set func(), writer, reader *nekton.Node) {
 		costs(t, "a change that another node has read", 60_000, func() {
 			set()
@@ -195,9 +194,7 @@ func TestAKnownMemberTakesLittleMemory(t *testing.T) {
 // Members come and go under new names and addresses, as the pods of a Deployment do. Once the bound on remembered members is
 // reached, no collection in any layer of a node grows, and a name costs no more work. The test calls neither Gone nor Stats.
 func TestEverNewNamesLevelOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	const bound, names = 8, 48
 	synctest.Test(t, func(t *testing.T) {
 		var network nektontest.Network

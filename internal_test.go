@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -138,9 +139,7 @@ func TestWhoIsNoMemberCanAskANode(t *testing.T) {
 
 // A key for readers can only ask.
 func TestAReadOnlyKeyCannotJoin(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	keys := [][]byte{[]byte("0123456789abcdef")}
 	a, at := startAt(t, Config{Name: "a", Keys: keys})
 	b, _ := startAt(t, Config{Name: "b", Keys: ReaderKeys(keys...), Join: []string{at}})

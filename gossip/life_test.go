@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
@@ -285,9 +286,7 @@ type step struct {
 
 // Nodes form a cluster in the end, in whatever order they were started and stopped.
 func TestAnySequenceOfStartAndStopIsFine(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	steps := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		return step{
 			rapid.IntRange(1, 3).Draw(t, "node"),
@@ -361,9 +360,7 @@ func live(story []step) (problem string) {
 }
 
 func TestAllMethodsMayBeCalledAtOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	play(t, func(w *world) {
 		w.original("9")
 		w.start("1", "2", "3")

@@ -14,6 +14,7 @@ import (
 	"unsafe"
 
 	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -47,9 +48,7 @@ func published(id string) types.StoreMap {
 }
 
 func TestOthersReadWhatAProgramPublishes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	play(t, func(w *world) {
 		old := w.original("9")
 		w.start("1", "2")
@@ -110,9 +109,7 @@ func TestAnEqualValueIsNotPublishedAgain(t *testing.T) {
 }
 
 func TestAValueThatNobodyCanReadHarmsNoOther(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	play(t, func(w *world) {
 		w.start("1", "2")
 		g := w.nodes["1"]

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -116,9 +117,7 @@ func TestACrashIsSeenOnBothWires(t *testing.T) {
 
 // docs/migrating.md says how soon a crash is noticed among five nodes.
 func TestACrashIsSeenInTime(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	for most, others := range map[time.Duration][]string{
 		time.Second:      {"1", "2", "3", "4", "5"},
 		30 * time.Second: {"1", "2", "3", "4"}, // and one of the original

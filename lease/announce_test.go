@@ -89,8 +89,8 @@ func TestAWatchAndTheLogFollowAFailover(t *testing.T) {
 		if got := <-holders; !slices.Equal(got, []string{"", "a", "", "b"}) && !slices.Equal(got, []string{"", "a", "b"}) {
 			t.Errorf("the watch had the holders %q", got)
 		}
-		if e.log.count(`lease acquired" lease=job token=`) != 2 || e.log.count("lease lost") != 1 || e.log.count(errExpired.Error()) != 1 {
-			t.Errorf("want two acquisitions, and a loss with its reason, in\n%s", &e.log.text)
+		if e.log.Count(`lease acquired" lease=job token=`) != 2 || e.log.Count("lease lost") != 1 || e.log.Count(errExpired.Error()) != 1 {
+			t.Errorf("want two acquisitions, and a loss with its reason, in\n%s", &e.log)
 		}
 		a, b := e.Running()["a"].Stats(), e.Running()["b"].Stats()
 		if got := fmt.Sprint(a.LeasesHeld, a.LeasesAcquired, a.LeasesLost, b.LeasesHeld, b.LeasesAcquired, b.LeasesLost); got != "0 1 1 1 1 0" {
@@ -130,7 +130,7 @@ func TestCampaignStandsAgainOnlyAfterALoss(t *testing.T) {
 			e.Split()
 			return ctx.Err()
 		})
-		if err != ofAnotherLease || terms.Load() != 2 || e.log.count("lease lost") != 1 {
+		if err != ofAnotherLease || terms.Load() != 2 || e.log.Count("lease lost") != 1 {
 			t.Errorf("Campaign returns %v after %d terms, want the function's error after 2", err, terms.Load())
 		}
 

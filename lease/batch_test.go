@@ -14,10 +14,11 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestRequestsForRenewalsDoNotGrowWithTheNumberOfLeases(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	elect(t, "a b c", "a b c", func(e *election) {
 		const leases, ttl = 600, 5 * time.Second
 		e.setRoundTrip(80 * time.Millisecond)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A burst is many simultaneous calls of Hold with a TTL of one second, on a node that already holds another lease.
@@ -56,7 +57,7 @@ func (b burst) run(e *election) int {
 
 // Without NEKTON_LONG, the case with a silent voter has fewer calls, on a slower network.
 func TestManySimultaneousHoldsAllSucceed(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, silent := range []string{"", "c"} {
 		calls := 2000
 		if silent != "" && os.Getenv("NEKTON_LONG") == "" {
@@ -135,7 +136,7 @@ func (c *crowd) expect(t *testing.T, least, most int32) {
 
 // At four renewals per TTL, the node's slots carry 30 leases. The third voter would take batches, but the node cannot reach it.
 func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	elect(t, "a b c", "a b c w", func(e *election) {
 		e.withoutBatches("a", "b")
 		e.Running()["c"].intercept(e.ctx.Done(), func(_, _ string, r request) (there, back time.Duration) {
@@ -152,7 +153,7 @@ func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 }
 
 func TestOneVoterWithoutBatchesDoesNotLimitANode(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	elect(t, "a b c", "a b c", func(e *election) {
 		e.withoutBatches("c")
 		e.setRoundTrip(160 * time.Millisecond)
@@ -185,7 +186,7 @@ func TestAShortTTLDoesNotWaitBehindABacklogOfLongOnes(t *testing.T) {
 
 // Whichever limit an application's leases have reached, package shard gets a lease within a few round trips.
 func TestNoLimitDelaysALeaseOfPackageShard(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const roundTrip = 100 * time.Millisecond
 	fill := func(limit semaphore) {
 		for range cap(limit) {
@@ -239,7 +240,7 @@ func TestNoLimitDelaysALeaseOfPackageShard(t *testing.T) {
 
 // After a pause of the process, all renewals are due together, and stay so. They queue behind each other, but leave most of the time free.
 func TestRenewalsThatComeInBurstsLeaveRoomForANewLease(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	elect(t, "a b c", "a b c w", func(e *election) {
 		e.withoutBatches("a", "b", "c")
 		e.setRoundTrip(20 * time.Millisecond)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -30,7 +31,7 @@ type election struct {
 	job       job
 	ctx       context.Context
 	holds     sync.WaitGroup
-	log       syncLog
+	log       testkit.Log
 	ahead     atomic.Int64 // how far the wall clocks of a, b and c are ahead. Nanoseconds
 }
 
@@ -108,23 +109,6 @@ func (e *election) change(voters string) {
 
 func (e *election) restart(name string) { e.Crash(name); e.Start(name) }
 
-type syncLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *syncLog) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *syncLog) count(part string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.text.String(), part)
-}
-
 // a and b get no request while they are not voters, so only their nodes know that the list has changed twice.
 func TestOneHolderWhenVotersMoveAwayAndBack(t *testing.T) {
 	elect(t, "a b c", "a b c d e", func(e *election) {
@@ -180,7 +164,7 @@ func TestConflictingVoterListsGrantNoLease(t *testing.T) {
 		if time.Sleep(2 * MaxTerm); e.job.last() != token {
 			e.t.Fatal("a lease was granted during the conflict")
 		}
-		if e.log.count(`conflicts with [\"a\" \"b\" \"c\"]`) == 0 {
+		if e.log.Count(`conflicts with [\"a\" \"b\" \"c\"]`) == 0 {
 			e.t.Error("the log does not say why d cannot acquire the lease")
 		}
 		e.change("c d e")
@@ -363,7 +347,7 @@ func TestAHoldThatCannotSucceedLogsWhy(t *testing.T) {
 		e.stand(MaxTerm, "a")
 		e.await(time.Second, "a")
 		e.stand(MaxTerm, "b")
-		if time.Sleep(2 * MaxTerm); e.log.count(warning) > 0 {
+		if time.Sleep(2 * MaxTerm); e.log.Count(warning) > 0 {
 			e.t.Error("a warning while the lease is held")
 		}
 		for _, name := range []string{"a", "c"} {
@@ -372,8 +356,8 @@ func TestAHoldThatCannotSucceedLogsWhy(t *testing.T) {
 			}
 		}
 		time.Sleep(4 * MaxTerm)
-		if e.log.count(warning) != 2 || e.log.count("error from c: out of order") != 2 {
-			e.t.Errorf("want one warning with the reason from each candidate, got:\n%s", &e.log.text)
+		if e.log.Count(warning) != 2 || e.log.Count("error from c: out of order") != 2 {
+			e.t.Errorf("want one warning with the reason from each candidate, got:\n%s", &e.log)
 		}
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // The exhaustive check explores every order of requests, voter changes, restarts and clock ticks, breadth first. Voters run the real
@@ -25,7 +27,7 @@ type bounds struct {
 }
 
 func TestExhaustivelyOneHolderAndIncreasingTokens(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	all := []bounds{
 		{lists: "a ab b", ticks: 2, restarts: 1},
 		{lists: "a ab b", ticks: 2, acquisitions: 2, skew: 1},
@@ -63,7 +65,7 @@ func TestExhaustivelyTokensFallIfAClockIsTooFarAhead(t *testing.T) {
 
 // Two voters grant the lease to a candidate, restart, and renew for the holder. The third then grants the delayed round 2.
 func TestExhaustivelyTwoHoldersIfEveryRenewalOfARestartedVoterCounts(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	_, violation := explore(bounds{lists: "abc", ticks: 3, restarts: 2, countsAll: true})
 	if t.Log(violation); !strings.Contains(violation, "two holders") || strings.Count(violation, "restarts") != 2 {
 		t.Error("want two holders after two restarts")

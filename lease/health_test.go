@@ -74,8 +74,8 @@ func TestAnUnhealthyLeaderIsReplaced(t *testing.T) {
 				}
 				e.await(ttl*3/2, "b")
 				e.awaitHint(time.Second, "b", "a", "w")
-				if e.log.count("lease lost") != 1 || e.log.count("until this node's Check passes") != 1 || e.log.count("cannot acquire") > 0 {
-					t.Errorf("want the loss and a warning about the Check in\n%s", &e.log.text)
+				if e.log.Count("lease lost") != 1 || e.log.Count("until this node's Check passes") != 1 || e.log.Count("cannot acquire") > 0 {
+					t.Errorf("want the loss and a warning about the Check in\n%s", &e.log)
 				}
 
 				e.Crash("b") // now all candidates are unhealthy

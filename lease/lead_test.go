@@ -28,9 +28,9 @@ func TestVotersWarnOfTokensThatAreAheadOfTheClock(t *testing.T) {
 		elect(t, "a b c", "a b c d", func(e *election) {
 			e.electWithLead(lead)
 			e.stand(5*time.Second, "d")
-			if time.Sleep(5 * time.Minute); e.log.count(leadWarning) != want {
+			if time.Sleep(5 * time.Minute); e.log.Count(leadWarning) != want {
 				e.t.Errorf("%v ahead: %d warnings, want %d: one per voter and minute, until the clocks have caught up", lead,
-					e.log.count(leadWarning), want)
+					e.log.Count(leadWarning), want)
 			}
 		})
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -32,7 +33,7 @@ func hours() uint64 {
 // There is one holder at a time, with growing numbers, whatever fails. The clocks run 1 % apart and show other times, and the terms
 // are other ones after a restart, as during a rollout.
 func TestOneHolderThroughRandomFaults(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const s = time.Second
 	machines := map[string]machine{
 		"a": {clock{0.995, aheadBy(s)}, []time.Duration{5 * s, 4 * s}},
@@ -193,7 +194,7 @@ func (o *operator) work(at *worker, name string) {
 }
 
 func TestOneHolderWhileVotersChange(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range hours() / 2 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -405,11 +406,4 @@ func TestHoldSaysThatTheLeaseWasLost(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 }

@@ -12,15 +12,14 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 // Each case is about as many leases as release 0.4 held. The test uses only the API of that release.
 func TestANodeHoldsAsManyLeasesAsRelease04(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	const ms = time.Millisecond
 	for _, test := range []crowd{
 		{140, 200 * ms, 5 * time.Second},

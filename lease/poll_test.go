@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 // The holder c fails, and a and b are the quorum that is left. Twenty candidates on v and w could get a's vote, but never b's.
 func TestCandidatesThatCannotWinDoNotDelayATakeover(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const ttl = 5 * time.Second
 	cut := func(e *election, name string) { e.Cut(nektontest.Link{From: name, To: "b"}) }
 	powerLoss := func(e *election) { e.Split([]string{"c"}) }
@@ -75,7 +76,7 @@ func TestACandidateThatLosesItsQuorumGivesItsGrantsBack(t *testing.T) {
 
 // Three regions, the shortest TTL, and voters that compete with each other. Collisions are a matter of chance, so the median counts.
 func TestElectionsWorkWithATTLOfOneSecondAndRoundTripsOf80ms(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	var gaps []time.Duration
 	for range 9 {
 		elect(t, "a b c", "a b c w", func(e *election) {

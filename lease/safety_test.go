@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -175,7 +176,7 @@ func (tr trial) run(t *testing.T, seed uint64, length time.Duration) *referee {
 // Terms never overlap, a context ends a tenth of the TTL before the next term, and tokens increase. The mutants of the candidate's timing
 // and token arithmetic in internal/test/mutants show that the adversary is strong enough.
 func TestRealCandidatesAreSafeAgainstAnAdversary(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, trial := range map[string]trial{
 		"three voters with clocks an hour apart": {voters: "a b c", skew: time.Hour},
 		"four voters and brief terms":            {voters: "a b c d", skew: time.Hour, isBrief: true},

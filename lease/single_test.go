@@ -12,11 +12,12 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 // withLaptop starts a node "laptop" in single-process mode. Further nodes join it, and take it for their voter.
-func withLaptop(t *testing.T, log *syncLog) *nektontest.Cluster[*nekton.Node] {
+func withLaptop(t *testing.T, log *testkit.Log) *nektontest.Cluster[*nekton.Node] {
 	return nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) {
 		if c.Name == "laptop" {
 			c = nekton.Config{Name: c.Name, Network: c.Network, SingleProcess: true}
@@ -39,7 +40,7 @@ func holdBriefly(node *nekton.Node, limit time.Duration) (token int64, err error
 
 func TestASingleProcessLeadsAtOnceAfterEveryStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := withLaptop(t, new(syncLog))
+		c := withLaptop(t, new(testkit.Log))
 		var last int64
 		for range 5 {
 			token, err := holdBriefly(c.Restart("laptop"), 10*time.Millisecond)
@@ -53,7 +54,7 @@ func TestASingleProcessLeadsAtOnceAfterEveryStart(t *testing.T) {
 
 func TestASingleProcessGrantsNothingToAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := withLaptop(t, new(syncLog))
+		c := withLaptop(t, new(testkit.Log))
 		laptop := c.Running()["laptop"]
 		New(laptop)
 		_, err := holdBriefly(c.Start("peer"), 3*MaxTerm)
@@ -68,7 +69,7 @@ func TestASingleProcessGrantsNothingToAPeer(t *testing.T) {
 
 func TestASingleProcessStopsGrantingOnceItsVotersHaveChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		laptop := withLaptop(t, new(syncLog)).Running()["laptop"]
+		laptop := withLaptop(t, new(testkit.Log)).Running()["laptop"]
 		err := New(laptop).Hold(t.Context(), "job", time.Second, func(context.Context, int64) error {
 			laptop.SetVoters("laptop", "other")
 			laptop.SetVoters("laptop")
@@ -96,7 +97,7 @@ func TestASingleProcessHasNoSeedsAndNoOtherVoters(t *testing.T) {
 		"itself as voter": {nekton.Config{Name: "a", Voters: []string{"a"}}, nil},
 		"unset variables": {nekton.Config{Join: []string{""}, Voters: []string{""}}, nil},
 	} {
-		var log syncLog
+		var log testkit.Log
 		test.config.SingleProcess = true
 		test.config.Network = new(nektontest.Network).Host("a")
 		test.config.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -104,20 +105,20 @@ func TestASingleProcessHasNoSeedsAndNoOtherVoters(t *testing.T) {
 		if err == nil {
 			node.Kill()
 		}
-		if !errors.Is(err, test.want) || log.count("WARN") > 0 {
-			t.Errorf("%s: Start returns %v with %d warnings, want %v", name, err, log.count("WARN"), test.want)
+		if !errors.Is(err, test.want) || log.Count("WARN") > 0 {
+			t.Errorf("%s: Start returns %v with %d warnings, want %v", name, err, log.Count("WARN"), test.want)
 		}
 	}
 }
 
 func TestEveryOtherNodeLogsWhenTheFirstElectionIs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log syncLog
+		var log testkit.Log
 		c := withLaptop(t, &log)
 		for want, node := range []*nekton.Node{c.Running()["laptop"], c.Start("peer")} {
 			New(node)
 			synctest.Wait()
-			if got := log.count("first election"); got != want {
+			if got := log.Count("first election"); got != want {
 				t.Errorf("%d lines after %s has started, want %d", got, node, want)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -116,9 +117,7 @@ func (r *recorder) Fatalf(format string, args ...any) {
 }
 
 func TestNektonAgreesAfterRandomFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c", "d", "e")
 		c.Crash("e") // and never comes back

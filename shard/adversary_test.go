@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -96,7 +97,7 @@ func adversarySeeds() uint64 {
 
 // Every call uses the whole margin, so the world's check for one owner also checks the margin.
 func TestMembersAreSafeAgainstAnAdversary(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range adversarySeeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			play(t, setup{members: 5, routers: "abc", grace: 1, stopTime: margin}, func(w *world) {
@@ -130,7 +131,7 @@ func TestMembersAreSafeAgainstAnAdversary(t *testing.T) {
 // A member stops, and its calls take a minute. It reaches all voters throughout, so A6 allows that. Meanwhile the adversary crashes other
 // members, which can stall the group, and replaces voters with others that have never heard from the session.
 func TestSlowCallsAreSafeAgainstAnAdversary(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range adversarySeeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			play(t, setup{members: 12, routers: "abcdef", serves: seed%2 == 0, grace: time.Second}, func(w *world) {
@@ -162,7 +163,7 @@ func TestSlowCallsAreSafeAgainstAnAdversary(t *testing.T) {
 
 // However Run ends, the session has to stay listed until its calls have returned.
 func TestEveryEndOfRunWaitsForSlowCalls(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, ending := range []string{"context", "error", "Close", "Drain and Close"} {
 		t.Run(ending, func(t *testing.T) {
 			play(t, setup{members: 4, routers: "d", grace: 1}, func(w *world) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // makeCoordinator restarts coordinators until a voter has the lease.
@@ -37,7 +39,7 @@ func (w *world) expectToKeep(member string, keys []string) {
 }
 
 func TestAMemberInRunKeepsItsKeysWhileAnotherLosesThem(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, serves := range map[string]bool{"the other in Run": false, "the other in Serve": true} {
 		t.Run(name, func(t *testing.T) {
 			adjust := func(name string, s *setup) { s.serves = serves && name == "e" }
@@ -62,7 +64,7 @@ func TestAMemberInRunKeepsItsKeysWhileAnotherLosesThem(t *testing.T) {
 }
 
 func TestAnAgentKeepsTheGraceOfOtherVoters(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const grace = 50 * time.Second
 	expectGrace := func(w *world) {
 		own := w.keysOf("d")

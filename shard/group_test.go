@@ -210,7 +210,7 @@ func TestVotersThatHaveNotJoinedAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
 		nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) {
-			c.Logger = slog.New(slog.NewTextHandler(w, nil))
+			c.Logger = slog.New(slog.NewTextHandler(&w.logs, nil))
 			node, err := nekton.Start(c)
 			if leases := lease.New(node); c.Name == "a" {
 				go join(t, node, leases, Config{}).Run(t.Context(), nil, idle)

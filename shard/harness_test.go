@@ -3,7 +3,6 @@
 package shard
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -24,6 +24,7 @@ type world struct {
 	*nektontest.Cluster[*app]
 	t    *testing.T
 	keys []string
+	logs testkit.Log
 	setup
 
 	mu      sync.Mutex // guards what follows
@@ -36,7 +37,6 @@ type world struct {
 	broken  map[string]bool  // the keys and members whose calls fail
 	changed chan struct{}    // closed and replaced by setBroken
 	causes  map[string]error // by key: why its latest call was canceled
-	logs    bytes.Buffer
 }
 
 type setup struct {
@@ -93,20 +93,20 @@ func play(t *testing.T, s setup, test func(w *world)) {
 		w.Cluster = nektontest.NewCluster(t, w.start, strings.Split("abcdefghijklmnop"[:s.members], "")...)
 		w.OnCrash = func(a *app) { a.stop(); a.Kill(); <-a.done; a.closeGroup() }
 		w.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+		defer func() {
+			if t.Failed() {
+				t.Log(&w.logs)
+			}
+		}()
 		w.await("the first keys", lease.MaxTerm+ttl, w.allRun)
 		w.count()
 		test(w)
-		if t.Failed() {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			t.Log(w.logs.String())
-		}
 	})
 }
 
 func (w *world) start(c nekton.Config) (*app, error) {
 	c.Name, _, _ = strings.Cut(c.Name, ".") // the host d.2 runs a member named d
-	c.Voters, c.Logger = []string{"a", "b", "c"}, slog.New(slog.NewTextHandler(w, nil)).With("node", c.Name)
+	c.Voters, c.Logger = []string{"a", "b", "c"}, slog.New(slog.NewTextHandler(&w.logs, nil)).With("node", c.Name)
 	if a := w.anyApp(); a != nil {
 		c.Voters = a.VoterList().Names
 	}
@@ -173,12 +173,6 @@ func (w *world) anyApp() *app {
 		}
 	}
 	return nil
-}
-
-func (w *world) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.logs.Write(line)
 }
 
 // begin checks and records the start of a call.
@@ -275,12 +269,7 @@ func (w *world) expect(moves, stops int) {
 
 func (w *world) await(what string, limit time.Duration, isDone func() bool) {
 	w.t.Helper()
-	for began := time.Now(); !isDone(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > limit {
-			w.locked(func() { w.t.Log(w.logs.String()) })
-			w.t.Fatalf("no sign of %s after %v; %d keys run", what, limit, len(w.keysOf("")))
-		}
-	}
+	testkit.Until(w.t, limit, 50*time.Millisecond, what, isDone)
 }
 
 func (w *world) expectLog(parts ...string) {
@@ -304,11 +293,4 @@ func (w *world) group(name string) *Group { return w.Running()[name].group }
 func (w *world) coordinator() string {
 	hint, _ := w.anyApp().LeaseHint(Config{}.key("coordinator"))
 	return hint.Holder
-}
-
-// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 }

@@ -10,13 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 // An application's leases never block a roster, whichever of their limits they have reached.
 func TestKeysFailOverBesideAnApplicationsLeases(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, load := range map[string]func(context.Context, *world, *sync.WaitGroup){
 		"the voters have no room for another grant": takeAllGrants,
 		"hundreds of calls wait for an attempt":     queueAttempts,

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -67,7 +68,7 @@ func TestStandings(t *testing.T) {
 }
 
 func TestABadRolloutTakesNoKeys(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3}, func(w *world) {
 		for _, name := range []string{"d", "e", "f", "g"} {
 			w.locked(func() { w.sick[name] = true })
@@ -79,7 +80,7 @@ func TestABadRolloutTakesNoKeys(t *testing.T) {
 }
 
 func TestAMemberThatLosesAVoterConflictTakesNoKeys(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3}, func(w *world) {
 		w.Start("stray")
 		time.Sleep(defaultGrace)
@@ -106,7 +107,7 @@ func TestOnlyALastingHealthScoreIsAFault(t *testing.T) {
 }
 
 func TestKeysOfServeWaitForGraceOnce(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 7, serves: true, grace: defaultGrace}, func(w *world) {
 		began := time.Now()
 		for _, name := range []string{"d", "e", "f"} {
@@ -118,7 +119,7 @@ func TestKeysOfServeWaitForGraceOnce(t *testing.T) {
 }
 
 func TestAPlannedStopEarnsNoProbation(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4}, func(w *world) {
 		own := len(w.keysOf("d"))
 		_ = w.Stop("d")
@@ -132,7 +133,7 @@ func TestAPlannedStopEarnsNoProbation(t *testing.T) {
 }
 
 func TestARunThatFailsIsNoPlannedStop(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, routers: "d"}, func(w *world) {
 		_ = w.group("d").Run(w.t.Context(), w.keys, func(context.Context, string, int64) error {
 			time.Sleep(time.Second)
@@ -144,7 +145,7 @@ func TestARunThatFailsIsNoPlannedStop(t *testing.T) {
 }
 
 func TestTheFirstWorkersShareTheKeys(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, routers: "abc", grace: time.Second}, func(w *world) {
 		_ = w.Stop("d")
 		time.Sleep(2 * ttl)
@@ -160,7 +161,7 @@ func TestTheFirstWorkersShareTheKeys(t *testing.T) {
 
 // Each loop crashes its process, and starts the next a second later. Meanwhile a healthy member restarts again and again.
 func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, periods := range [][]int{{3}, {2, 3, 7}} { // seconds
 		for _, hasNewNames := range []bool{false, true} {
 			t.Run(fmt.Sprint(periods, hasNewNames), func(t *testing.T) {
@@ -198,7 +199,7 @@ func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
 }
 
 func TestACoordinatorWhoseRostersReachNobodyIsReplaced(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 16}, func(w *world) {
 		w.LimitMTU(nektontest.Link{To: w.coordinator()}, 1252)
 		w.Restart("d")

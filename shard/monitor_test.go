@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 )
@@ -21,7 +22,7 @@ const overdueWarning = "shard keys do not run"
 
 // playBoth runs a test with three agents and the workers d, e and f, once for Serve and once for Run.
 func playBoth(t *testing.T, grace time.Duration, test func(w *world)) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, serves := range map[string]bool{"Serve": true, "Run": false} {
 		t.Run(name, func(t *testing.T) { play(t, setup{members: 6, hasAgents: true, serves: serves, grace: grace}, test) })
 	}
@@ -100,7 +101,7 @@ func TestKeysThatWaitForTheirOwnerAreReported(t *testing.T) {
 }
 
 func TestAKeyThatWaitsForADeadSessionNamesItsMember(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		key := w.keysOf("d")[0]
 		w.Crash("d")
@@ -155,7 +156,7 @@ func TestAFailingKeyIsReported(t *testing.T) {
 }
 
 func TestAKeyThatEndsRunAgainAndAgainIsReported(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3}, func(w *world) {
 		for _, a := range w.Running() {
 			group, _ := Join(a.Node, a.group.leases, Config{Name: "retried"})
@@ -190,7 +191,7 @@ func TestAStalledRolloutOfAListIsReported(t *testing.T) {
 }
 
 func TestListsOfOwnKeysRaiseNothing(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3, serves: true}, func(w *world) {
 		for name, a := range w.Running() {
 			_ = a.group.SetKeys(w.keysOf(name))
@@ -211,7 +212,7 @@ func TestALongErrorIsCutInTheLog(t *testing.T) {
 }
 
 func TestListsThatKeepChangingRaiseNothing(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3, serves: true}, func(w *world) {
 		for i := range 9 { // each member polls once a minute, and no two ever agree
 			_ = w.group(string("abc"[i%3])).SetKeys(w.keys[i+1:])
@@ -261,7 +262,7 @@ func TestAWorkerThatIsCutOffAccusesNoOther(t *testing.T) {
 }
 
 func TestVotersOutsideAGroupAreReported(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, routers: "abc", serves: true}, func(w *world) {
 		w.group("c").Close() // the others are still a quorum
 		lonely, err := Join(w.Running()["d"].Node, w.group("d").leases, Config{Name: "lonely"})
@@ -277,7 +278,7 @@ func TestVotersOutsideAGroupAreReported(t *testing.T) {
 }
 
 func TestAnAnswerIsSmallAndKeepsKeysFromStrangers(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, routers: "abc", serves: true}, func(w *world) {
 		keys := []string{strings.Repeat("secret", 10_000)}
 		for len(keys) < MaxKeys {

@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 func TestARollingRestartMovesNothingAndStopsNoOtherKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, apart := range []time.Duration{2 * time.Second, 15 * time.Second} {
 		t.Run(apart.String(), func(t *testing.T) {
 			play(t, setup{members: 5}, func(w *world) {
@@ -31,7 +32,7 @@ func TestARollingRestartMovesNothingAndStopsNoOtherKey(t *testing.T) {
 }
 
 func TestAFaultyMemberLosesItsKeysOnceAndGetsThemBack(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	link := nektontest.Link{To: "d"}
 	for _, c := range []struct {
 		name, reason string
@@ -120,7 +121,7 @@ func TestAProbationEndsOnAllVoters(t *testing.T) {
 }
 
 func TestAFaultThatMostMembersShareExcludesNone(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, fault := range map[string]func(w *world){
 		"failing Checks": func(w *world) {
 			for _, name := range []string{"a", "b", "d", "e"} {

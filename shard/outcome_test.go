@@ -5,11 +5,13 @@ package shard
 import (
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // playWorking runs a test with three agents and the workers d, e and f, whose keys count as working.
 func playWorking(t *testing.T, test func(w *world)) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 6, hasAgents: true, serves: true}, func(w *world) {
 		w.keys = w.keys[:20]
 		for _, name := range []string{"d", "e", "f"} {
@@ -89,7 +91,7 @@ func TestFailuresThatAreNotOfAMemberMoveNothing(t *testing.T) {
 
 // The member's Check fails for a while before each restart, but never for all of Grace.
 func TestAGracefulRestartErasesNoFault(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 5, hasAgents: true, serves: true}, func(w *world) {
 		for round := range 4 {
 			w.locked(func() { w.sick["e"] = true })

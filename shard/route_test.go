@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -32,7 +33,7 @@ func routeRequest(ctx context.Context, a *app, key string) error {
 }
 
 func TestRoutedRequestsRunOnceThroughADeployment(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, routers: "abc", serves: true}, func(w *world) {
 		w.Delay(nektontest.Link{}, 10*time.Millisecond, 20*time.Millisecond)
 		router := w.Running()["a"]

@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 func TestOneOwnerThroughRandomFaults(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	seeds := 3
 	if os.Getenv("NEKTON_LONG") != "" {
 		seeds = 150
@@ -67,7 +68,7 @@ func TestACensusFindsAMemberThatItsVoterDoesNotKnow(t *testing.T) {
 
 // Any voter may issue a roster at any time, from any view, and publish it late.
 func TestRivalIssuersCannotOverlapCalls(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 5}, func(w *world) {
 		all := w.group("a").view.Load().Members
 		for round := range 20 {
@@ -86,7 +87,7 @@ func TestRivalIssuersCannotOverlapCalls(t *testing.T) {
 }
 
 func TestASlowCallDelaysOnlyItsOwnKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, leave := range map[string]func(g *Group){
 		"Drain": func(g *Group) { _ = g.Drain(context.Background()) },
 		"Close": (*Group).Close,

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -50,7 +51,7 @@ func (w *world) stopWithin(limit time.Duration, names ...string) {
 }
 
 func TestADeploymentCostsNoRequest(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	rollWithNewNames := func(w *world, limit time.Duration) {
 		for _, old := range []string{"d", "e"} {
 			w.Start("new-" + old)
@@ -94,7 +95,7 @@ func TestADeploymentCostsNoRequest(t *testing.T) {
 
 // After b has gone, a is in its quiet period, and so no roster can be issued.
 func TestAVoterThatLeavesBlocksNoLaterStart(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3, serves: true}, func(w *world) {
 		w.Restart("a")
 		_ = w.group("c").SetKeys(nil)
@@ -106,7 +107,7 @@ func TestAVoterThatLeavesBlocksNoLaterStart(t *testing.T) {
 }
 
 func TestAHandoverWaitsOutACrash(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		w.Start("e")
 		time.Sleep(2 * time.Second) // it is listed, and has no keys yet
@@ -117,7 +118,7 @@ func TestAHandoverWaitsOutACrash(t *testing.T) {
 }
 
 func TestACrashLoopCostsNoMoreThanACrash(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, period := range []time.Duration{time.Second, 3 * time.Second} {
 		t.Run(period.String(), func(t *testing.T) {
 			play(t, setup{members: 5, serves: true}, func(w *world) {
@@ -141,7 +142,7 @@ func TestACrashLoopCostsNoMoreThanACrash(t *testing.T) {
 }
 
 func TestAHandoverAvoidsANewcomerThatHasCrashed(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		own := len(w.keysOf("d"))
 		w.Start("e")
@@ -156,7 +157,7 @@ func TestAHandoverAvoidsANewcomerThatHasCrashed(t *testing.T) {
 }
 
 func TestTheWaitForASuccessorIsBounded(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	t.Run("the last member", func(t *testing.T) {
 		play(t, setup{members: 4, serves: true, routers: "abc"}, func(w *world) { w.stopWithin(lastHandover+time.Second, "d") })
 	})
@@ -178,7 +179,7 @@ func TestTheWaitForASuccessorIsBounded(t *testing.T) {
 }
 
 func TestAScaleDownToZeroStartsNoKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 7, serves: true, hasAgents: true}, func(w *world) {
 		for _, name := range []string{"d", "e", "f", "g"} {
 			w.Running()[name].stop()
@@ -205,7 +206,7 @@ func TestCallsCanFlushWhenTheVotersStopToo(t *testing.T) {
 }
 
 func TestTheKeysOfACrashedMemberRunWithinSevenSeconds(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, fault := range map[string]func(*world){
 		"process":      func(w *world) { w.Crash("d") },
 		"host":         func(w *world) { w.Cut(nektontest.Link{To: "d"}); w.Crash("d") },
@@ -223,7 +224,7 @@ func TestTheKeysOfACrashedMemberRunWithinSevenSeconds(t *testing.T) {
 }
 
 func TestAFlappingMemberOfServeLosesItsKeysOnce(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		own := len(w.keysOf("d"))
 		for _, seconds := range []time.Duration{2, 2, 20, 8, 30} {
@@ -237,7 +238,7 @@ func TestAFlappingMemberOfServeLosesItsKeysOnce(t *testing.T) {
 }
 
 func TestABriefFaultOfTheVotersOrOfACheckMovesNoKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 6, serves: true, hasAgents: true}, func(w *world) {
 		var outages sync.WaitGroup
 		for _, name := range []string{"a", "b"} {
@@ -303,7 +304,7 @@ func TestKeysComeAndGoWithoutDisturbingOthers(t *testing.T) {
 }
 
 func TestServeTakesNoKeysBeforeItHasAList(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 3, serves: true, routers: "c"}, func(w *world) {
 		ctx, g := w.t.Context(), w.group("c")
 		go g.Serve(ctx, func(call context.Context, key string, token int64) error { return w.work(call, ctx, "c", key, token) })
@@ -316,7 +317,7 @@ func TestServeTakesNoKeysBeforeItHasAList(t *testing.T) {
 }
 
 func TestARequestHoldsBackAPlannedMove(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		d, key := w.Running()["d"], w.keysOf("d")[0]
 		err := d.group.Do(w.t.Context(), key, func(ctx context.Context, token int64) error {
@@ -379,7 +380,7 @@ func TestARequestThatHoldsBackAStopIsCanceledInTime(t *testing.T) {
 
 // Storage has seen a token that the group has not issued, as after a stray process has used it.
 func TestAKeyWhoseTokenIsRejectedGetsAHigherOne(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true, hasAgents: true}, func(w *world) {
 		g := w.group("d")
 		w.locked(func() { w.broken["bad"] = true })

@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 )
 
 func TestAgentsUseTheGraceOfTheMembers(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, c := range []struct {
 		serves      bool
 		grace, want time.Duration
@@ -58,7 +59,7 @@ func TestWhoseGraceCounts(t *testing.T) {
 }
 
 func TestAgentsRefuseGroupsBeyondTheLimit(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, hasAgents: true, serves: true}, func(w *world) {
 		d := w.Running()["d"].Node
 		var groups []*Group
@@ -86,12 +87,12 @@ func TestAgentsRefuseGroupsBeyondTheLimit(t *testing.T) {
 }
 
 func TestARefusedGroupIsReported(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
 		nodes := nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) {
 			c.Voters = []string{"agent"}
-			c.Logger = slog.New(slog.NewTextHandler(w, nil))
+			c.Logger = slog.New(slog.NewTextHandler(&w.logs, nil))
 			return nekton.Start(c)
 		}, "agent", "worker").Running()
 		agent, worker := nodes["agent"], nodes["worker"]
@@ -132,7 +133,7 @@ func TestARefusedGroupIsReported(t *testing.T) {
 
 // Check-ins last 4.5 s, and come every 1.25 s.
 func TestAQuickRestartOfMostAgentsStopsNoKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 5, hasAgents: true, serves: true}, func(w *world) {
 		for range 5 { // at several points between two check-ins
 			w.Crash("a")
@@ -147,7 +148,7 @@ func TestAQuickRestartOfMostAgentsStopsNoKey(t *testing.T) {
 }
 
 func TestReplacingAllAgentsStopsNoKey(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, setup{members: 8, hasAgents: true, spareAgents: "def", serves: true}, func(w *world) {
 		if values := w.Running()["d"].Members()[3].Values(); len(values) > 0 {
 			w.t.Errorf("an agent that is no voter publishes %v", values)
@@ -183,7 +184,7 @@ func TestVoteDecodesNoMetadataOfTheApplication(t *testing.T) {
 }
 
 func TestAGroupWithoutMembersIsDroppedAfterTenMinutes(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nektontest.NewCluster(t, nekton.Start, "agent", "worker").Running()
 		agent, worker := nodes["agent"], nodes["worker"]

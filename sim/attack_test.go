@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -44,7 +45,7 @@ func (w witness) Ready(now time.Duration) Ready {
 // In an unencrypted cluster, one forged packet has no lasting effect. Soon afterward the cluster has converged and has quorum, detects
 // crashes, and readmits restarted members.
 func TestAForgedPacketHasNoLastingEffect(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	at := netip.MustParseAddrPort("10.66.0.1:7946")
 	about := func(n Node, name string, change func(*member.Claim)) member.Claim {
 		m, _ := n.Member(name)
@@ -236,7 +237,7 @@ func TestOnlyResponsesProveLiveness(t *testing.T) {
 // A member's outbound traffic is dropped. It is declared dead, is probed again, and then crashes. Replayed packets must not revive it. The
 // first delivery of a dropped ack still counts if its probe is pending.
 func TestReplaysDoNotReviveADeadMember(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range 400 {
 		c := New(LAN())
 		_ = c.Do("seed %d", seed)
@@ -256,7 +257,7 @@ func TestReplaysDoNotReviveADeadMember(t *testing.T) {
 
 // Forged alive updates with ever higher incarnations do not revive a crashed member.
 func TestForgedAliveUpdatesDoNotReviveADeadMember(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, wire := range []string{"off", "on"} {
 		for what, then := range map[string]string{"kill n1": "expect n0 hold n1 gone", "split n0 from others": "expect n0 out of quorum"} {
 			c := New(LAN())
@@ -300,7 +301,7 @@ func TestForgedAliveUpdatesDoNotReviveADeadMember(t *testing.T) {
 // briefly make a member suspect or left, but none is declared dead or loses quorum for long. Memory use stays flat. With NEKTON_LONG=1, the
 // attack lasts an hour.
 func TestASustainedAttackCausesNoFailuresOrMemoryGrowth(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	lasts := time.Minute
 	if os.Getenv("NEKTON_LONG") != "" {
 		lasts = time.Hour
@@ -358,7 +359,7 @@ func TestASustainedAttackCausesNoFailuresOrMemoryGrowth(t *testing.T) {
 
 // The work for one frame must be bounded, because the node cannot respond to probes while it handles the frame.
 func TestTheWorkPerFrameIsBounded(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	f := swim.Frame{Kind: swim.FrameOpen}
 	for i := range 100_000 {
 		f.Rows = append(f.Rows, repair.Row{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: netip.MustParseAddrPort("10.66.0.1:7946"),

@@ -10,10 +10,3 @@ func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
 	m.Run()
 }
-
-// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A cost is how long an event took until all lists agreed, and the traffic until two seconds later.
@@ -33,7 +35,7 @@ func costOf(t *testing.T, c *Cluster, command string) cost {
 
 // With NEKTON_LONG it compares 300 members.
 func TestASettledClusterBehavesAsOneThatHasStarted(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	names := "n0..n139"
 	if os.Getenv("NEKTON_LONG") != "" {
 		names = "n0..n299"

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
@@ -110,7 +111,7 @@ func TestARunStopsWhenItsContextIsDone(t *testing.T) {
 }
 
 func TestRunsAreDeterministic(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	tell := func(seed uint64) string {
 		var out strings.Builder
 		c := New(LAN())
@@ -318,7 +319,7 @@ func TestInvariantViolationsAreDetected(t *testing.T) {
 // An unreachable voter still counts while the other nodes of its failure domain are queried. It must stop counting even if one of them
 // changes its address during the query.
 func TestFailedVotersStopCountingWhenADomainPeerMoves(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for after := 5 * time.Second; after < 15*time.Second; after += 100 * time.Millisecond {
 		c := New(LAN())
 		script := fmt.Sprintf("set Domains on\nstart a/n0,a/n1,b/n1..b/n4\nvoters all\nwait 5s\npoweroff b/n1..b/n4\nwait %v\nmove "+
@@ -364,7 +365,7 @@ func TestACrashIsDetectedDespiteAddressReuse(t *testing.T) {
 // Two of six voters are behind an ingress firewall. They still receive pings from each other, so they learn that they were declared dead
 // only through push-pull, which is infrequent on memberlist's wire protocol.
 func TestTwoVotersBehindAFirewallLoseQuorum(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range 12 {
 		c := New(LAN())
 		script := fmt.Sprintf("seed %d\nset Memberlist on\nset PushPullInterval 30s\nstart n0..n5\nvoters all\nwait 5s\n"+

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // The traces in scenario files are documentation. When one changes, review the difference and update the file:
@@ -36,7 +38,7 @@ func play(t *testing.T, then func(t *testing.T, file, story, came string)) {
 }
 
 func TestStoriesMeetExpectations(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	play(t, func(t *testing.T, file, story, came string) {
 		t.Run("trace", func(t *testing.T) {
 			switch {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/status"
 )
@@ -27,9 +28,7 @@ func TestThePageOutlivesTheNodeThatWasAsked(t *testing.T) {
 }
 
 func TestAllPagesTogetherAskOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		var names []string
 		for i := range 1000 {

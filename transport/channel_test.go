@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -62,7 +63,7 @@ func serve(t *testing.T, ioDeadline time.Duration, handler types.OnMessageRcv) (
 		receives(t, "the end", ended)
 	}
 	t.Cleanup(stop)
-	eventually(t, "somebody listens at "+addr, func() bool {
+	testkit.Eventually(t, "somebody listens at "+addr, func() bool {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			conn.Close()
@@ -93,7 +94,7 @@ func TestMessagesGoBothWaysAndSurviveARestart(t *testing.T) {
 	again := NewRunnableMessageChannel(addr, answer)
 	ended := make(chan struct{})
 	go func() { defer close(ended); again.RunOnRcvData(0) }()
-	eventually(t, "the channel works again", func() bool { return greet(c, 1) == nil })
+	testkit.Eventually(t, "the channel works again", func() bool { return greet(c, 1) == nil })
 	again.Close()
 	receives(t, "the end", ended)
 }
@@ -113,7 +114,7 @@ func TestNoMessageGoesToAPeerThatHasHungUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		receives(t, "a message", got)
-		eventually(t, "the peer has hung up", c.conn.ended)
+		testkit.Eventually(t, "the peer has hung up", c.conn.ended)
 		c.used = time.Time{} // long ago
 	}
 }
@@ -256,9 +257,7 @@ func TestNothingIsSentAfterClose(t *testing.T) {
 }
 
 func TestAMessageThatIsTooLargeIsNotSentAndTheChannelGoesOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	addr, _ := serve(t, 0, answer)
 	c := dial(t, addr)
 	if err := c.SendData(string(make([]byte, maxText))); !errors.Is(err, ErrMessageTooLarge) {
@@ -284,7 +283,7 @@ func TestAChannelForgetsOldConnections(t *testing.T) {
 			t.Fatal("it was sent to nobody")
 		}
 	}
-	eventually(t, "the connections are forgotten", func() bool { runtime.GC(); return forgotten.Load() == 10 })
+	testkit.Eventually(t, "the connections are forgotten", func() bool { runtime.GC(); return forgotten.Load() == 10 })
 }
 
 // When RunOnRcvData has returned, its port is free for the next one.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // TestMain fails the package when a test leaves a goroutine behind.
@@ -22,21 +23,6 @@ func within(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually polls until the condition holds.
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	ctx := within(t)
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("did not happen within %v: %s", patience, what)
-		}
-	}
 }
 
 // receives waits for what c delivers.
@@ -77,7 +63,7 @@ func listen(t testing.TB, addr string) *Socket {
 func listenAgain(t testing.TB, addr string) *Socket {
 	t.Helper()
 	var s *Socket
-	eventually(t, "listening again at "+addr, func() bool {
+	testkit.Eventually(t, "listening again at "+addr, func() bool {
 		var err error
 		s, err = Listen(within(t), nil, addr)
 		return err == nil

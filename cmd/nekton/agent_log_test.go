@@ -9,23 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
-
-// eventually polls until a condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	timeout, poll := time.After(30*time.Second), time.Tick(10*time.Millisecond)
-	for !holds() {
-		select {
-		case <-poll:
-		case <-timeout:
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
 
 // Both outputs block from the first byte. The agent still follows its files, answers probes, and exits when it is replaced.
 func TestBlockedOutputsCostOnlyLines(t *testing.T) {
@@ -65,20 +52,20 @@ func TestBlockedOutputsCostOnlyLines(t *testing.T) {
 		code <- run(ctx, []string{"agent", "-name", "b", "-listen", "127.0.0.1:0", "-join", seed, "-keys", keysName, "-voters-file", votersName,
 			"-voters", "", "-metrics", free.Addr().String(), "-log", "debug"}, blocked, blocked) // the empty flag is logged before the start
 	}()
-	eventually(t, "b joins", func() bool { return len(a.Members()) == 2 })
+	testkit.Eventually(t, "b joins", func() bool { return len(a.Members()) == 2 })
 
 	encryptsWithOld := func() bool {
 		return strings.Contains(get(t, "http://"+free.Addr().String()+"/metrics"), `key="`+a.Stats().KeyFingerprint)
 	}
 	save(keysName, olderKey+"\n"+oldKey)
 	save(votersName, `["a", "b"]`)
-	eventually(t, "b applies its files", func() bool { return !encryptsWithOld() && len(a.VoterList().Names) == 2 })
+	testkit.Eventually(t, "b applies its files", func() bool { return !encryptsWithOld() && len(a.VoterList().Names) == 2 })
 	save(keysName, oldKey)
 	save(votersName, `["a"]`)
-	eventually(t, "b applies them again", func() bool { return encryptsWithOld() && slices.Equal(a.VoterList().Names, []string{"a"}) })
+	testkit.Eventually(t, "b applies them again", func() bool { return encryptsWithOld() && slices.Equal(a.VoterList().Names, []string{"a"}) })
 
 	start("b", keys, seed)
-	eventually(t, "b exits", func() bool { return len(code) > 0 })
+	testkit.Eventually(t, "b exits", func() bool { return len(code) > 0 })
 	if got := <-code; got != exitFailed {
 		t.Errorf("exits with %d", got)
 	}

@@ -18,13 +18,14 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A process is a nekton agent that runs within the test.
 type process struct {
 	t         *testing.T
 	stop      func()
-	out, errs text
+	out, errs testkit.Log
 	code      chan int
 }
 

@@ -18,6 +18,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -25,7 +26,7 @@ import (
 type follower struct {
 	*nekton.Node
 	file   string
-	log    text
+	log    testkit.Log
 	hangup chan os.Signal
 }
 

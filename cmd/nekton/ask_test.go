@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -81,7 +82,7 @@ func TestKeysForReadersAreThereOrMissed(t *testing.T) {
 		}
 		read, full := io.Pipe()
 		_ = read.Close()
-		var errs text
+		var errs testkit.Log
 		if code := run(t.Context(), []string{"keys", file}, full, &errs); code != exitFailed || !strings.Contains(errs.String(), want) {
 			t.Errorf("status %d, want %q: %s", code, want, &errs)
 		}
@@ -147,7 +148,7 @@ func TestOtherProgramsAreNoNodes(t *testing.T) {
 	} {
 		ctx, stop := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer stop()
-		var out, errs text
+		var out, errs testkit.Log
 		if code := run(ctx, []string{"members", at}, &out, &errs); code != exitFailed || !strings.Contains(errs.String(), want) {
 			t.Errorf("status %d, want %q:\n%s%s", code, want, &out, &errs)
 		}
@@ -170,7 +171,7 @@ func TestAskingEndsWhenItIsToldTo(t *testing.T) {
 				_, _ = io.Copy(io.Discard, conn) // until the command hangs up
 			}
 		}()
-		var out, errs text
+		var out, errs testkit.Log
 		code := run(ctx, slices.Insert(args, 1, silent.Addr().String()), &out, &errs)
 		if want := "nekton " + args[0] + ": interrupted\n"; code != exitFailed || out.String()+errs.String() != want {
 			t.Errorf("status %d, want %q:\n%s%s", code, want, &out, &errs)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/lab"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // ask sends a request to the page at 127.0.0.1:7901.
@@ -70,7 +71,7 @@ func TestTheLabBeginsWithAStory(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		var out, errs text
+		var out, errs testkit.Log
 		code := run(ctx, append([]string{"lab", "-listen", "127.0.0.1:0"}, args...), &out, &errs)
 		if code != exitOK || !strings.Contains(out.String(), story) {
 			t.Errorf("exits with %d: %s%s; want %s", code, &out, &errs, story)

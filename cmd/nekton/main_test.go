@@ -1,48 +1,29 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"regexp"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // runs runs the program within this process.
 func runs(t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
-	var stdout, stderr text
+	var stdout, stderr testkit.Log
 	code = run(t.Context(), args, &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
 }
 
-// A text can be written while it is read.
-type text struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (t *text) Write(b []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.b.Write(b)
-}
-
-func (t *text) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.b.String()
-}
-
-func TestWhatMakesNoSenseIsSaid(t *testing.T) {
+func TestInvalidArgumentsAreExplained(t *testing.T) {
 	for _, test := range []struct {
 		args string
 		want string
@@ -120,7 +101,7 @@ func TestNoCommandWaitsForInputAfterItIsToldToEnd(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer stop()
 		code := make(chan int, 1)
-		var out, errs text
+		var out, errs testkit.Log
 		go func() { code <- run(ctx, args, &out, &errs) }()
 		select {
 		case got := <-code:
@@ -149,7 +130,7 @@ func TestTheDemoIsSeen(t *testing.T) {
 func TestAnInterruptedDemoFails(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	var out, errs text
+	var out, errs testkit.Log
 	if code := run(ctx, []string{"demo"}, &out, &errs); code != exitFailed || !strings.Contains(errs.String(), "interrupted in step") {
 		t.Errorf("exits with %d: %s\n%s", code, errs.String(), out.String())
 	}
@@ -158,7 +139,7 @@ func TestAnInterruptedDemoFails(t *testing.T) {
 // The error names the step that has failed, and what was missing.
 func TestADemoThatFailsSaysWhy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStory(t.Context(), &board{out: &text{}, suspects: map[[2]string]bool{}}, 100*time.Millisecond)
+		s := newStory(t.Context(), &board{out: &testkit.Log{}, suspects: map[[2]string]bool{}}, 100*time.Millisecond)
 		s.board.steps = []step{{"form", "", false, func(s *story) (string, error) {
 			return "", s.until("pigs fly", span{high: time.Second}, func() string { return "pigs walk" })
 		}}}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestThePageOfAClusterNeedsNoLineInItsPrograms(t *testing.T) {
@@ -20,7 +21,7 @@ func TestThePageOfAClusterNeedsNoLineInItsPrograms(t *testing.T) {
 	defer node.Kill()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	var out, errs text
+	var out, errs testkit.Log
 	ended := make(chan int)
 	go func() {
 		ended <- run(ctx, []string{"page", "-listen", "127.0.0.1:0", node.Report().Addr.String()}, &out, &errs)

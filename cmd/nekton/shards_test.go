@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/shard"
 )
@@ -43,9 +44,7 @@ func serveFailingKey(t *testing.T) string {
 }
 
 func TestShardsExplainsAKey(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	at := serveFailingKey(t)
 	for _, c := range []struct {
 		args []string

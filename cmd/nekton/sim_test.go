@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf16"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestSimAnswersAQuestion(t *testing.T) {
@@ -125,7 +127,7 @@ func TestSimEndsWhenItIsToldTo(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		var out, errs text
+		var out, errs testkit.Log
 		code := run(ctx, append([]string{"sim"}, test.args...), &out, &errs)
 		if code != exitFailed || !strings.Contains(out.String(), test.want) || !strings.Contains(errs.String(), "interrupted") {
 			t.Errorf("%q: exit %d; %q is missing in\n%s%s", test.args, code, test.want, &out, &errs)

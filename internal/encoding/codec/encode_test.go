@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 type (
@@ -69,9 +71,7 @@ func tie[T any](f func(*T)) *T {
 func pointerLoop() any { return tie(func(x *any) { *x = x }) }
 
 func TestAValueThatContainsItselfIsAnError(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	defer debug.SetMaxStack(debug.SetMaxStack(32 << 20))
 	for name, value := range map[string]any{
 		"children point to their parent": tie(func(v *tree) { v.Children = []*tree{{Parent: v}, {Parent: v}} }),

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 type origin struct{ Host, Zone string }
@@ -54,9 +56,7 @@ func get[T any](b []byte) error { _, err := Decode[T](b); return err }
 
 // A member that publishes 1 MiB must not cost its readers much more, whatever they read it into.
 func TestAValueTakesLimitedMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	const most = maxValue - 16
 	for _, c := range []struct {
 		what  string
@@ -91,9 +91,7 @@ func TestAValueTakesLimitedMemory(t *testing.T) {
 
 // Typical values can be decoded up to the size limit.
 func TestUsualValuesAreNotTooLarge(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	jobs, table := []job{}, map[string]string{}
 	for i := range 3000 {
 		name := fmt.Sprint("name ", i)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -75,9 +76,7 @@ func anyValue(r *rand.Rand, depth int) any {
 }
 
 func TestTheRewrittenStreamDecodesToTheSameValue(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	registerChecked()
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 2000 {
@@ -125,9 +124,7 @@ func TestAnUnknownInterfaceFieldIsSkipped(t *testing.T) {
 
 // An empty string needs one byte on the wire, but 16 in memory.
 func TestValuesOverTheMemoryLimitAreRejected(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	many := make([]string, MaxValueMemory/16)
 	state, err := EncodeState(types.NodeInfoMap{"a": {Value: types.StoreMap{"k": many}}})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -26,7 +27,7 @@ func TestPingsOnStreamsCount(t *testing.T) {
 		c.Cut(nektontest.Link{To: "n2", OneWay: true, Only: nektontest.UDP})
 		c.start(nil)
 		time.Sleep(5 * time.Minute)
-		if warnings := c.log.count("cannot reach this node"); warnings > 0 || !c.all(3) {
+		if warnings := c.log.Count("cannot reach this node"); warnings > 0 || !c.all(3) {
 			c.Errorf("all list all: %v; the log says %d times that they do not", c.all(3), warnings)
 		}
 	})
@@ -61,7 +62,7 @@ func TestStartKnowsAddressesThatCannotBe(t *testing.T) {
 
 // Beside an address where somebody may be, they only are in the log: the first release started with them, and joined.
 func TestABadAddressBesideAGoodOneIsLogged(t *testing.T) {
-	var log journal
+	var log testkit.Log
 	n, err := nekton.Start(nekton.Config{
 		Name: "n", Listen: "127.0.0.1:0", Join: []string{"127.0.0.1:99999", own(t)}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	})
@@ -69,8 +70,8 @@ func TestABadAddressBesideAGoodOneIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Kill()
-	if log.count("addrs=[127.0.0.1:99999]") != 1 {
-		t.Errorf("the log has %s", &log.text)
+	if log.Count("addrs=[127.0.0.1:99999]") != 1 {
+		t.Errorf("the log has %s", &log)
 	}
 }
 
@@ -263,7 +264,7 @@ func TestEventsHaveTheAddressesThatOthersUse(t *testing.T) {
 
 // No healthy node is lost because an address moves to another host, or because a host gets another one.
 func TestNobodyIsLostWhenAddressesMove(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, test := range map[string]func(s *site){
 		"a floating address moves to another member": func(s *site) {
 			s.plug("a lan 10.99.0.1", "b lan 10.99.0.2", "c lan 10.99.0.3", "a lan 10.99.0.100")
@@ -376,7 +377,7 @@ func TestNobodyIsLostWhenAddressesMove(t *testing.T) {
 
 // A host gets another address, and its last one refuses streams from then on, as where a process has died. It lives.
 func TestWhoseOldAddressRefusesLives(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for try := range 20 {
 		virtual(t, 0, nil, func(c *cluster) {
 			s := newSite(c)
@@ -400,7 +401,7 @@ func TestWhoseOldAddressRefusesLives(t *testing.T) {
 // The same on random networks. A host joins through any that runs, at any address at which it reaches that one. Then it
 // is as quiet as on one network, and addresses change.
 func TestHostsOnRandomNetworks(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for seed := range uint64(30) {
 		virtual(t, 0, nil, func(c *cluster) {
 			s, rng := newSite(c), rand.New(rand.NewPCG(seed, 0))

@@ -244,7 +244,7 @@ func TestCallersLogAMemberThatAcceptsNoTCP(t *testing.T) {
 					_ = askWithin(100*time.Millisecond, c.nodes[0], "n1", "get", nil)
 					time.Sleep(100 * time.Millisecond)
 				}
-				if got := c.log.count("accepts no TCP connections"); got != test.want {
+				if got := c.log.Count("accepts no TCP connections"); got != test.want {
 					c.Errorf("%d warnings, want %d", got, test.want)
 				}
 			})

@@ -38,7 +38,7 @@ func TestAnAbandonedRequestIsCountedAndNotStarted(t *testing.T) {
 			c.Errorf("%d of 5 requests have left the queue", skipped)
 		}
 		time.Sleep(5 * time.Second)
-		if warnings := c.log.count("requests time out"); calls.Load() != 1 || warnings != 1 {
+		if warnings := c.log.Count("requests time out"); calls.Load() != 1 || warnings != 1 {
 			c.Errorf("%d calls of the handler and %d warnings, want one of each", calls.Load(), warnings)
 		}
 	})

@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestWaitingRequestsDoNotCopyTheirBody(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	virtual(t, 2, nil, func(c *cluster) {
 		const waiting, size = 500, 64 << 10
 		body, release := bytes.Repeat([]byte("x"), size), make(chan struct{})

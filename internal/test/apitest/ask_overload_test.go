@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -41,7 +42,7 @@ func workFor(m nekton.Message, d time.Duration) ([]byte, error) {
 
 // The load is half of the handler's capacity, then three times its capacity, then half again. Callers wait for a second.
 func TestAnOverloadedHandlerStaysUsefulAndRecovers(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		takes, roundTrip     time.Duration

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
@@ -50,7 +51,7 @@ func (l *late) Write(b []byte) (int, error) {
 
 // 64 questions of the largest size are answered at once, also if the processors are busy.
 func TestManyLargeQuestionsAtOnceAreAnswered(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	var now atomic.Bool
 	change := func(c *nekton.Config) {
 		if c.Name == "n1" {

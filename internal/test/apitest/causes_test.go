@@ -76,7 +76,7 @@ func TestASurvivorIsBlamedOnlyIfThePeersAbsenceIsUnexplained(t *testing.T) {
 						c.Errorf("a partition is possible: %v, but got %s", test.partition, text)
 					}
 				}
-				if got := c.log.count("Advertise") + c.log.count("MTU") + c.log.count("not UDP"); got > 0 {
+				if got := c.log.Count("Advertise") + c.log.Count("MTU") + c.log.Count("not UDP"); got > 0 {
 					c.Errorf("%d warnings name a false cause", got)
 				}
 			})
@@ -88,7 +88,7 @@ func TestASurvivorIsBlamedOnlyIfThePeersAbsenceIsUnexplained(t *testing.T) {
 func TestLateAcksAreNotBlockedUDP(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		c.Delay(nektontest.Link{Only: nektontest.UDP}, 400*time.Millisecond, 600*time.Millisecond)
-		if time.Sleep(time.Minute); c.log.count("not UDP") > 0 {
+		if time.Sleep(time.Minute); c.log.Count("not UDP") > 0 {
 			c.Error("the log says that UDP is blocked")
 		}
 	})
@@ -140,7 +140,7 @@ func TestADeadHostWithoutUDPHasTwoCauses(t *testing.T) {
 				}
 			}
 		}
-		if all, udp := c.log.count("level=WARN"), c.log.count("over TCP but not UDP"); all != udp || udp < 4 {
+		if all, udp := c.log.Count("level=WARN"), c.log.Count("over TCP but not UDP"); all != udp || udp < 4 {
 			c.Errorf("%d warnings, %d of them about UDP; want only those, from each node", all, udp)
 		}
 	})
@@ -169,8 +169,8 @@ func TestASeedsErrorFromBeforeTheJoinIsNotLoggedAsTheCauseOfALaterIsolation(t *t
 		time.Sleep(10 * time.Second)
 		c.Pause("n0", "n2")
 		defer c.Heal()
-		c.until(time.Minute, "n1 and n2 warn", func() bool { return c.log.count("cannot reach any other member") >= 2 })
-		if c.log.count("refused") > 0 {
+		c.until(time.Minute, "n1 and n2 warn", func() bool { return c.log.Count("cannot reach any other member") >= 2 })
+		if c.log.Count("refused") > 0 {
 			c.Error("a paused member is said to refuse connections")
 		}
 	})

@@ -152,7 +152,7 @@ func TestALeaveIsReportedWithoutMetadataThatCannotArrive(t *testing.T) {
 					c.Errorf("%q after %v", e, took)
 				}
 			}
-			if c.log.count("final metadata") != 1 {
+			if c.log.Count("final metadata") != 1 {
 				c.Error("the loss is not logged")
 			}
 			if restarts {

@@ -170,7 +170,7 @@ func TestANodeThatLosesItsListenerListensAgain(t *testing.T) {
 			fragile.current.Load().lost.Store(&cause)
 			c.start(nil) // its connection ends the call of Accept that is waiting
 			time.Sleep(5 * time.Second)
-			if c.log.count("listening again has failed") != 1 || c.log.count("ulimit") > 0 {
+			if c.log.Count("listening again has failed") != 1 || c.log.Count("ulimit") > 0 {
 				c.Errorf("%v: the log does not say once that the listener is lost, or blames ulimit", cause)
 			}
 			fragile.taken.Store(false)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -114,7 +115,7 @@ func TestCountersAgreeWithTheList(t *testing.T) {
 // A deployment restarts one node after the other. Whoever hears of the next process before the goodbye of the last one still
 // reports that the member has left. One that has crashed has failed, however soon it is back.
 func TestARestartTellsHowTheLastProcessEnded(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, want := range []nekton.State{nekton.Left, nekton.Failed} {
 		virtual(t, 32, nil, func(c *cluster) {
 			time.Sleep(5 * time.Second)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -97,7 +98,7 @@ func TestBroadcastsSurviveGrayFailures(t *testing.T) {
 }
 
 func TestAHandlerThatKeepsUpLosesNoBroadcast(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for name, send := range map[string]func(*testing.T, *nektontest.Cluster[*listener]){
 		"a burst": func(t *testing.T, c *nektontest.Cluster[*listener]) { c.Running()["a"].sendNumbers(t, 0, 4000, 4, 0) },
 		"a burst of a restarted sender": func(t *testing.T, c *nektontest.Cluster[*listener]) {
@@ -135,7 +136,7 @@ func TestAHandlerThatKeepsUpLosesNoBroadcast(t *testing.T) {
 
 // The two members have never had a link, and the relays forward a second address with each ack.
 func TestOneBrokenLinkCostsNoFeature(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	gray(t, func(n *nektontest.Network) {
 		n.Cut(nektontest.Link{From: "a", To: "d"})
 		n.AddAddress("a")

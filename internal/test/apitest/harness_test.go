@@ -3,7 +3,6 @@
 package apitest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -52,25 +52,7 @@ type cluster struct {
 	*testing.T
 	nektontest.Network
 	nodes []*nekton.Node
-	log   journal
-}
-
-// journal is what all nodes have logged.
-type journal struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (j *journal) Write(b []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.Write(b)
-}
-
-func (j *journal) count(text string) int {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return strings.Count(j.text.String(), text)
+	log   testkit.Log
 }
 
 // start starts one more node, which joins through the first.
@@ -105,14 +87,9 @@ func (c *cluster) all(members int) bool {
 // until waits until something holds and all else of that instant has happened, such as logging. It returns how long that took.
 func (c *cluster) until(limit time.Duration, what string, holds func() bool) time.Duration {
 	c.Helper()
-	began := time.Now()
-	for ; !holds(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > limit {
-			c.Fatalf("%v later it does not hold that %s", limit, what)
-		}
-	}
+	took := testkit.Until(c, limit, time.Millisecond, what, holds)
 	synctest.Wait()
-	return time.Since(began)
+	return took
 }
 
 // read returns a value of one node as another one knows it.
@@ -382,10 +359,3 @@ func (s socket) SetDeadline(time.Time) error { return errors.ErrUnsupported }
 func (s socket) SetReadDeadline(time.Time) error { return errors.ErrUnsupported }
 
 func (s socket) SetWriteDeadline(time.Time) error { return errors.ErrUnsupported }
-
-// skipIfShort keeps an expensive test out of the README's test command. CI runs it.
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
-}

@@ -223,8 +223,8 @@ func TestTheLogNamesASidecarOutsideNetworks(t *testing.T) {
 	}, func(c *cluster) {
 		_, err := c.laptop().Inspect(c.Context(), "", report.Question{})
 		synctest.Wait()
-		if err == nil || c.log.count(`sidecar=127.0.0.6 remedy="exclude this port`) != 1 {
-			c.Errorf("%v; the log has: %s", err, &c.log.text)
+		if err == nil || c.log.Count(`sidecar=127.0.0.6 remedy="exclude this port`) != 1 {
+			c.Errorf("%v; the log has: %s", err, &c.log)
 		}
 	})
 }

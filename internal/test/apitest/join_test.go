@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/status"
 	"github.com/nekton-go/nekton/transport/network"
@@ -181,9 +182,9 @@ func TestWaitJoinedSaysWhatIsWrong(t *testing.T) {
 			if about == "other cluster" && first.Stats().Refused["another cluster"] == 0 {
 				t.Errorf("%s: the seed has refused %v", about, first.Stats().Refused)
 			}
-			told := c.log.count("cannot reach any other member")
+			told := c.log.Count("cannot reach any other member")
 			time.Sleep(time.Minute)
-			if got := c.log.count("cannot reach any other member") - told; got != 1 {
+			if got := c.log.Count("cannot reach any other member") - told; got != 1 {
 				t.Errorf("%s: the log says %d times that the node is alone", about, got)
 			}
 			n.Kill()
@@ -452,7 +453,7 @@ func TestWaitJoinedBlamesASlowLinkAndNotAdvertise(t *testing.T) {
 type neighborhood struct {
 	t       *testing.T
 	network nektontest.Network
-	log     journal
+	log     testkit.Log
 }
 
 func (s *neighborhood) start(name, host string, seeds ...string) *nekton.Node {
@@ -531,7 +532,7 @@ func TestClustersDoNotMergeThroughAReusedAddress(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				s.expectCluster(x...)
 				s.expectCluster(y...)
-				if s.log.count("process of another cluster") == 0 {
+				if s.log.Count("process of another cluster") == 0 {
 					t.Error("the log does not mention the foreign process")
 				}
 			})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 var old, fresh = bytes.Repeat([]byte{1}, 32), bytes.Repeat([]byte{2}, 16)
@@ -98,7 +99,7 @@ func TestTheLogTellsWhatIsOddAboutKeys(t *testing.T) {
 				told[warning]++
 			}
 			for _, warning := range []string{empty, clear, takes, filled, text, digits} {
-				if got := c.log.count(warning); got != told[warning] {
+				if got := c.log.Count(warning); got != told[warning] {
 					c.Errorf("%s: the log has %q %d times, want %d", what, warning, got, told[warning])
 				}
 			}
@@ -210,7 +211,7 @@ func (c *recordedConn) ReadFrom(b []byte) (int, net.Addr, error) {
 // A node that is cut off loses its majority and stays out of it, though an attacker sends it old
 // packets again, with a key and without.
 func TestOldPacketsKeepNobodyInTheMajority(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, keys := range [][][]byte{nil, {old}} {
 		var victim *recorder
 		virtual(t, 5, func(c *nekton.Config) {

@@ -105,8 +105,8 @@ func TestAClosedNodeKnowsNoHolder(t *testing.T) {
 		time.Sleep(time.Second)
 		c.nodes[0].Kill()
 		end(errors.New("the node is closed"))
-		if time.Sleep(time.Second); c.log.count("lease lost") != 1 || c.log.count("withholding") > 0 {
-			t.Errorf("want the loss of the lease, and nothing about older members, in\n%s", strings.Join(c.log.take(), ""))
+		if time.Sleep(time.Second); c.log.Count("lease lost") != 1 || c.log.Count("withholding") > 0 {
+			t.Errorf("want the loss of the lease, and nothing about older members, in\n%s", strings.Join(c.log.Take(), ""))
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -35,7 +36,7 @@ func closeAll(c *cluster, nodes []*nekton.Node, spread time.Duration) (slowest t
 }
 
 func TestAScaleDownIsSeenAsLeavesWithTheLastBroadcasts(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const ms = time.Millisecond
 	for _, test := range []struct {
 		name            string

@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // logOfFirst gives n0 a log of its own, and all nodes the voters.
-func logOfFirst(log *journal, voters ...string) func(*nekton.Config) {
+func logOfFirst(log *testkit.Log, voters ...string) func(*nekton.Config) {
 	return func(c *nekton.Config) {
 		c.Voters = voters
 		if c.Name == "n0" {
@@ -24,18 +25,10 @@ func logOfFirst(log *journal, voters ...string) func(*nekton.Config) {
 	}
 }
 
-// take returns the lines since its last call.
-func (j *journal) take() []string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	defer j.text.Reset()
-	return slices.Collect(strings.Lines(j.text.String()))
-}
-
 // expectLog checks that the new Info lines match the patterns one to one, in any order.
-func expectLog(c *cluster, log *journal, patterns ...string) {
+func expectLog(c *cluster, log *testkit.Log, patterns ...string) {
 	c.Helper()
-	lines := slices.DeleteFunc(log.take(), func(line string) bool { return !strings.Contains(line, "level=INFO") })
+	lines := slices.DeleteFunc(log.Take(), func(line string) bool { return !strings.Contains(line, "level=INFO") })
 	c.Log("\n", strings.Join(lines, ""))
 	for _, pattern := range patterns {
 		if i := slices.IndexFunc(lines, regexp.MustCompile(pattern).MatchString); i >= 0 {
@@ -50,14 +43,14 @@ func expectLog(c *cluster, log *journal, patterns ...string) {
 }
 
 func TestTheLogHasEachChangeOfMembershipAndQuorum(t *testing.T) {
-	var log journal
+	var log testkit.Log
 	config := logOfFirst(&log, "n0", "n1", "n2")
 	virtual(t, 4, config, func(c *cluster) {
 		time.Sleep(time.Minute)
 		expectLog(c, &log, `member joined" member=n1 addr=10.0.0.2:7946`, `joined" member=n2`, `joined" member=n3`, `quorum gained`)
 
 		c.nodes[2].Kill()
-		c.until(time.Second, "the crash is logged", func() bool { return log.count("member failed") > 0 })
+		c.until(time.Second, "the crash is logged", func() bool { return log.Count("member failed") > 0 })
 		expectLog(c, &log, `member failed" member=n2 addr=\S+ reason=".*(connection refused|reported by a peer)`)
 
 		_ = c.nodes[3].Close()
@@ -78,10 +71,10 @@ func TestTheLogHasEachChangeOfMembershipAndQuorum(t *testing.T) {
 }
 
 func TestARestartThatOvertakesFailureDetectionIsLogged(t *testing.T) {
-	var log journal
+	var log testkit.Log
 	virtual(t, 2, logOfFirst(&log), func(c *cluster) {
 		time.Sleep(time.Minute)
-		log.take()
+		log.Take()
 		c.Split([]string{"n1"})
 		c.nodes[1].Kill()
 		c.start(func(cfg *nekton.Config) { cfg.Name = "n1" })
@@ -106,10 +99,10 @@ func changesIn(lines []string, change string) (count int) {
 
 func TestManyJoinsAreSummarizedAndCloseWritesTheSummary(t *testing.T) {
 	const size = 12
-	var log journal
+	var log testkit.Log
 	virtual(t, size, logOfFirst(&log), func(c *cluster) {
 		_ = c.nodes[0].Close()
-		if lines := log.take(); len(lines) != 6 || changesIn(lines, "member joined") != size-1 {
+		if lines := log.Take(); len(lines) != 6 || changesIn(lines, "member joined") != size-1 {
 			t.Errorf("want %d joins in 6 lines, got\n%s", size-1, strings.Join(lines, ""))
 		}
 	})

@@ -20,13 +20,14 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A broadcast reaches all of 64 nodes within two seconds, though a fifth of the packets is lost, and
 // each handles it once. Nobody is declared dead meanwhile, and values arrive within the same time.
 func TestABroadcastReachesAll(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	virtual(t, 64, nil, func(c *cluster) {
 		type arrival struct{ node, message string }
 		var mu sync.Mutex
@@ -223,7 +224,7 @@ func TestAPartitionedMemberCatchesUpOrCountsTheGap(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			synctest.Wait()
 			if counted := c.nodes[2].Stats().MessagesLost; !slices.Equal(*got, sent[:15-lost]) || counted != lost ||
-				c.log.count("skipped broadcasts") != int(min(lost, 1)) {
+				c.log.Count("skipped broadcasts") != int(min(lost, 1)) {
 				c.Errorf("after a partition of %v, the member has handled %v, and counted %d as lost", lasts, *got, counted)
 			}
 		})
@@ -316,9 +317,9 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 					}
 				}
 				// The socket may close while the last packet is on its way there.
-				counted := c.log.count(fmt.Sprintf("unsent=%d\n", lost))+c.log.count(fmt.Sprintf("unsent=%d\n", lost-1)) == 1
-				if warned := c.log.count("dropped broadcasts") > 0; warned != test.tooMany || warned && !counted {
-					c.Errorf("%d are lost, and the log has: %s", lost, c.log.text.String())
+				counted := c.log.Count(fmt.Sprintf("unsent=%d\n", lost))+c.log.Count(fmt.Sprintf("unsent=%d\n", lost-1)) == 1
+				if warned := c.log.Count("dropped broadcasts") > 0; warned != test.tooMany || warned && !counted {
+					c.Errorf("%d are lost, and the log has: %s", lost, c.log.String())
 				}
 			})
 		})
@@ -526,7 +527,7 @@ func TestCloseBeginsNoFurtherMessage(t *testing.T) {
 
 // While a handler is busy, others cannot fill the memory with messages for it.
 func TestMessagesThatWaitTakeLimitedMemory(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	virtual(t, 4, nil, func(c *cluster) {
 		busy := make(chan struct{})
 		defer close(busy)

@@ -123,15 +123,15 @@ func TestANewerProcessTakesOverADuplicateName(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		host := c.Host("elsewhere")
 		c.start(func(config *nekton.Config) { config.Name, config.Network = "n1", host })
-		c.until(20*time.Second, "the former process has said so", func() bool { return c.log.count("replaced by a newer process") == 1 })
+		c.until(20*time.Second, "the former process has said so", func() bool { return c.log.Count("replaced by a newer process") == 1 })
 		m, _ := c.nodes[0].Member("n1")
 		later, _ := c.nodes[3].Member("n1")
 		for _, line := range []string{
 			"shutting down; Config.Name must be unique\" name=n1 addr=10.0.0.2:7946 other=" + later.Addr.String(),
 			"an older process; Config.Name must be unique\" name=n1 addr=" + later.Addr.String() + " other=10.0.0.2:7946",
 		} {
-			if c.log.count(line) != 1 {
-				c.Errorf("the log has %d times %s", c.log.count(line), line)
+			if c.log.Count(line) != 1 {
+				c.Errorf("the log has %d times %s", c.log.Count(line), line)
 			}
 		}
 		if m.Addr != later.Addr {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -142,7 +143,7 @@ func TestANodeChoosesTheSameOwnersAsTheFunction(t *testing.T) {
 
 // While their lists differ, members may choose other owners. docs/sharding.md has the figures, which -v prints.
 func TestOwnersDifferForSeconds(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	type cluster = *nektontest.Cluster[*nekton.Node]
 	for _, change := range []struct {
 		what    string

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -64,7 +65,7 @@ func TestAMemberThatFewRelaysReachIsListed(t *testing.T) {
 
 // Only n0 reaches both zones. The member that restarts has a crowd of candidates that do not respond.
 func TestAMemberIsListedAcrossAOneWayCutOfAZone(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const large = 20
 	inZones(t, "cbb"+strings.Repeat("a", large), func(c *zonedCluster) {
 		c.cutBetween(span(3, 3+large), []int{1, 2}, true)

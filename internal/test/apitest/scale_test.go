@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -77,7 +78,7 @@ func (c *sharedCore) host(config *nekton.Config) {
 
 // The admissions alone are seconds of work for the core, which is many times the probe timeout.
 func TestAMassStartOnABusyCoreSlowsDown(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const nodes = 64
 	virtual(t, 0, nil, func(c *cluster) {
 		core := &sharedCore{perPacket: 250 * time.Microsecond, perConnection: 2500 * time.Microsecond, busy: make(chan struct{}, 1)}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -30,7 +31,7 @@ import (
 
 // A node can join while other hosts open connections all the time, and send nothing or too much.
 func TestAJoinerGetsInBesideAFlood(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, keys := range [][][]byte{nil, {old}} {
 		for _, flood := range []struct {
 			hosts int
@@ -109,7 +110,7 @@ func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 // The values of dead members are forgotten soon. So a host cannot fill the memory of all others by
 // changing its name.
 func TestTheDeadDoNotFillTheMemory(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	virtual(t, 3, nil, func(c *cluster) {
 		heap := func() uint64 {
 			var m runtime.MemStats
@@ -221,7 +222,7 @@ func TestAFrameThatIsTooLongIsCounted(t *testing.T) {
 		_, _ = io.WriteString(conn, "\xc6\xff\xff\xff\xff")
 		_, _ = io.Copy(io.Discard, conn)
 		synctest.Wait()
-		told := c.log.count("metadata exceeds this node's limit")
+		told := c.log.Count("metadata exceeds this node's limit")
 		if refused := c.nodes[0].Stats().Refused; refused["too long for a stream"] != 1 || told != 1 {
 			c.Errorf("refused is %v, and the log says so %d times", refused, told)
 		}
@@ -246,7 +247,7 @@ func TestMembersComeFromTheNetworksOfTheConfig(t *testing.T) {
 		if refused := c.nodes[0].Stats().Refused; refused["another network"] == 0 {
 			c.Errorf("refused was %v", refused)
 		}
-		if c.log.count("its Config.Networks may exclude this node") == 0 {
+		if c.log.Count("its Config.Networks may exclude this node") == 0 {
 			c.Error("the log of who is kept out does not say why")
 		}
 	})
@@ -323,7 +324,7 @@ func TestNamesInMessagesArePrintable(t *testing.T) {
 }
 
 // A node that others cannot reach, and so do not list, can still ask them, and send to all.
-func TestMessagesArriveFromWhomNobodyCanReach(t *testing.T) {
+func TestMessagesOfAnUnreachableNodeArrive(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
 		heard := make(chan string, 10)
 		for _, n := range c.nodes {

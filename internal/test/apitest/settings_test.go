@@ -58,7 +58,7 @@ func TestAnEmptyResultOfDiscoverIsReported(t *testing.T) {
 		if err := n.WaitJoined(c.Context()); err != nil {
 			c.Error(err)
 		}
-		c.until(10*time.Second, "it is logged", func() bool { return c.log.count("Config.Discover returns no address") == 1 })
+		c.until(10*time.Second, "it is logged", func() bool { return c.log.Count("Config.Discover returns no address") == 1 })
 		c.until(time.Minute, "the node joins after all", func() bool { return c.all(2) })
 	})
 }
@@ -78,7 +78,7 @@ func TestAHangingDiscoverIsReportedAndDelaysNoSeed(t *testing.T) {
 				}
 			})
 			c.until(1100*time.Millisecond, "the node joins through its seed", func() bool { return c.all(2) })
-			c.until(20*time.Second, "it is logged", func() bool { return c.log.count("Config.Discover times out") == 1 })
+			c.until(20*time.Second, "it is logged", func() bool { return c.log.Count("Config.Discover times out") == 1 })
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -46,7 +47,7 @@ func (c *cluster) dropInboundTCP(name string) (heal func()) {
 
 // The change has six steps. Each run interrupts it a little later, until it completes in time.
 func TestAnInterruptedChangeOfVotersCanBeRetriedAtOnce(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const goal = "n3 n4 n5"
 	interruptedAt, isComplete := map[string]bool{}, false
 	for timeout := time.Duration(0); !isComplete && !t.Failed(); timeout += 35 * time.Millisecond {
@@ -59,7 +60,7 @@ func TestAnInterruptedChangeOfVotersCanBeRetriedAtOnce(t *testing.T) {
 			if err := c.changeVoters(0, 2*time.Second, goal); err != nil || c.lacking(goal) != nil {
 				c.Errorf("the retry after %v: %v; %v lack the new list", timeout, err, c.lacking(goal))
 			}
-			if time.Sleep(5 * time.Second); c.log.count("quorum lost") > 0 {
+			if time.Sleep(5 * time.Second); c.log.Count("quorum lost") > 0 {
 				c.Errorf("an interruption after %v has cost a node its quorum", timeout)
 			}
 		})

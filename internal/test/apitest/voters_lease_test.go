@@ -15,6 +15,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	lists "github.com/nekton-go/nekton/internal/node/voters"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -25,7 +26,7 @@ type campaign struct {
 	nektontest.Network
 	ttl   time.Duration
 	nodes map[string]*contender
-	log   journal
+	log   testkit.Log
 
 	mu         sync.Mutex // guards what follows
 	holders    []string
@@ -175,9 +176,9 @@ func TestAStrayVoterListStopsOnlyItself(t *testing.T) {
 		if got := c.nodes["stray"].VoterList(); c.nodes["stray"].InMajority() || len(got.Conflict) != 3 {
 			c.Errorf("the stray node has %+v", got)
 		}
-		if winners, losers := c.log.count(`voters="[a b c]" other=[stray]`), c.log.count(`voters=[stray] other="[a b c]"`); winners != 3 ||
-			losers != 1 || c.log.count("quorum lost") != 1 {
-			c.Errorf("%d winners and %d losers have logged the conflict, and %d lost quorum", winners, losers, c.log.count("quorum lost"))
+		if winners, losers := c.log.Count(`voters="[a b c]" other=[stray]`), c.log.Count(`voters=[stray] other="[a b c]"`); winners != 3 ||
+			losers != 1 || c.log.Count("quorum lost") != 1 {
+			c.Errorf("%d winners and %d losers have logged the conflict, and %d lost quorum", winners, losers, c.log.Count("quorum lost"))
 		}
 		c.crash("a")
 		c.await(c.ttl*3/2, "b", "c")
@@ -185,7 +186,7 @@ func TestAStrayVoterListStopsOnlyItself(t *testing.T) {
 }
 
 func TestAHolderKeepsItsLeaseWhileAStrayIsInACrashLoop(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	for _, loop := range [][2]time.Duration{{time.Second, 0}, {5 * time.Second, time.Second}, {2 * time.Second, 10 * time.Second}} {
 		campaigning(t, 5*time.Second, func(c *campaign) {
 			c.crashLoop(loop[0], loop[1])
@@ -276,7 +277,7 @@ func TestALoserThatCannotOpenConnectionsStops(t *testing.T) {
 }
 
 func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const five = "a b c d e"
 	for _, order := range []string{"c b a", "a b c", "b a c"} {
 		for _, pause := range []time.Duration{2 * time.Second, 12 * time.Second, 30 * time.Second} {
@@ -302,7 +303,7 @@ func TestARolloutFromThreeVotersToFiveCostsAtMost15Seconds(t *testing.T) {
 
 // The holder is a, or w, which is no voter. The other voters restart one after the other, all within their quiet periods.
 func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const s = time.Second
 	for _, times := range [][3]time.Duration{{3 * s, s, s}, {5 * s, s, s}, {5 * s, 3 * s, 2 * s}} {
 		ttl, down, up := times[0], times[1], times[2]

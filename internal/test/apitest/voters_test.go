@@ -102,7 +102,7 @@ func TestLogsOfBothSidesNameOtherVoters(t *testing.T) {
 		for _, line := range []string{
 			`voters="[n0 n1 n2]" others="[n3 has [n2 n3 n4]]"`, `voters="[n2 n3 n4]" others="[n0 has [n0 n1 n2]]"`,
 		} {
-			if c.log.count(line) == 0 {
+			if c.log.Count(line) == 0 {
 				c.Errorf("no log says %s", line)
 			}
 		}
@@ -157,7 +157,7 @@ func TestTwoChangesOfVotersAtOnce(t *testing.T) {
 
 // A node announces an address at which nobody can reach it. All others answer it, and go on without it. It claims no
 // majority for longer than ten seconds, and all that it says about that agrees.
-func TestWhomNobodyCanReachIsNotInTheMajority(t *testing.T) {
+func TestAnUnreachableVoterHasNoQuorum(t *testing.T) {
 	voters := func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2"} }
 	virtual(t, 2, voters, func(c *cluster) {
 		lost := c.start(func(c *nekton.Config) { voters(c); c.Advertise = "n2:99" })
@@ -216,7 +216,7 @@ func TestTwoVoterListsNeverBothKeepQuorum(t *testing.T) {
 				if got := c.withQuorum(); got != test.want {
 					c.Errorf("quorum on %q, want %q", got, test.want)
 				}
-				if line := `voters="[n0 n1 n2]" other="[n2 n3 n4]"`; len(test.lists) == 5 && c.log.count(line) != 2 {
+				if line := `voters="[n0 n1 n2]" other="[n2 n3 n4]"`; len(test.lists) == 5 && c.log.Count(line) != 2 {
 					c.Errorf("n0 and n1 do not log %s", line)
 				}
 				if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1"); err != nil {
@@ -274,7 +274,7 @@ func TestVotersThatNoMemberCanBe(t *testing.T) {
 		if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1", strings.Repeat("x", 255)); err != nil {
 			c.Error(err)
 		}
-		if got := c.log.count("invalid voter name"); got != 2 {
+		if got := c.log.Count("invalid voter name"); got != 2 {
 			c.Errorf("%d warnings, want one per node", got)
 		}
 	})
@@ -287,11 +287,11 @@ func TestAChangeOfVotersLeavesNoWarningAboutNonVoters(t *testing.T) {
 		if err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1"); err != nil {
 			c.Fatal(err)
 		}
-		if time.Sleep(30 * time.Second); c.log.count(warning) > 0 {
+		if time.Sleep(30 * time.Second); c.log.Count(warning) > 0 {
 			c.Fatal("a warning, although all nodes have the same list")
 		}
 		c.start(func(c *nekton.Config) { c.Voters = []string{"n0"} })
-		if time.Sleep(10 * time.Second); c.log.count(`others="[n5 has [n0]]"`) != 5 {
+		if time.Sleep(10 * time.Second); c.log.Count(`others="[n5 has [n0]]"`) != 5 {
 			c.Error("not every node names the stale one")
 		}
 	})

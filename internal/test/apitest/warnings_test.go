@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
@@ -133,7 +134,7 @@ func TestAnotherProgramIsNamed(t *testing.T) {
 		} {
 			serve(c, host, other.talk)
 			n := c.start(func(cfg *nekton.Config) { cfg.Join = []string{host} })
-			c.until(time.Minute, other.want+" is in the log", func() bool { return c.log.count(other.want) > 0 })
+			c.until(time.Minute, other.want+" is in the log", func() bool { return c.log.Count(other.want) > 0 })
 			n.Kill()
 		}
 		host, _ := attack(c)
@@ -149,7 +150,7 @@ func TestAnotherProgramIsNamed(t *testing.T) {
 			}
 			conn.Close()
 			synctest.Wait()
-			if count := c.log.count(fmt.Sprintf("reason=%q", reason)); count != 1 || c.nodes[0].Stats().Refused[reason] != 1 {
+			if count := c.log.Count(fmt.Sprintf("reason=%q", reason)); count != 1 || c.nodes[0].Stats().Refused[reason] != 1 {
 				c.Errorf("%s: %d lines, refused %v", reason, count, c.nodes[0].Stats().Refused)
 			}
 		}
@@ -195,7 +196,7 @@ func TestSeedsBehindABalancerAreNamed(t *testing.T) {
 			}
 		}()
 		n := s.run("x", "10.2.0.9")
-		c.until(10*time.Second, "the log names it", func() bool { return c.log.count("check its Config.Advertise") == 1 })
+		c.until(10*time.Second, "the log names it", func() bool { return c.log.Count("check its Config.Advertise") == 1 })
 		ctx, stop := context.WithTimeout(c.Context(), time.Second)
 		defer stop()
 		if err := n.WaitJoined(ctx); err == nil || !strings.Contains(err.Error(), "check its Config.Advertise") {
@@ -209,9 +210,9 @@ func TestBlockedPacketsAreNamed(t *testing.T) {
 	virtual(t, 3, nil, func(c *cluster) {
 		c.Cut(nektontest.Link{To: "n3", OneWay: true, Only: nektontest.UDP})
 		c.start(nil)
-		c.until(time.Minute, "the log asks for UDP", func() bool { return c.log.count("over TCP but not UDP") == 1 })
+		c.until(time.Minute, "the log asks for UDP", func() bool { return c.log.Count("over TCP but not UDP") == 1 })
 		time.Sleep(5 * time.Minute)
-		if udp, advertise := c.log.count("over TCP but not UDP"), c.log.count("Advertise"); udp != 1 || advertise > 0 || !c.all(4) {
+		if udp, advertise := c.log.Count("over TCP but not UDP"), c.log.Count("Advertise"); udp != 1 || advertise > 0 || !c.all(4) {
 			c.Errorf("%d lines about UDP, %d about Advertise; n0 lists %v", udp, advertise, c.nodes[0].Members())
 		}
 	})
@@ -222,8 +223,8 @@ func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
 		virtual(t, 3, nil, func(c *cluster) {
 			c.LimitMTU(nektontest.Link{From: "n2", OneWay: isOneWay, Only: nektontest.TCP}, 1280)
 			_ = c.nodes[2].Set("large", make([]byte, 3000))
-			c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.count("MTU black hole") > 0 })
-			if c.log.count("the peer may be hung") > 0 || !c.all(3) {
+			c.until(time.Minute, "the log asks for the MTU", func() bool { return c.log.Count("MTU black hole") > 0 })
+			if c.log.Count("the peer may be hung") > 0 || !c.all(3) {
 				c.Errorf("members are %v", c.nodes[0].Members())
 			}
 		})
@@ -232,7 +233,7 @@ func TestAPathThatLosesFullPacketsIsNamed(t *testing.T) {
 
 // Broadcasts that find no room are counted, and the log says so for each topic.
 func TestLostMessagesAreLogged(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	virtual(t, 2, nil, func(c *cluster) {
 		for _, topic := range []string{"slow", "slower"} {
 			c.nodes[1].Handle(topic, func(nekton.Message) ([]byte, error) { time.Sleep(time.Second); return nil, nil })
@@ -247,7 +248,7 @@ func TestLostMessagesAreLogged(t *testing.T) {
 		}
 		c.until(10*time.Second, "messages are lost", func() bool { return c.nodes[1].Stats().MessagesLost > 100 })
 		for _, topic := range []string{"slow", "slower"} {
-			if count := c.log.count("topic=" + topic + "\n"); count != 1 {
+			if count := c.log.Count("topic=" + topic + "\n"); count != 1 {
 				c.Errorf("%s: %d lines", topic, count)
 			}
 		}
@@ -256,7 +257,7 @@ func TestLostMessagesAreLogged(t *testing.T) {
 
 // 17,000 processes are said to be members, and all answer. A node lists no more of them than it can, and says so once.
 func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const most = 16384
 	virtual(t, 1, nil, func(c *cluster) {
 		host := c.Host("crowd")
@@ -296,7 +297,7 @@ func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		time.Sleep(20 * time.Second)
-		if listed, told := len(c.nodes[0].Members()), c.log.count("member limit reached"); listed != most || told != 1 {
+		if listed, told := len(c.nodes[0].Members()), c.log.Count("member limit reached"); listed != most || told != 1 {
 			c.Errorf("it lists %d, and has said %d times that there are more", listed, told)
 		}
 	})
@@ -316,9 +317,9 @@ func TestTheLogNamesWhatIsWrongWithTheConfig(t *testing.T) {
 	} {
 		virtual(t, 2, nil, func(c *cluster) {
 			c.start(change)
-			c.until(time.Minute, about, func() bool { return c.log.count(about) == 1 })
+			c.until(time.Minute, about, func() bool { return c.log.Count(about) == 1 })
 			time.Sleep(5 * time.Minute)
-			if n := c.log.count(about); n != 1 {
+			if n := c.log.Count(about); n != 1 {
 				c.Errorf("%s: the log has it %d times", about, n)
 			}
 		})
@@ -334,7 +335,7 @@ func TestStreamsThatGetStuckAreLogged(t *testing.T) {
 		}
 		n := c.start(func(config *nekton.Config) { config.Join = []string{"silent"} })
 		time.Sleep(50 * time.Second)
-		if count := c.log.count("the peer may be hung"); count != 1 || len(n.Members()) != 1 {
+		if count := c.log.Count("the peer may be hung"); count != 1 || len(n.Members()) != 1 {
 			c.Errorf("it was logged %d times", count)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -155,7 +156,7 @@ func TestABroadcastEntersEachZoneOnce(t *testing.T) {
 }
 
 func TestMetadataStaysMostlyInItsZone(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	inZones(t, strings.Repeat("ab", 12), func(c *zonedCluster) {
 		c.bytes.Store(0)
 		c.crossing.Store(0)
@@ -170,7 +171,7 @@ func TestMetadataStaysMostlyInItsZone(t *testing.T) {
 
 // Between distant zones a fetch takes so long that the next change is already missing when it ends.
 func TestLargeValuesAreMostlyFetchedWithinAZone(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	inZones(t, strings.Repeat("abc", 7), func(c *zonedCluster) {
 		for i, a := range c.nodes {
 			for j, b := range c.nodes[:i] {
@@ -205,7 +206,7 @@ func TestLargeValuesAreMostlyFetchedWithinAZone(t *testing.T) {
 
 // Each member of a zone takes a turn, so the fault hits each carrier of metadata, and the member at which broadcasts enter.
 func TestAZoneDependsOnNoSingleMember(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const size = 6
 	for broken := range size {
 		inZones(t, strings.Repeat("a", size)+strings.Repeat("b", size), func(c *zonedCluster) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/shard"
@@ -35,9 +36,7 @@ const (
 )
 
 func TestAServiceLivesThroughItsDeployments(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	first, count := *firstSeed, *seedCount
 	if *onlySeed != 0 {
 		first, count = *onlySeed, 1

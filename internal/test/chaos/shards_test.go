@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/shard"
 )
@@ -53,9 +54,7 @@ func (c *keyCall) String() string { return fmt.Sprintf("%s with token %d", c.pro
 
 // A few seeds have both the workload and the faults that move keys, whatever the others draw.
 func TestShardGuarantees(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
 	with, without := featureList{sharding, latency, partitions, crashes}, slices.Concat(workloads(), togetherFeatures())
 	without = append(without, staleConfigs, together, zoneFaults)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 )
 
@@ -47,9 +48,7 @@ func togetherFeatures() featureList {
 
 // With the faults of these features alone, one seed judges every episode.
 func TestFeaturesWorkTogether(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	without := slices.Concat(hostFaults(), networkFaults(), workloads(), featureList{largeZones, zoneChanges, carrierFaults})
 	without = slices.DeleteFunc(without, func(f feature) bool { return f == overloads })
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}

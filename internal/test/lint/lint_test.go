@@ -83,7 +83,7 @@ var below = map[string][]string{
 	},
 	"internal/leak":         {},
 	"internal/test/apitest": {}, "internal/test/chaos": {}, "internal/test/lint": {}, "internal/test/mutants": {},
-	"internal/test/perftest": {}, "internal/test/released": {}, "internal/lab/tables": {},
+	"internal/test/perftest": {}, "internal/test/released": {}, "internal/test/testkit": {}, "internal/lab/tables": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.

@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // module writes a workspace with one package, p.
 func module(t *testing.T, files map[string]string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	t.Setenv("GOWORK", "")
 	dir := t.TempDir()
 	files["go.mod"] = "module example.org/p\n\ngo 1.23\n"
