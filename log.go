@@ -132,6 +132,9 @@ const (
 )
 
 // warnings returns the conditions that hold now. Those that take a path test are in package engine.
+//
+// They are not derived from the findings of package report. Those compare the answers of all nodes, and one answer lacks most of these
+// facts, such as the voter lists of peers and the results of Discover. Building it would also copy the member list at every check.
 func (n *Node) warnings() (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
 	if uses := wornOut(n.keys.Uses()); uses > 0 {
