@@ -24,10 +24,7 @@ type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "refused: " + e.Reason }
 
-// maxTCPPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots.
-const maxTCPPings = 32
-
-// dial opens a connection for the node, in the background. A ping may be skipped, because the probe also runs over UDP.
+// dial opens a connection for the node, in the background. A ping fails at once if too many are open: see tcpPings.
 //
 // A join is skipped while an earlier one is connected to the same address. That seed is busy, and another join would only add to its work.
 func (e *Engine) dial(d swim.Dial) {
@@ -39,12 +36,12 @@ func (e *Engine) dial(d swim.Dial) {
 		if e.cfg.Dials != nil && !e.cfg.Dials(d.First.Name) {
 			return
 		}
-		open := e.tcpPings.Add(1)
-		if open > maxTCPPings {
-			e.tcpPings.Add(-1)
+		admitted := e.tcpPings.admit(d.To)
+		if !admitted {
+			e.streams.Run(func() { e.endDial(&d, errTooManyPings) })
 			return
 		}
-		end = func(err error) { e.tcpPings.Add(-1); e.endDial(&d, err) }
+		end = func(err error) { e.tcpPings.release(d.To); e.endDial(&d, err) }
 	}
 	run := func() {
 		err := e.runDial(context.Background(), &d)

@@ -79,8 +79,8 @@ type Engine struct {
 	pace        logs.Pace
 	symptoms    symptoms
 	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
-	tcpPings    atomic.Int32  // open connections that carry a ping
-	openJoins   sync.Map      // has the addresses at which a join is connected
+	tcpPings    tcpPings
+	openJoins   sync.Map // has the addresses at which a join is connected
 	program     programState
 	pool        pool // of outbound connections for requests
 	keptInbound *semaphore.Weighted

@@ -97,6 +97,29 @@ func TestBroadcastsSurviveGrayFailures(t *testing.T) {
 	}
 }
 
+// The receiver has a link to one member only, and needs TCP for the repair. Its pings to the others hang until they time out.
+func TestUnreachableMembersDoNotHoldUpRepairOverTCP(t *testing.T) {
+	skipIfShort(t)
+	far := []string{"a", "b", "c", "d", "e", "f", "g"}
+	gray(t, func(n *nektontest.Network) {
+		n.LimitMTU(nektontest.Link{To: "receiver", Only: nektontest.UDP}, 600)
+		for _, name := range far {
+			n.AddAddress(name)
+		}
+	}, func(t *testing.T, c *nektontest.Cluster[*listener]) {
+		for _, name := range far {
+			c.Cut(nektontest.Link{From: "receiver", To: name})
+		}
+		const perSecond, catchUp = 10, 8
+		for second := range uint32(40) {
+			c.Running()["a"].sendNumbers(t, second*perSecond, (second+1)*perSecond, 700, time.Second/perSecond)
+			if got := c.Running()["receiver"].handled.Load(); got+catchUp*perSecond < second*perSecond {
+				t.Fatalf("after %d s, the receiver has only %d broadcasts", second+1, got)
+			}
+		}
+	}, append(far, "relay", "receiver")...)
+}
+
 func TestAHandlerThatKeepsUpLosesNoBroadcast(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for name, send := range map[string]func(*testing.T, *nektontest.Cluster[*listener]){

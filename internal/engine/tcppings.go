@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+)
+
+// tcpPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots. The pings to
+// such a member pile up until they time out. So half of the limit is reserved for addresses without an open ping, or a few unreachable
+// members would keep this node from the reachable ones. It is safe for concurrent use.
+type tcpPings struct {
+	mu   sync.Mutex       // guards open
+	open []netip.AddrPort // one for each connection
+}
+
+const maxTCPPings = 64
+
+var errTooManyPings = errors.New("too many pings over TCP are unanswered")
+
+// admit reports whether a ping may go to an address. If so, release has to follow.
+func (p *tcpPings) admit(to netip.AddrPort) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	limit := maxTCPPings
+	if slices.Contains(p.open, to) {
+		limit /= 2
+	}
+	if len(p.open) >= limit {
+		return false
+	}
+	p.open = append(p.open, to)
+	return true
+}
+
+func (p *tcpPings) release(to netip.AddrPort) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.open, to)
+	p.open = slices.Delete(p.open, i, i+1)
+}
