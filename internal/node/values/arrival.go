@@ -20,6 +20,20 @@ type arrival struct {
 	Arrival
 	since    time.Duration
 	replaces bool // the previous process was listed as alive, so its leave message may still be in transit
+
+	overdueAt  time.Duration // when its latest process will have been alive for metadataTimeout
+	checkedAt  time.Duration
+	wasSuspect bool // at checkedAt
+}
+
+// pauseWhileSuspect extends the wait for metadata by the time in which the member does not answer. If a refutation restarted the wait
+// instead, a member that is suspected every few seconds would never arrive.
+func (a *arrival) pauseWhileSuspect(now time.Duration, state member.State) {
+	if a.wasSuspect {
+		a.overdueAt += now - a.checkedAt
+	}
+	a.checkedAt = now
+	a.wasSuspect = state == member.Suspect
 }
 
 const (
@@ -34,6 +48,9 @@ func (r *Replicator) beginArrival(now time.Duration, name string, replaces bool)
 	if r.arrivals[name] == nil {
 		r.arrivals[name] = &arrival{Arrival: Arrival{Name: name}, since: now, replaces: replaces}
 	}
+	a := r.arrivals[name]
+	a.overdueAt = now + metadataTimeout
+	a.wasSuspect = false
 }
 
 // PredecessorLeft notes that the previous process of an arriving member has left gracefully, and reports whether that is new.
@@ -55,6 +72,7 @@ func (r *Replicator) EndArrivals(now, resumed time.Duration, view member.View) (
 	}
 	for name, a := range r.arrivals {
 		m := view.Get(name)
+		a.pauseWhileSuspect(now, m.State)
 		if end := r.arrivalDeadline(resumed, a, &m); now < end && m.State.Live() {
 			next = min(next, end)
 		} else {
@@ -75,8 +93,8 @@ func (r *Replicator) arrivalDeadline(resumed time.Duration, a *arrival, m *membe
 	case lacks && m.State == member.Suspect: // it does not answer now, and no other member may have its metadata
 		return member.Never
 	case lacks:
-		end := min(max(a.since, m.Since)+metadataTimeout, r.pull.slowAt()) // on a slow link, membership goes first
-		return max(end, resumed+r.cfg.ProbeTimeout/5)                      // after a stall, the metadata may be waiting in a socket
+		end := min(a.overdueAt, r.pull.slowAt())      // on a slow link, membership goes first
+		return max(end, resumed+r.cfg.ProbeTimeout/5) // after a stall, the metadata may be waiting in a socket
 	case a.replaces && !a.Left:
 		return a.since + leaveTimeout
 	}

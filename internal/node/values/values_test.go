@@ -122,6 +122,29 @@ func TestAMemberArrivesWithItsMetadataOrAfterATimeout(t *testing.T) {
 	}
 }
 
+// The member is suspect in every third second, and its metadata never comes.
+func TestOnlyTheTimeUnderSuspicionPostponesAnArrival(t *testing.T) {
+	a, b := newPeer(t, "a", 10), newPeer(t, "b", 10)
+	a.list(0, "b")
+	a.expect(0, a.view, &b.answer().From)
+	claim := claimOf("b")
+	now := time.Duration(0)
+	for ; now < time.Minute; now += time.Second {
+		claim.Stamp.Incarnation++
+		claim.State = member.Alive
+		if now%(3*time.Second) == 2*time.Second {
+			claim.State = member.Suspect
+		}
+		a.table.Apply(now, claim, member.Own)
+		if arrived, _ := a.EndArrivals(now, 0, a.view); len(arrived) > 0 {
+			break
+		}
+	}
+	if want := metadataTimeout + 2*time.Second; now != want {
+		t.Errorf("it has arrived after %v, want %v", now, want)
+	}
+}
+
 func TestLargeValuesAreFetchedByOnePullAtATime(t *testing.T) {
 	a, b := newPeer(t, "a", 10), newPeer(t, "b", 2*largeValue)
 	a.list(0, "b")
