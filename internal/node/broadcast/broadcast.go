@@ -221,6 +221,9 @@ func (b *Broadcaster) Forget(now time.Duration, view member.View) {
 	b.rumors.expire(now)
 	b.order.expire(now, view)
 	b.forgetSequences(now, view)
-	maps.DeleteFunc(b.heads.recent, func(_ string, m recentMember) bool { return now >= m.until })
+	maps.DeleteFunc(b.heads.recent, func(name string, m recentMember) bool {
+		isPolled := m.mayLack && view.Get(name).State.Live()
+		return now >= m.until && !isPolled
+	})
 	maps.DeleteFunc(b.replaced, func(_ uint64, at time.Duration) bool { return now-at >= sequenceTTL })
 }

@@ -274,6 +274,26 @@ func TestAReturnedMemberCountsTheGapWithoutALinkToTheSender(t *testing.T) {
 	}
 }
 
+// The sender lists the member again long before that can request anything, as when a link comes back in one direction first.
+func TestAReturnedMemberCountsTheGapHoweverLateItCanAsk(t *testing.T) {
+	c := newCluster(t, 3)
+	sender, n := c.nodes[0], c.nodes[2]
+	c.blocked = func(from, to *testNode) bool { return from == n || from == sender && to == n }
+	c.sendAtRate(sender, 10, time.Second)
+	sender.Joined(c.now, sender.view, member.Change{Member: sender.view.Get("n2"), Was: member.Dead})
+	c.run(3 * retentionTime)
+	c.blocked = func(_, _ *testNode) bool { return false }
+	c.run(3 * retentionTime)
+	if n.skipped != 10 {
+		t.Errorf("it has counted %d of 10 messages", n.skipped)
+	}
+	before := c.bytes
+	c.run(retentionTime)
+	if c.bytes > before || len(sender.heads.recent) > 0 {
+		t.Errorf("the idle cluster sends %d bytes, and %d members are recent", c.bytes-before, len(sender.heads.recent))
+	}
+}
+
 // Only one member has the sender's message when the sender exits, and that member leaves next.
 func TestALeavingMemberHandsOverItsConfirmedBroadcasts(t *testing.T) {
 	c := newCluster(t, 3)

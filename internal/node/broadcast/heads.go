@@ -22,9 +22,13 @@ type heads struct {
 
 // A recentMember has joined, or is back after it was declared failed. Its probes carry the heads of idle sequences too. So a new process
 // finds its place in each sequence, and one that was away for longer than messages are retained can count what it has missed.
+//
+// A member may be listed again long before it can request anything. So after that time, a sender polls a member that is back until it
+// reports the sender's head.
 type recentMember struct {
-	until  time.Duration
-	serial uint64 // of the latest entry when a new process was listed: see joinMargin
+	until   time.Duration
+	serial  uint64 // of the latest entry when a new process was listed: see joinMargin
+	mayLack bool   // it is back, and has not reported the head of this node's own sequence since
 }
 
 const (
@@ -67,11 +71,15 @@ func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, 
 		return !s.isActive
 	})
 	isRecent := isProbe && now < h.recent[to].until
-	if len(h.active) == 0 && !isRecent || limit <= 0 || !b.cfg.HasSequences(to) || view.Self().State == member.Left {
+	needsPoll := isProbe && h.recent[to].mayLack
+	hasHeads := len(h.active) > 0 || isRecent || needsPoll
+	if !hasHeads || limit <= 0 || !b.cfg.HasSequences(to) || view.Self().State == member.Left {
 		return nil
 	}
 	if isRecent {
 		pieces = b.idleHeads(view, max(limit-len(h.active), (limit+1)/2))
+	} else if needsPoll {
+		pieces = append(pieces, b.sender.sequence.headPiece(kindPoll))
 	}
 	for seen := 0; seen < len(h.active) && len(pieces) < limit; seen++ {
 		switch s := h.active[h.turn%len(h.active)]; {
@@ -102,6 +110,10 @@ func (b *Broadcaster) receiveHead(now time.Duration, view member.View, s *sequen
 	if p.kind == kindHead && r.to.State.Live() {
 		s.acked = max(s.acked, min(p.seq, s.done))
 	}
+	if m := b.heads.recent[r.to.Name]; m.mayLack && s == b.sender.sequence && p.seq >= s.done {
+		m.mayLack = false
+		b.heads.recent[r.to.Name] = m
+	}
 	if p.kind == kindPoll && view.Self().State != member.Left {
 		r.pieces = append(r.pieces, s.headPiece(kindHead))
 	}
@@ -121,6 +133,7 @@ func (b *Broadcaster) noteListed(now time.Duration, view member.View, name strin
 	}
 	m := b.heads.recent[name]
 	m.until = now + max(retentionTime, 2*time.Duration(view.Live())*b.cfg.Protocol.ProbeInterval)
+	m.mayLack = !isNew && b.sender.sequence != nil
 	if isNew {
 		m.serial = b.serial
 	}
