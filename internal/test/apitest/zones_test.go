@@ -169,6 +169,46 @@ func TestMetadataStaysMostlyInItsZone(t *testing.T) {
 	})
 }
 
+// Each member changes a value once a second. A copy is late if it still lacks a change when the next one is made. From 100 members on,
+// a change is repeated least often.
+func TestSteadyChangesCrossZonesDespiteLoss(t *testing.T) {
+	skipIfShort(t)
+	const seconds = 3
+	inZones(t, strings.Repeat("abc", 34), func(c *zonedCluster) {
+		staleCopies := func(of *nekton.Node, version int) (count int) {
+			for _, n := range c.nodes {
+				if read[int](n, of, "version") != version {
+					count++
+				}
+			}
+			return count
+		}
+		for _, test := range []struct{ loss, maxLate float64 }{{0.05, 0.002}, {0.2, 0.02}} {
+			heal := c.Drop(nektontest.Link{}, test.loss)
+			late := 0
+			for range 1 + seconds { // the first finds no copy late
+				c.version++
+				for _, n := range c.nodes {
+					late += staleCopies(n, c.version-1)
+					if err := n.Set("version", c.version); err != nil {
+						c.Fatal(err)
+					}
+					time.Sleep(time.Second / time.Duration(len(c.nodes)))
+				}
+			}
+			share := float64(late) / float64(seconds*len(c.nodes)*(len(c.nodes)-1))
+			c.Logf("loss %v: %.4f of the copies are late", test.loss, share)
+			if share > test.maxLate {
+				c.Errorf("the limit is %v", test.maxLate)
+			}
+			for _, n := range c.nodes {
+				c.until(30*time.Second, "all have the last value of "+n.Name(), func() bool { return staleCopies(n, c.version) == 0 })
+			}
+			heal()
+		}
+	})
+}
+
 // Between distant zones a fetch takes so long that the next change is already missing when it ends.
 func TestLargeValuesAreMostlyFetchedWithinAZone(t *testing.T) {
 	testkit.SkipIfShort(t)
