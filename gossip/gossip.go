@@ -127,8 +127,8 @@ type gossiper struct {
 // New returns a node that knows only itself. The node is idle until Start, which also reports any invalid argument of
 // New.
 //
-// ip is the "host:port" to listen on and to advertise. A node that replaces another one with the same ID needs a higher
-// genNumber. A zero interval disables its task; see [types.GossipIntervals].
+// ip is the "host:port" to listen on and to advertise. Of two processes with one ID, that with the higher genNumber replaces the other, and
+// with equal numbers the one that started later. See [types.GossipIntervals] for the meaning of a zero interval.
 func New(ip string, selfNodeId types.NodeId, genNumber uint64, gossipIntervals types.GossipIntervals,
 	gossipVersion string, clusterId string, selfFailureDomain string) Gossiper {
 	g := &gossiper{

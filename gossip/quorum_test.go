@@ -169,7 +169,7 @@ func TestADomainIsDeactivatedAndBack(t *testing.T) {
 	})
 }
 
-// docs/reference/failure-domains.md tells this story.
+// docs/gossip.md tells this story.
 func TestAnOperatorChoosesOneOfTwoPartitionedSites(t *testing.T) {
 	play(t, func(w *world) {
 		views := func(east1, west1 map[string]types.NodeStatus) { t.Helper(); w.shows("1", east1); w.shows("3", west1) }
@@ -205,7 +205,7 @@ func TestAnOperatorChoosesOneOfTwoPartitionedSites(t *testing.T) {
 	})
 }
 
-// docs/reference/failure-domains.md prescribes the order. The returning site is the larger one, and the link is still down.
+// docs/gossip.md prescribes the order. The returning site is the larger one, and the link is still down.
 func TestReactivationIsSafeIfTheActiveSiteIsToldFirst(t *testing.T) {
 	east, west := []string{"1", "2"}, []string{"3", "4", "5"}
 	for _, c := range []struct {

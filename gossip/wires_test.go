@@ -115,7 +115,7 @@ func TestACrashIsSeenOnBothWires(t *testing.T) {
 	})
 }
 
-// docs/migrating.md says how soon a crash is noticed among five nodes.
+// docs/gossip.md says how soon a crash is noticed among five nodes.
 func TestACrashIsSeenInTime(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for most, others := range map[time.Duration][]string{

@@ -1,4 +1,5 @@
 // Package store holds the replicated metadata of a cluster: for each member, a small map from keys to byte strings.
+// It is the versioned merger behind the StoreMap of package gossip, and behind the metadata of package nekton.
 //
 // Each map has a single writer. A node changes only its own map and holds replicas of all the others, so there are no
 // conflicts. The owner numbers its changes, and a key's [Version] is the number of its last change. Deleting a key is a

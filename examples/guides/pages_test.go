@@ -21,7 +21,7 @@ func TestTheCodeOfTheGuidesIsCompiled(t *testing.T) {
 	goBlock := regexp.MustCompile("(?s)\n```go(\n.*?\n)```")
 	for _, page := range []string{
 		"README.md", "docs/getting-started.md", "docs/sharding.md", "docs/leader-election.md", "docs/messaging.md",
-		"docs/testing-applications.md", "docs/operations.md", "docs/reference/failure-domains.md",
+		"docs/testing-applications.md", "docs/operations.md", "docs/gossip.md",
 	} {
 		blocks := goBlock.FindAllStringSubmatch(unindented(t, "../../"+page), -1)
 		if len(blocks) == 0 {
