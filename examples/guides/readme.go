@@ -11,7 +11,10 @@ import (
 
 // overview is the first code of the README.
 func overview(ctx context.Context, name, addr string, seeds []string, schedule func(ctx context.Context, token int64) error) error {
-	node, err := nekton.Start(nekton.Config{Name: name, Listen: addr, Join: seeds, Voters: []string{"a", "b", "c"}})
+	node, err := nekton.Start(nekton.Config{
+		Name: name, Listen: addr, Join: seeds,
+		Voters: []string{"a", "b", "c"}, // two of these are a quorum
+	})
 	if err != nil {
 		return err
 	}
@@ -21,5 +24,6 @@ func overview(ctx context.Context, name, addr string, seeds []string, schedule f
 			log.Print(event) // "b joined", "c gone: failed"
 		}
 	}()
-	return lease.New(node).Campaign(ctx, "scheduler", 5*time.Second, schedule) // calls schedule on one node at a time
+	// Only the leader runs schedule.
+	return lease.New(node).Campaign(ctx, "scheduler", 5*time.Second, schedule)
 }

@@ -1,4 +1,4 @@
-// Command hello is the program in the README. It prints membership events, metadata and quorum. Start it in two terminals:
+// Command hello is the first program of the guides. It prints membership events, metadata and quorum. Start it in two terminals:
 //
 //	go run ./examples/hello -name a -listen localhost:7001
 //	go run ./examples/hello -name b -listen localhost:7002 localhost:7001
