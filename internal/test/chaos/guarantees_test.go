@@ -12,30 +12,46 @@ import (
 	"testing"
 )
 
-// Every row of docs/reference/guarantees.md names a check that exists, and every invariant is named there.
+// Every guarantee in docs/reference/guarantees.md is a list item that ends with a comment. That names checks which exist, and every
+// invariant is among them.
 func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	checks := testNames(t, "../../..")
+	var named []string
 	for _, name := range invariants() {
 		checks = append(checks, name.guarantee())
-		if !strings.Contains(string(page), "`"+name.guarantee()+"`") {
+	}
+	for _, item := range guarantees(string(page)) {
+		guarantee, comment, _ := strings.Cut(item, "<!--")
+		comment, _, _ = strings.Cut(comment, "-->")
+		names := strings.Fields(comment)
+		if len(names) == 0 {
+			t.Errorf("this guarantee names no check: %s", guarantee)
+		}
+		for _, name := range names {
+			if !slices.Contains(checks, name) {
+				t.Errorf("there is no check %q for this guarantee: %s", name, guarantee)
+			}
+		}
+		named = append(named, names...)
+	}
+	for _, name := range invariants() {
+		if !slices.Contains(named, name.guarantee()) {
 			t.Errorf("no guarantee names the invariant %s", name)
 		}
 	}
-	for line := range strings.Lines(string(page)) {
-		cells := strings.Split(line, "|")
-		if len(cells) != 5 || strings.Contains(line, "checked by") || strings.HasPrefix(line, "| ---") {
-			continue
-		}
-		for name := range strings.SplitSeq(cells[3], ",") {
-			if name = strings.Trim(name, " `"); !slices.Contains(checks, name) {
-				t.Errorf("there is no check %q for the guarantee%s", name, cells[1])
-			}
-		}
+}
+
+// guarantees returns the list items of each section, up to what is not guaranteed.
+func guarantees(page string) (items []string) {
+	for section := range strings.SplitSeq(page, "\n#") {
+		section, _, _ = strings.Cut(section, "\nNot guaranteed:")
+		items = append(items, strings.Split(section, "\n- ")[1:]...)
 	}
+	return items
 }
 
 func testNames(t *testing.T, root string) (names []string) {
