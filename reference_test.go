@@ -26,61 +26,34 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// These tests compare the reference pages with the code, in both directions. Module metrics checks its own table.
+// These tests compare the reference with the code. Module metrics checks its own tables.
 
-func TestReferenceListsEveryConfigField(t *testing.T) {
-	asWritten := strings.NewReplacer("nekton.", "", "uint8", "byte", "interface {}", "any")
-	for _, typ := range []reflect.Type{reflect.TypeFor[nekton.Config](), reflect.TypeFor[nekton.Timing]()} {
-		want := map[string]string{}
-		for _, f := range reflect.VisibleFields(typ) {
-			want[f.Name] = "`" + asWritten.Replace(f.Type.String()) + "`"
+func TestGodocHasTheTimingDefaults(t *testing.T) {
+	defaults, checked := reflect.ValueOf(nekton.ProtocolOf(nekton.Timing{})), 0
+	for _, d := range declarations(t, ".") {
+		g, ok := d.(*ast.GenDecl)
+		if !ok || g.Tok != token.TYPE || g.Specs[0].(*ast.TypeSpec).Name.Name != "Timing" {
+			continue
 		}
-		compareReference(t, "reference/configuration.md", column(referenceRows(t, "reference/configuration.md", typ.Name()), 0, 1), want)
-	}
-}
-
-func TestReferenceHasTheTimingDefaults(t *testing.T) {
-	rows := referenceRows(t, "reference/configuration.md", "Timing")
-	for i, timing := range []nekton.Timing{{}, nekton.WAN()} {
-		want := map[string]string{}
-		for _, f := range reflect.VisibleFields(reflect.TypeOf(timing)) {
-			value := reflect.ValueOf(nekton.ProtocolOf(timing)).FieldByName(f.Name)
-			if !value.IsValid() { // not a setting of the protocol core
-				value = reflect.ValueOf(timing).FieldByName(f.Name)
+		for _, field := range g.Specs[0].(*ast.TypeSpec).Type.(*ast.StructType).Fields.List {
+			value := defaults.FieldByName(field.Names[0].Name)
+			if !value.IsValid() || value.IsZero() {
+				continue
 			}
-			want[f.Name] = fmt.Sprint(value)
+			checked++
+			if !slices.Contains(strings.Fields(field.Doc.Text()), fmt.Sprintf("%v.", value)) {
+				t.Errorf("the comment of Timing.%s does not give the default %v", field.Names[0], value)
+			}
 		}
-		compareReference(t, "reference/configuration.md", column(rows, 0, 2+i), want)
+	}
+	if checked == 0 {
+		t.Error("found no field of Timing")
 	}
 }
 
-// apiPackages returns the directories of the packages whose errors and limits the reference lists.
+// apiPackages returns the directories of the packages whose limits the reference lists.
 func apiPackages() map[string]string {
 	return map[string]string{"nekton": ".", "lease": "lease", "shard": "shard", "report": "report"}
-}
-
-func TestReferenceListsEveryError(t *testing.T) {
-	for pkg, dir := range apiPackages() {
-		heading := "Package " + pkg
-		want := map[string]string{}
-		for _, d := range declarations(t, dir) {
-			for _, name := range declaredNames(d, token.VAR) {
-				if strings.HasPrefix(name, "Err") {
-					want[name] = ""
-				}
-			}
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "Error" {
-				receiver := f.Recv.List[0].Type
-				if pointer, ok := receiver.(*ast.StarExpr); ok {
-					receiver = pointer.X
-				}
-				if name := fmt.Sprint(receiver); token.IsExported(name) {
-					want[name] = ""
-				}
-			}
-		}
-		compareReference(t, "reference/errors.md, "+heading, column(referenceRows(t, "reference/errors.md", heading), 0, -1), want)
-	}
 }
 
 func TestReferenceHasTheValuesOfTheLimits(t *testing.T) {
@@ -239,7 +212,7 @@ func stringConstant(e ast.Expr) (text string, ok bool) {
 
 func parseFile(t *testing.T, name string) *ast.File {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+	f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}

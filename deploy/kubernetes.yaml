@@ -10,7 +10,7 @@
 # Config.Keys with nekton.ParseKeys. Package status serves /live and /serving, and package metrics provides the collector for /metrics.
 #
 # Each pod reads its zone from a label that Kubernetes 1.35 and later copy from its node. On earlier versions ZONE is empty, and the
-# cluster works without routing by zone. docs/reference/zones.md has the alternatives.
+# cluster works without routing by zone. docs/operations.md has the alternatives.
 #
 # Scale and update the workers freely. All voters must be ready before an update of the StatefulSet. docs/operations.md has the steps for
 # that, for a voter on a dead host, and for growing to five voters.
@@ -64,7 +64,7 @@ spec:
       topologySpreadConstraints: # the failure of one zone or host should not cost quorum
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone # remove this constraint if the hosts lack the label
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: ScheduleAnyway # only a preference; DoNotSchedule requires the spread
           labelSelector:
             matchLabels: {app: nekton}
         - maxSkew: 1

@@ -10,6 +10,9 @@ import (
 
 // All leases of a node share a few dozen slots for requests, and a request's timeout runs while it waits for one. Without the limits of
 // this file, thousands of candidates would time out there, retry, and keep renewals waiting behind them.
+//
+// With a TTL of 1 s and a round trip of 20 ms, 2,000 simultaneous calls that release at once take 6.5 s, also with one of three voters
+// silent (virtual time; NEKTON_LONG=1 go test ./lease -run ManySimultaneous -v).
 
 const (
 	// maxAttempts is how many candidates of a node may be in their poll or their rounds. That keeps the slots busy, and queues about one

@@ -14,7 +14,19 @@ import (
 )
 
 // The exhaustive check explores every order of requests, voter changes, restarts and clock ticks, breadth first. Voters run the real
-// lender; candidates and ChangeVoters are modelled here. docs/internals/leases.md explains the model and its bounds.
+// lender; candidates and ChangeVoters are modelled here. docs/internals/leases.md says what it leaves out.
+//
+// Time is relative, so the state space is finite although the length of a run and the number of voter changes are unbounded. The TTL is
+// MaxTerm. Where tokens are checked, the number of acquisitions is bounded, and node a's wall clock is ahead by one tick less than a TTL.
+//
+// The regular tests explore about 100,000 states in each of three configurations: the lists a, ab and b with and without tokens, and abc
+// with two restarts. The long run explores one to six million states in each of seven more, with up to five lists, five ticks per TTL,
+// three restarts, or three acquisitions with tokens. It prints each configuration and its count:
+//
+//	NEKTON_LONG=1 GOGC=200 go test ./lease -run Exhaustively -timeout 30m -v   # 216 s of CPU and 2.2 GB on an AMD EPYC
+//
+// The check finds two holders if a voter notices a change of its list only when it gets a request, which make mutants repeats, or if round
+// 2 is exempt from the quiet period, which takes five lists.
 
 // bounds are the size of one exploration. The length of a run and the number of voter changes are not bounded.
 type bounds struct {

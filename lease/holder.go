@@ -102,7 +102,8 @@ func (h *holder) note(voters []string, v vote) {
 	}
 }
 
-// extend counts a grant: rule C3 of docs/internals/leases.md.
+// extend counts a grant: rule C3 of docs/internals/leases.md. Grants are not counted by round of renewals, because with slow responses no
+// round would complete in time although a quorum has renewed.
 func (h *holder) extend(now moment, voters []string, v vote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

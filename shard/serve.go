@@ -34,7 +34,7 @@ const (
 // the same node waits until its previous call has returned, but may get the same token, which does not fence that call's late writes. A
 // key that keeps failing gets a higher token within 65 s, so return an error when storage rejects one.
 //
-// When ctx ends or the group is closed, Serve hands its keys over, and runs them until they move. That usually takes about 2 s, and no
+// When ctx ends or the group is closed, Serve hands its keys over, and runs them until they move. That usually takes 1 to 2 s, and no
 // key starts here meanwhile. It waits for a successor while it has quorum, for at most 20 s, or 5 s if no other member could become one.
 // Then it cancels the remaining calls.
 //

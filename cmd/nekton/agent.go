@@ -40,17 +40,20 @@ It finds the groups by itself. Their state is metadata that changes often, so se
 The -keys file has one base64 key of 16, 24 or 32 random bytes per line (see nekton keygen).
 The first key encrypts, and all keys decrypt. "none" stands for unencrypted traffic, and # starts
 a comment. The agent reloads the file when it changes, so you can rotate keys or enable encryption
-without a restart or a signal (see nekton rotate). Roll out each step to all nodes before the next:
-
-                       step 1       step 2       step 3
-  rotate a key         old, new     new, old     new
-  enable encryption    none, new    new, none    new
+without a restart or a signal (see nekton rotate).
 
 The -voters-file is a JSON array of names, such as ["a", "b", "c"]. The agent starts with that list.
 When the file changes, the agent waits until every added voter is a live member, and then changes
 the voters of the whole cluster without losing quorum. Any agent's file can do that, so keep it
 the same on all nodes. SIGHUP applies both files even if they have not changed, so with an outdated
 voters file it undoes a change of the voters.
+
+-join, -networks and -voters may be repeated, and a plain address in -networks means one host. An
+empty -join, -keys, -zone, -voters or -voters-file logs a warning. The default log level includes the
+agent's own info messages about its files.
+
+An output that blocks costs only lines. The agent keeps following its files and serving -metrics,
+and waits about a second for each output when it exits.
 
 The exit status is 0 after a graceful leave, 1 if the node could not run, 2 for a usage error,
 and 3 if no peer acknowledged the leave.
@@ -60,7 +63,7 @@ and 3 if no peer acknowledged the leave.
 func agent(ctx context.Context, c *command) error {
 	cfg := nekton.Config{Values: map[string]any{}}
 	level := slog.LevelWarn
-	c.StringVar(&cfg.Name, "name", "", "node `name`, unique in the cluster (default the host's name)")
+	c.StringVar(&cfg.Name, "name", "", "node `name`, unique in the cluster (default the host's name, with :port unless that is 7946)")
 	c.StringVar(&cfg.Zone, "zone", "", "`name` of the availability zone; once all nodes have one, less traffic crosses zones")
 	c.StringVar(&cfg.Listen, "listen", ":7946", "`host:port` to listen on, for UDP and TCP")
 	c.StringVar(&cfg.Advertise, "advertise", "", "`host:port` at which peers reach this node; set it behind NAT or a port mapping")
@@ -85,7 +88,7 @@ func agent(ctx context.Context, c *command) error {
 		return nil
 	})
 	keys := c.String("keys", "", "`file` with encryption keys; see above")
-	c.Func("set", "metadata to publish, as `key=value`; may be repeated", func(s string) error {
+	c.Func("set", "string metadata to publish, as `key=value`; may be repeated", func(s string) error {
 		key, value, ok := strings.Cut(s, "=")
 		if !ok || key == "" {
 			return errors.New("want key=value")
@@ -96,7 +99,7 @@ func agent(ctx context.Context, c *command) error {
 	c.Func("voters", "comma-separated `names` of the nodes that count toward quorum", list(&cfg.Voters))
 	votersName := c.String("voters-file", "", "`file` with the voters, in place of -voters; see above")
 	scrape := c.String("metrics", "", "`host:port` on which to serve /metrics for Prometheus, and /live and /ready for Kubernetes")
-	dashboard := c.Bool("dashboard", false, "also serve the dashboard, which shows all metadata, at the -metrics address")
+	dashboard := c.Bool("dashboard", false, "also serve the dashboard, which shows all metadata to any client, at the -metrics address")
 	hidesShards := c.Bool("hide-shards", false, "omit the metadata of package shard from the event lines; nekton shards shows its meaning")
 	c.TextVar(&level, "log", level, "minimum `level` logged to stderr: debug, info, warn or error")
 	if args, err := c.parse(agentHelp); err != nil {

@@ -19,12 +19,14 @@ That takes about 25 seconds. Each step is checked against the nodes' own views, 
 printed next to the expected ones.
 
 On a terminal the output is a live table; otherwise it is a log. The exit status is 0 if all steps pass.
+NO_COLOR in the environment turns colors off.
 `
 
 // demo is nekton demo.
 func demo(ctx context.Context, c *command) error {
 	plain := c.Bool("plain", false, "print a log instead of the live table, even on a terminal")
-	interval := c.Duration("interval", time.Second, "the protocol period; the other protocol timings scale with it")
+	interval := c.Duration("interval", time.Second,
+		"the protocol period, at least 50ms; the other protocol timings scale with it, but not those of leases and shards")
 	if args, err := c.parse(demoHelp); err != nil {
 		return err
 	} else if len(args) > 0 {

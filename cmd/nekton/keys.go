@@ -141,8 +141,8 @@ func hasTerminal() bool {
 	return err == nil
 }
 
-const keysHelp = `Prints a read-only key for each key in a key file. Read-only keys let nekton members, why, doctor
-and page query an encrypted cluster. They allow nothing else, so they suit an operator's laptop.
+const keysHelp = `Prints a read-only key for each key in a key file. Read-only keys let nekton members, why, doctor,
+shards and page query an encrypted cluster. They allow nothing else, so they suit an operator's laptop.
 
   (umask 077; nekton keys /etc/nekton/keys > readonly.keys)
   nekton members 10.0.0.7:7946 -keys readonly.keys

@@ -14,7 +14,9 @@
 //	nekton lab      explore the simulator in a browser
 //	nekton version  print the version
 //
-// Run nekton COMMAND -help for details. docs/reference/cli.md lists all flags and exit statuses.
+// Run nekton COMMAND -help for details. [The reference] has the exit statuses and the formats of files and output.
+//
+// [The reference]: https://github.com/nekton-go/nekton/blob/main/docs/reference/cli.md
 package main
 
 import (
@@ -25,6 +27,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -54,7 +57,8 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-const help = `nekton runs, inspects and simulates clusters: membership, failure detection, metadata and quorum.
+const help = `nekton runs, inspects and simulates clusters: membership, failure detection, metadata, quorum,
+messaging, leader election and sharding.
 
   nekton agent    run one node and print its events
   nekton keygen   create a key file for an encrypted cluster
@@ -75,6 +79,8 @@ Inspect a running cluster through any of its members:
 
 Run nekton COMMAND -help for details.
 `
+
+const versionHelp = "Prints the module version, the commit if known, the Go version and the platform. So do -v and -version.\n"
 
 // commands returns the subcommands by name, except for help and version.
 func commands() map[string]func(context.Context, *command) error {
@@ -100,6 +106,10 @@ func run(ctx context.Context, args []string, out, errs io.Writer) int {
 			fmt.Fprint(out, help)
 			return exitOK
 		case "version", "-v", "-version", "--version":
+			if len(args) > 1 && slices.Contains([]string{"-h", "-help", "--help"}, args[1]) {
+				fmt.Fprint(out, versionHelp)
+				return exitOK
+			}
 			fmt.Fprintln(out, version())
 			return exitOK
 		}

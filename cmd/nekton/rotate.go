@@ -21,6 +21,9 @@ After each step the command waits three seconds, so that agents that read this v
 reloaded it. If the nodes have copies, run it on one file, and deploy that to all nodes before
 the next step. A step out of order changes nothing. On a file that contains only "none", the
 same steps enable encryption.
+
+The new key has 32 random bytes, and a comment marks it until step 3. The file is replaced
+atomically, and keeps its owner, mode and comment lines.
 `
 
 const (

@@ -15,6 +15,7 @@ import (
 
 const shardsHelp = `Shows the shard groups of a running cluster: the members with their owned and running keys, the
 excluded members, and why keys wait. Given a key, it names the owner and says whether the key runs.
+The key must be valid UTF-8. A member in the state standby offers to run keys, and has none yet.
 
   nekton shards 10.0.0.7:7946
   nekton shards 10.0.0.7:7946 tenant-42

@@ -37,7 +37,7 @@ take seconds, and the same seed gives the same run on every machine.
   nekton sim -seed 42                              replay one random scenario, with a trace
 
 The exit status is 0 if all expectations and invariants hold, and 1 otherwise. Ctrl-C stops
-the run and prints the results so far.
+the run and prints the results so far. -random stops at the first failure.
 
 The scenario commands follow. Parts in brackets are optional. WHO and WHOM are node names
 (a, a,b or n0..n9), all or others. TIME, GAP and MORE are durations (300ms, 5s, 1h30m), and
@@ -49,7 +49,7 @@ node, and "every GAP" repeats it until heal.
 // simulate is nekton sim.
 func simulate(ctx context.Context, c *command) error {
 	r := simRun{out: c.out, err: c.err}
-	c.IntVar(&r.nodes, "nodes", 64, "number of nodes in the default scenario")
+	c.IntVar(&r.nodes, "nodes", 64, "number of nodes in the default scenario, at least 4")
 	c.StringVar(&r.loss, "loss", "0%", "packet loss in the default scenario, as a `percentage`")
 	c.Func("set", "set a field of Timing or sim.Settings, as `NAME=VALUE`; repeatable. An unknown name lists all", func(s string) error {
 		r.set = append(r.set, s)

@@ -6,6 +6,8 @@
 //
 //	Request: commands and an end time    ──▶    Answer: the events up to that time
 //
+// A session with commands to play, stop and undo would make the page and the simulator share state.
+//
 // A [Simulator] handles these requests. The command nekton lab serves it over HTTP, and the directory wasm builds it as WebAssembly for
 // static hosting. In identifiers, a story is a scenario, a line is a command, a moment is a recorded event, and a riddle is an exercise.
 //

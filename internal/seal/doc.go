@@ -9,6 +9,14 @@
 //
 // Each layer is optional. [V1] is memberlist's format, byte for byte, and [V2] is nekton's. The first byte tells them apart, with or
 // without encryption: see [WireOf] and [Sniff].
+// # memberlist's layers
+//
+// A packet whose label is wrong, missing or unexpected is dropped. Such a TCP connection is closed without a response. Nekton sends version
+// 1 of the encryption and accepts both versions. [Policy] corresponds to memberlist's GossipVerifyIncoming and GossipVerifyOutgoing. A
+// checksum is always verified when present.
+//
+// If the layers of a TCP message cannot be removed, nekton responds with an err message. It then drains the connection before closing it,
+// because closing a socket with unread data can discard the response.
 //
 // # Keys
 //

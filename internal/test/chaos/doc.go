@@ -15,6 +15,17 @@
 // A seed fixes the workload and the faults, but not the order of goroutines or the random choices of the nodes. A violation may
 // therefore need several runs of its seed to recur, so each one prints its history.
 //
+// In a history, + begins a fault and - ends it, and n2#7 is process 7, which runs on machine n2. It ends with the commands that replay and
+// shrink the seed. Then compare the history with the assumption in the guarantees. If that held, the library is wrong: write a short test
+// with the same faults of nektontest. Narrow an invariant only to an assumption that the page states. A new feature has random numbers of
+// its own, so adding one leaves the plans of all seeds otherwise unchanged.
+//
+// Safety is checked throughout. Liveness is checked a minute after the faults have ended, and during them for the members that the faults
+// leave connected: the simulation knows for each pair of members whether UDP and TCP work. An invariant counts as checked only if its case
+// occurred, such as a broadcast that had to be repaired. A run of 400 seeds or more fails if one never did, and -v prints the counts.
+//
+// The flag -with puts features into every seed, and -without switches some off. Clock skew is left to the tests of lease and sim.
+//
 //	features_test.go, plan*_test.go      what can happen
 //	world_test.go, network_test.go       the operator and the network, which carry it out
 //	process_test.go                      the application

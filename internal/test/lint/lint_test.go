@@ -302,12 +302,42 @@ func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
 	}
 }
 
-// Released programs and deployment files name these pages, so they cannot move.
+// Released programs, their godoc and deployment files name these pages and anchors, so they cannot move.
 func TestPagesThatReleasesNameStayInPlace(t *testing.T) {
-	for _, page := range []string{"metrics.md", "operations.md", "protocol.md"} {
-		if _, err := os.Stat(filepath.Join(root, "docs", page)); err != nil {
-			t.Error(err)
+	for _, page := range []string{"metrics.md", "operations.md", "memberlist.md", "migrating.md", "troubleshooting.md"} {
+		expectPage(t, "a release", "docs/"+page)
+	}
+	for _, anchor := range []string{
+		"membership-swim-42", "failure-detection-swim-31", "suspicion-swim-42-lifeguard-iv-b", "crash-detection", "dissemination-swim-41",
+		"anti-entropy", "isolated-nodes", "voters", "graceful-leave",
+		"who-is-a-member-swim-42", "is-it-there-swim-31", "what-is-news-swim-41", "do-our-tables-agree", "being-cut-off", "leaving",
+	} {
+		expectPage(t, "a released lab", "docs/protocol.md#"+anchor)
+	}
+}
+
+func TestPagesThatCommentsNameExist(t *testing.T) {
+	path := regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
+	for _, files := range packages(t) {
+		for _, name := range files {
+			for _, comment := range parse(t, name).Comments {
+				for _, target := range path.FindAllString(comment.Text(), -1) {
+					expectPage(t, name, target)
+				}
+			}
 		}
+	}
+}
+
+// expectPage checks a path from the root of the repository, and its anchor if it has one.
+func expectPage(t *testing.T, source, target string) {
+	t.Helper()
+	file, anchor, _ := strings.Cut(target, "#")
+	page, err := os.ReadFile(filepath.Join(root, file))
+	if err != nil {
+		t.Errorf("%s names %s: %v", source, target, err)
+	} else if anchor != "" && !anchors(page)[anchor] && !bytes.Contains(page, []byte(`<a id="`+anchor+`">`)) {
+		t.Errorf("%s names %s, and there is no such anchor", source, target)
 	}
 }
 
