@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants safety-mutants alone compat released lab picture pins release
+.PHONY: help docs demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants safety-mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -9,6 +9,9 @@ DURATION ?= 20m
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
+
+docs: ## write the generated lists and the simulator's output into the pages
+	go test -vet=off -p 1 -count=1 . ./report ./metrics ./cmd/nekton -run 'TestGenerated|TestPagesShow' -rewrite
 
 demo: ## run the demo: a real cluster on loopback, with injected faults
 	go run ./cmd/nekton demo

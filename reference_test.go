@@ -1,6 +1,7 @@
 package nekton_test
 
 import (
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/lease"
@@ -110,7 +112,9 @@ func TestReferenceListsEveryRejectionReason(t *testing.T) {
 	compareReference(t, "metrics.md", column(referenceRows(t, "metrics.md", "Rejection reasons"), 0, -1), want)
 }
 
-func TestReferenceListsEveryLogMessage(t *testing.T) {
+var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pages")
+
+func TestGeneratedLogMessages(t *testing.T) {
 	want := map[string]string{}
 	dirs := []string{".", "lease", "shard", "internal/attach/hints", "internal/engine", "internal/logs", "internal/engine/carrier",
 		"internal/seal", "internal/requests"}
@@ -132,7 +136,15 @@ func TestReferenceListsEveryLogMessage(t *testing.T) {
 			})
 		}
 	}
-	compareReference(t, "reference/logs.md", column(referenceRows(t, "reference/logs.md", ""), 0, 1), want)
+	var rows []string
+	for message, level := range want {
+		rows = append(rows, tables.Row{level, "`" + message + "`"}.String())
+	}
+	slices.Sort(rows)
+	rows = slices.Insert(rows, 0, "| Level | Message |", "| --- | --- |")
+	if err := tables.Generate("docs/reference/logs.md", rows, *rewrite); err != nil {
+		t.Error(err)
+	}
 }
 
 // logStatement returns the level and the message if n logs something: through a method of slog.Logger, a call with a slog level followed

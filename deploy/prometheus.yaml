@@ -1,5 +1,6 @@
 # Prometheus alerting rules for the metrics of nekton agent -metrics or package metrics. List this file in rule_files, and use one
 # Prometheus job per cluster. When an alert fires, run nekton doctor for the cause. docs/metrics.md describes the alerts.
+# make docs copies the comment below the name of each alert to that page.
 #
 #   promtool test rules deploy/prometheus_test.yaml
 groups:
@@ -8,6 +9,8 @@ groups:
     rules:
       # Quorum. Releases before 0.3 do not export the number of voters. For them, a recent quorum or this alert itself shows that there are any.
       - alert: NektonOutsideMajority
+        # A node with voters has had no quorum for a minute. Likely cause: a network partition, too many voters down, or conflicting voter
+        # lists.
         expr: |
           nekton_in_majority == 0
             and ignoring (alertname, alertstate)
@@ -17,6 +20,8 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has lost quorum and cannot hold a lease"
       - alert: NektonVoterDown
+        # Every node has missed a voter for 15 minutes. Likely cause: the voter is down, was removed without `ChangeVoters`, or is
+        # misspelled.
         expr: min by (job) (nekton_voters - nekton_voters_alive) > 0
         for: 15m
         annotations:
@@ -31,6 +36,8 @@ groups:
       # Without a scraped node there are no metrics, so every other rule is silent. A job is a cluster if it had nodes within a day, or
       # is named after nekton. The alert lasts for that day, and after it for as long as the job has targets that are all down.
       - alert: NektonClusterDown
+        # No node could be scraped for 2 minutes, in a job that had nodes within a day or has `nekton` in its name. If the job has no
+        # targets left, it ends after a day, so silence it when you remove a cluster.
         expr: |
           group by (job) (
             last_over_time(job:nekton_nodes:count[1d])
@@ -40,11 +47,14 @@ groups:
         annotations:
           summary: "no node of {{ $labels.job }} can be scraped; the cluster is down, or Prometheus cannot reach it"
       - alert: NektonPartitioned
+        # For about 7 minutes, more nodes were scraped than any of them lists. Likely cause: a partition, even into equal halves, or nodes
+        # that never met: a firewall, wrong seeds or different keys.
         expr: max_over_time(job:nekton_members_alive:max[5m]) < on (job) min_over_time(job:nekton_nodes:count[5m])
         for: 2m
         annotations:
           summary: "no node of {{ $labels.job }} lists all that are running; they are partitioned or have never met"
       - alert: NektonViewsDiffer
+        # For about 7 minutes, one node has listed fewer members than another.
         expr: |
           min by (job) (max_over_time(nekton_members{state="alive"}[5m]) and nekton_members offset 5m and nekton_members)
             < on (job) min_over_time(job:nekton_members_alive:max[5m])
@@ -53,6 +63,7 @@ groups:
           summary: "members of {{ $labels.job }} disagree on the number of live members; possible network partition"
       # A failed member that was replaced under another name does not count, nor do the extra pods of a rollout of up to 30 minutes.
       - alert: NektonMemberDown
+        # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day.
         expr: |
           min by (job) (nekton_members_down) > 0
             and on (job) job:nekton_members_alive:max < max_over_time(min_over_time(job:nekton_members_alive:max[30m])[1d:5m])
@@ -69,12 +80,15 @@ groups:
               unless nekton_members_flapping == 0
           )
       - alert: NektonMemberFlapping
+        # A member has failed again, at least for the third time in 30 minutes, and its failures span about 10 minutes or more. It ends 10
+        # minutes after the last one.
         expr: max_over_time(job:nekton_repeated_failure:group[10m])
         annotations:
           summary: "a member of {{ $labels.job }} keeps failing and coming back; a crash loop or a flapping link"
 
       # Shard groups. A node exports 0 until a wait is longer than a deployment or a failover explains.
       - alert: NektonKeysNotRunning
+        # Keys of a shard group have been overdue for 2 minutes.
         expr: max by (job, group) (nekton_shard_overdue_seconds) > 0
         for: 2m
         annotations:
@@ -83,21 +97,25 @@ groups:
       # increase() stays above zero for the length of its range after the last event. So each range below is much shorter than the time
       # that the rule waits, or a problem that is over would alert. Two minutes hold two samples at a scrape interval of up to a minute.
       - alert: NektonSlow
+        # The local health score has been above 2 for 5 minutes.
         expr: nekton_health_score > 2
         for: 5m
         annotations:
           summary: "{{ $labels.node }} is missing acks to its probes; check its CPU load and packet loss"
       - alert: NektonFalseAlarms
+        # Suspects have kept refuting for an hour.
         expr: increase(nekton_false_alarms_total[10m]) > 0
         for: 1h
         annotations:
           summary: "{{ $labels.node }} keeps suspecting live members; a member or the network to it is slow"
       - alert: NektonRefuses
+        # A node has kept rejecting peers for their key or cluster name for 10 minutes.
         expr: increase(nekton_refused_total{reason=~"another cluster|key mismatch|only one side has keys|not encrypted"}[2m]) > 0
         for: 10m
         annotations:
           summary: "{{ $labels.node }} is rejecting traffic ({{ $labels.reason }}); its log has the source address"
       - alert: NektonLosesMessages
+        # A node is losing messages, and also lost some 5 to 15 minutes ago.
         expr: increase(nekton_messages_lost_total[2m]) > 0 and increase(nekton_messages_lost_total[10m] offset 5m) > 0
         annotations:
           summary: "{{ $labels.node }} is losing messages; a handler is too slow or broadcasts do not reach it"
@@ -111,6 +129,8 @@ groups:
           60 * job_key:nekton_encryptions:rate5m
             + (last_over_time(job_key:nekton_encryptions:total[1d]) or sum by (job, key) (nekton_encryptions_total))
       - alert: NektonKeyIsOld
+        # All nodes together have used the primary key more than 2^32 times. Restarts do not reset the sum; an outage of Prometheus for more
+        # than a day does.
         expr: sum by (job) (nekton_key_uses) > 2 ^ 32 or max by (job) (job_key:nekton_encryptions:total) > 2 ^ 32
         annotations:
           summary: "the nodes of {{ $labels.job }} have used their primary key more than 2^32 times; rotate it"

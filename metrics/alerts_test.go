@@ -59,15 +59,12 @@ func expectExported(t *testing.T, file string, stats nekton.Stats, selectors [][
 	}
 }
 
-func TestEveryAlertIsTestedAndDocumented(t *testing.T) {
-	tests, page := readFile(t, "../deploy/prometheus_test.yaml"), readFile(t, "../docs/metrics.md")
+func TestEveryAlertIsTested(t *testing.T) {
+	tests := readFile(t, "../deploy/prometheus_test.yaml")
 	rules := readFile(t, "../deploy/prometheus.yaml")
 	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1) {
 		if !regexp.MustCompile(`alertname: ` + alert[1] + `\s+exp_alerts:\s+- `).MatchString(tests) {
 			t.Errorf("no case of deploy/prometheus_test.yaml makes %s fire", alert[1])
-		}
-		if !strings.Contains(page, "| `"+alert[1]+"` |") {
-			t.Errorf("docs/metrics.md does not list %s", alert[1])
 		}
 	}
 }

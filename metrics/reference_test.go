@@ -1,55 +1,84 @@
 package metrics
 
 import (
-	"maps"
+	"flag"
+	"fmt"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/nekton-go/nekton/shard"
 )
 
-// The reference has exactly the metrics that a scrape returns, with their types, labels and label values. The root package checks the
-// values of the label reason.
-func TestReferenceListsEveryMetric(t *testing.T) {
-	page, err := os.ReadFile("../docs/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ofNode, _, _ := strings.Cut(string(page), "\n## Shard groups")
-	documented := map[string][]string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(nekton_\\w+)` \\| (\\w+) \\|([^|]*)\\|").FindAllStringSubmatch(ofNode, -1) {
-		facts := []string{row[2]}
-		for _, span := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(row[3], -1) {
-			facts = append(facts, span[1])
-		}
-		documented[row[1]] = slices.Sorted(slices.Values(facts))
-	}
+var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pages")
 
+func TestGeneratedMetricsOfANode(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collect("a", labeled))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
+	table := "| Metric | Type | Label | Meaning |\n| --- | --- | --- | --- |\n"
 	for _, f := range families {
-		facts := map[string]bool{strings.ToLower(f.GetType().String()): true}
-		for _, m := range f.GetMetric() {
-			for _, label := range m.GetLabel() {
-				facts[label.GetName()], facts[label.GetValue()] = true, true
+		var labels []string
+		for i, label := range f.GetMetric()[0].GetLabel() {
+			if label.GetName() == "node" {
+				continue
 			}
+			var values []string
+			for _, m := range f.GetMetric() {
+				values = append(values, "`"+m.GetLabel()[i].GetValue()+"`")
+			}
+			cell := "`" + label.GetName() + "`"
+			if len(values) > 1 { // a label whose values are open has only the sample of labeled
+				cell += ": " + strings.Join(values, ", ")
+			}
+			labels = append(labels, cell)
 		}
-		for _, elsewhere := range []string{"node", "a", "malformed", "f00d", "job", "b"} {
-			delete(facts, elsewhere)
-		}
-		if got, want := documented[f.GetName()], slices.Sorted(maps.Keys(facts)); !slices.Equal(got, want) {
-			t.Errorf("docs/metrics.md has %v as the type and labels of %s, want %v", got, f.GetName(), want)
-		}
-		delete(documented, f.GetName())
+		kind := strings.ToLower(f.GetType().String())
+		table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.GetName(), kind, strings.Join(labels, ", "), f.GetHelp())
 	}
-	for name := range documented {
-		t.Errorf("docs/metrics.md lists %s, which does not exist", name)
+	generate(t, "node", table)
+}
+
+func TestGeneratedMetricsOfAShardGroup(t *testing.T) {
+	table := "| Metric | Meaning |\n| --- | --- |\n"
+	for _, m := range shardMetrics(shard.Stats{}) {
+		table += fmt.Sprintf("| `nekton_%s` | %s |\n", m.name, m.help)
+	}
+	generate(t, "shard", table)
+}
+
+func TestGeneratedAlerts(t *testing.T) {
+	table := "| Alert | Condition |\n| --- | --- |\n"
+	rules := readFile(t, "../deploy/prometheus.yaml")
+	for _, alert := range regexp.MustCompile(`alert: (\w+)\n((?: *#.*\n)*)`).FindAllStringSubmatch(rules, -1) {
+		words := strings.Fields(strings.ReplaceAll(alert[2], "#", ""))
+		if len(words) == 0 {
+			t.Errorf("%s has no comment below its name", alert[1])
+		}
+		table += fmt.Sprintf("| `%s` | %s |\n", alert[1], strings.Join(words, " "))
+	}
+	generate(t, "alerts", table)
+}
+
+// generate checks a marked table of the page, or writes it. It does not use the library's internal package tables, which could then never
+// move: released versions of this module must work with later versions of the library.
+func generate(t *testing.T, name, table string) {
+	const file = "../docs/metrics.md"
+	page, mark := readFile(t, file), "<!-- make docs: "+name+" -->\n"
+	block := regexp.MustCompile(mark + `(.+\n)+`).FindString(page)
+	if block == mark+table {
+		return
+	}
+	if block == "" || !*rewrite {
+		t.Fatalf("%s is out of date; run make docs, which writes:\n%s", file, mark+table)
+	}
+	if err := os.WriteFile(file, []byte(strings.Replace(page, block, mark+table, 1)), 0o644); err != nil {
+		t.Fatal(err)
 	}
 }

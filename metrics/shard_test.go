@@ -5,7 +5,6 @@ package metrics
 import (
 	"context"
 	"maps"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,10 +19,6 @@ import (
 )
 
 func TestShardMetricsShowAFailover(t *testing.T) {
-	page, err := os.ReadFile("../docs/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	synctest.Test(t, func(t *testing.T) {
 		registry := prometheus.NewPedanticRegistry()
 		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
@@ -43,9 +38,6 @@ func TestShardMetricsShowAFailover(t *testing.T) {
 			sums := map[string]float64{}
 			for _, f := range families {
 				name, isShard := strings.CutPrefix(f.GetName(), "nekton_shard_")
-				if isShard && !strings.Contains(string(page), "`"+f.GetName()+"`") {
-					t.Errorf("docs/metrics.md does not list %s", f.GetName())
-				}
 				for _, m := range f.GetMetric() {
 					if labels := m.GetLabel(); isShard && labels[0].GetValue() == "queues" && labels[1].GetValue() != "c" {
 						sums[name] += m.GetGauge().GetValue() + m.GetCounter().GetValue()

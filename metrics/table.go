@@ -20,12 +20,14 @@ func allMetrics() []metric {
 			func(s *stats) value { return single(s.Flapping) }},
 		{"health_score", "", "Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks.",
 			func(s *stats) value { return single(s.HealthScore) }},
-		{"joined_total", "", "Members that joined, rejoined or restarted.", func(s *stats) value { return single(s.Joined) }},
-		{"failed_total", "", "Members that were declared failed.", func(s *stats) value { return single(s.Failed) }},
+		{"joined_total", "", "Members that joined, rejoined or restarted, including this node.",
+			func(s *stats) value { return single(s.Joined) }},
+		{"failed_total", "", "Members that were declared failed, or restarted without leaving.",
+			func(s *stats) value { return single(s.Failed) }},
 		{"left_total", "", "Members that left gracefully.", func(s *stats) value { return single(s.Left) }},
 		{"false_alarms_total", "", "Suspicions that the suspect refuted.", func(s *stats) value { return single(s.FalseAlarms) }},
 
-		{"in_majority", "", "1 if this node has quorum, otherwise 0.", func(s *stats) value {
+		{"in_majority", "", "1 if this node has quorum, otherwise 0. Always 0 without voters.", func(s *stats) value {
 			if s.InMajority {
 				return single(1)
 			}
@@ -60,7 +62,7 @@ func allMetrics() []metric {
 			func(s *stats) value { return histogram(s.RoundTrips) }},
 		{"packets_total", "direction", "UDP packets.", func(s *stats) value { return directions(s.PacketsSent, s.PacketsReceived) }},
 		{"packet_bytes_total", "direction", "Bytes in UDP packets.", func(s *stats) value { return directions(s.BytesSent, s.BytesReceived) }},
-		{"tcp_bytes_total", "direction", "Bytes on TCP connections.",
+		{"tcp_bytes_total", "direction", "Bytes on TCP connections, without TCP and IP headers.",
 			func(s *stats) value { return directions(s.TCPBytesSent, s.TCPBytesReceived) }},
 
 		{"key_uses", "", "Packets and TCP frames that this process has encrypted with the current primary key.",

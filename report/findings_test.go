@@ -3,6 +3,7 @@ package report
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"math"
 	"net/netip"
@@ -14,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // pair returns two healthy nodes that see each other.
@@ -111,11 +114,12 @@ func TestLargeIntegersSurviveJSON(t *testing.T) {
 	}
 }
 
-func TestEveryKindOfFindingIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/troubleshooting.md")
-	files, globErr := filepath.Glob("*.go")
-	if err != nil || globErr != nil {
-		t.Fatal(err, globErr)
+var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pages")
+
+func TestGeneratedKindsOfFindings(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
 	}
 	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
 		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused}
@@ -128,11 +132,11 @@ func TestEveryKindOfFindingIsDocumented(t *testing.T) {
 			kinds = add(slices.Sorted(slices.Values(kinds)), string(match[1]))
 		}
 	}
-	var documented []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w -]+)` \\|").FindAllSubmatch(page, -1) {
-		documented = add(documented, string(row[1]))
+	var lines []string
+	for some := range slices.Chunk(kinds, 5) {
+		lines = append(lines, "`"+strings.Join(some, "`, `")+"`")
 	}
-	if !slices.Equal(documented, kinds) {
-		t.Errorf("docs/troubleshooting.md lists\n%q, want\n%q", documented, kinds)
+	if err := tables.Generate("../docs/troubleshooting.md", []string{strings.Join(lines, ",\n") + "."}, *rewrite); err != nil {
+		t.Error(err)
 	}
 }

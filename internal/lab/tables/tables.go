@@ -1,4 +1,4 @@
-// Package tables writes measured figures into Markdown pages, for the commands in the directory bench.
+// Package tables writes measured figures into Markdown pages, for the commands in the directory bench, and the lists of make docs.
 //
 // A page marks what a command writes with a comment, such as <!-- make bench -->. The block after it reaches to the next empty line. The
 // page chooses the rows of a marked table and their order, by their labels. The command supplies the other cells.
