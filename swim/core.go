@@ -114,18 +114,14 @@ func (c *Core) suspect(now time.Duration, v probe.Verdict) {
 	if !m.State.Live() || m.Stamp.Life != v.Member.Stamp.Life {
 		return // it has failed, left or restarted in the meantime
 	}
-	c.noteHealth()
-	accusation := c.accusation(m.Claim, &v)
+	c.members.Health = c.probes.Health() // history.go
+	accusation := m.Claim
+	accusation.State = member.Suspect
+	accusation.From = c.cfg.Self.Name
+	accusation.Refused = v.Refused
 	change := c.members.Apply(now, accusation, member.Own)
 	c.handleChanges(now, change)
 	c.addCrashEvidence(now, &v)
-}
-
-// accusation returns the update "Suspect(m), says this node", at the listed incarnation.
-func (c *Core) accusation(m member.Claim, v *probe.Verdict) member.Claim {
-	m.State = member.Suspect
-	m.From = c.cfg.Self.Name
-	return withRefusal(m, v)
 }
 
 // handleChanges acts on changes of the membership list.

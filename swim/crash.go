@@ -83,11 +83,6 @@ func (c *Core) Refused(now time.Duration, dial *Dial) {
 // SetEncrypted says whether all senders hold a key. Their reports of refused connections are then trusted.
 func (c *Core) SetEncrypted(is bool) { c.members.Encrypted = is }
 
-func withRefusal(accusation member.Claim, v *probe.Verdict) member.Claim {
-	accusation.Refused = v.Refused
-	return accusation
-}
-
 // addCrashEvidence adds the findings of a failed probe to the target's suspicion.
 func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
 	if !v.Refused {

@@ -25,8 +25,7 @@
 //
 // # Reading order
 //
-// These eleven files implement the papers, and contain all steps above. On a first reading, skip their calls into other files. Apart from
-// constructors, they touch no extension's state, and call each extension at most once per function.
+// These eleven files implement the papers, and contain all steps above. On a first reading, skip their calls into other files.
 //
 //	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
 //	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks

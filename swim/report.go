@@ -41,9 +41,6 @@ func (c *Core) View() member.View { return c.view }
 // Health returns the local health score. Zero is healthy.
 func (c *Core) Health() int { return c.probes.Health() }
 
-// noteHealth has the list record the current score with this node's next accusation.
-func (c *Core) noteHealth() { c.members.Health = c.probes.Health() }
-
 // RoundTrip returns the smoothed round-trip time to a member, or zero if it has never been measured.
 func (c *Core) RoundTrip(name string) time.Duration { return c.probes.RoundTrip(name) }
 

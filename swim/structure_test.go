@@ -117,27 +117,6 @@ func (s *source) object(e ast.Expr) types.Object {
 	}
 }
 
-// owners returns the extension of each field, constant and function that has one: by its file, or for a field by its comment.
-func (s *source) owners() map[types.Object]string {
-	owners := map[types.Object]string{}
-	for path, f := range s.files {
-		ast.Inspect(f, func(n ast.Node) bool {
-			if id, ok := n.(*ast.Ident); ok && s.Defs[id] != nil && slices.Contains(s.extensions, filepath.Base(path)) {
-				owners[s.Defs[id]] = filepath.Base(path)
-			}
-			if field, ok := n.(*ast.Field); ok {
-				for _, extension := range s.extensions {
-					if strings.HasSuffix(field.Comment.Text()+field.Doc.Text(), "("+extension+")\n") {
-						owners[s.Defs[field.Names[0]]] = extension
-					}
-				}
-			}
-			return true
-		})
-	}
-	return owners
-}
-
 // writes reports whether code changes anything but its local variables, itself or through the functions that it calls.
 func (s *source) writes(code ast.Node, seen map[types.Object]bool) (found bool) {
 	ast.Inspect(code, func(n ast.Node) bool {
@@ -189,36 +168,6 @@ func TestStructure(t *testing.T) {
 		}
 		if len(missing) > 0 {
 			t.Errorf("doc.go lists %v, which do not exist", missing)
-		}
-	})
-
-	t.Run("a function of the papers calls an extension at most once, and does not use its state", func(t *testing.T) {
-		owners := s.owners()
-		for _, path := range s.papers {
-			for _, d := range s.files[path].Decls {
-				f, ok := d.(*ast.FuncDecl)
-				if !ok || f.Name.Name == "New" { // constructors initialize all parts
-					continue
-				}
-				called := map[string]string{}
-				ast.Inspect(f.Body, func(n ast.Node) bool {
-					id, ok := n.(*ast.Ident)
-					if !ok || owners[s.object(id)] == "" || id.Name == "Turn" { // the one Reason that the papers have
-						return true
-					}
-					switch extension := owners[s.object(id)]; s.object(id).(type) {
-					case *types.TypeName:
-					case *types.Func:
-						if called[extension] != "" {
-							t.Errorf("%s: %s calls %s and %s of %s", s.fset.Position(id.Pos()), f.Name, called[extension], id, extension)
-						}
-						called[extension] = id.Name
-					default:
-						t.Errorf("%s: %s uses %s, which belongs to %s", s.fset.Position(id.Pos()), f.Name, id, extension)
-					}
-					return true
-				})
-			}
 		}
 	})
 

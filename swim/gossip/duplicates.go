@@ -14,8 +14,6 @@ type duplicates struct {
 	sentAt  time.Duration // when TakeOften last offered the item
 }
 
-func (d *duplicates) ignoreIf(urgent bool) { d.ignored = urgent }
-
 // credit returns how many transmissions the duplicates replace.
 func (d *duplicates) credit(sent, fanout int) int {
 	if d.ignored || sent < fanout {

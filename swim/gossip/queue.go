@@ -41,7 +41,7 @@ func digits(n int) int { return int(math.Ceil(math.Log10(float64(n + 1)))) }
 func (q *Queue[T]) Add(item T, urgent bool) {
 	q.Drop(item)
 	e := &entry[T]{item: item}
-	e.duplicates.ignoreIf(urgent)
+	e.duplicates.ignored = urgent
 	q.entries[item] = e
 	q.insert(e)
 }

@@ -58,7 +58,7 @@ func (t *Table) forgetSource(m *entry) {
 		known.sources = slices.DeleteFunc(known.sources, func(at netip.AddrPort) bool { return at.Addr() == m.Addr.Addr() })
 		t.addrs.other[m.Name] = known
 		if len(known.sources)+len(known.reported) == 0 {
-			t.addrs.forget(m.Name)
+			delete(t.addrs.other, m.Name)
 		}
 	}
 }
@@ -77,8 +77,6 @@ func (a *addrs) store(name string, known otherAddrs) {
 	}
 	a.other[name] = known
 }
-
-func (a *addrs) forget(name string) { delete(a.other, name) }
 
 // Elsewhere returns the usable addresses of a member other than c.Addr, including those in more.
 func (v View) Elsewhere(c Claim, more ...netip.AddrPort) (list []netip.AddrPort) {

@@ -110,13 +110,6 @@ func (t *Table) countRefusal(now time.Duration, m *entry, c Claim) bool {
 	return true
 }
 
-// withOwnRefusal returns a suspect's entry as an update that says whether it has refused this node.
-func (m *entry) withOwnRefusal() Claim {
-	c := m.Claim
-	c.Refused = m.Suspicion.Refused > 0
-	return c
-}
-
 // Refused records that a suspect has refused a connection from this node.
 func (t *Table) Refused(now time.Duration, name string) {
 	if m := t.findSuspect(name); m != nil && m.Suspicion.Refused == 0 {

@@ -6,7 +6,7 @@ type history struct {
 }
 
 func (t *Table) recordHistory(m, was *entry) {
-	t.history.forget(m.Name)
+	delete(t.history.deaths, m.Name)
 	if m.State == Dead {
 		why := was.suspicion()
 		why.CutOff = t.CutOff
@@ -17,8 +17,6 @@ func (t *Table) recordHistory(m, was *entry) {
 		m.Suspicion.Crowd = true
 	}
 }
-
-func (h *history) forget(name string) { delete(h.deaths, name) }
 
 // Verdict returns the final state of a dead member's suspicion.
 func (v View) Verdict(name string) (s Suspicion, ok bool) {

@@ -102,9 +102,10 @@ func (t *Table) Expire(now time.Duration) (changes []Change) {
 		if postponed {
 			changes = append(changes, recheck)
 		} else if now >= end {
-			dead := m.withOwnRefusal()
+			dead := m.Claim
 			dead.State = Dead
 			dead.From = t.self.Name
+			dead.Refused = m.Suspicion.Refused > 0 // crash.go
 			changes = append(changes, t.setState(now, m, dead))
 		}
 	}

@@ -156,8 +156,8 @@ func (t *Table) removeTombstones(now time.Duration) {
 		}
 		t.tombstones = t.tombstones[1:]
 		t.members.forget(oldest.Name)
-		t.addrs.forget(oldest.Name)
-		t.history.forget(oldest.Name)
+		delete(t.addrs.other, oldest.Name)
+		delete(t.history.deaths, oldest.Name)
 	}
 }
 

@@ -17,16 +17,9 @@ type otherAddrs struct {
 	vouched bool           // a relay has forwarded an ack, and the probe continues only to find a direct path
 }
 
-// relayAddrs are the target's other addresses, which a relay passes on with the ack.
-type relayAddrs []netip.AddrPort
-
-func (a *relayAddrs) collect(target member.Member, view member.View) {
-	*a = slices.DeleteFunc(view.Addrs(target), func(at netip.AddrPort) bool { return at == target.Says() })
-}
-
-func (a relayAddrs) addTo(ack Message) Message {
-	ack.OtherAddrs = a
-	return ack
+// unadvertisedAddrs returns the addresses of a target that a relay passes on with the ack, since the prober may know only the other one.
+func unadvertisedAddrs(target member.Member, view member.View) []netip.AddrPort {
+	return slices.DeleteFunc(view.Addrs(target), func(at netip.AddrPort) bool { return at == target.Says() })
 }
 
 func (a *otherAddrs) index(seq uint32) int {

@@ -144,12 +144,6 @@ func (a *admission) noteFinished(q *probe) {
 	}
 }
 
-// withGreeting marks the ping of an admission probe whose target may not list this node.
-func (q *probe) withGreeting(ping Message) Message {
-	ping.Greets = q.life != (member.Life{}) && q.why != Join
-	return ping
-}
-
 // greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. Releases
 // that send no greeting would not read that, and wait for their turn.
 func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, view member.View) {

@@ -68,11 +68,6 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 	return out
 }
 
-func (r *relayRefusal) addTo(nack Message) Message {
-	nack.Refused = r.refused
-	return nack
-}
-
 func (c *crashes) noteResponse(q *probe, kind Kind) {
 	if kind != 0 {
 		c.lastHeard = max(c.lastHeard, q.start)

@@ -149,7 +149,9 @@ func (p *Prober) open(now time.Duration, target member.Claim, why Reason) *probe
 }
 
 func (p *Prober) ping(q *probe, seq uint32) {
-	p.out.send(q.peer(), q.withGreeting(Message{Kind: Ping, Seq: seq, Name: q.target.Name, Life: q.life}))
+	ping := Message{Kind: Ping, Seq: seq, Name: q.target.Name, Life: q.life}
+	ping.Greets = q.life != (member.Life{}) && q.why != Join // admission.go: the target may not list this node
+	p.out.send(q.peer(), ping)
 }
 
 // timeOut continues a probe whose stage has ended without an ack.

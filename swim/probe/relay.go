@@ -2,6 +2,7 @@ package probe
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -20,7 +21,7 @@ type relay struct {
 	next    time.Duration // when to nack, and after that when to stop waiting
 	nacked  bool
 
-	addrs   relayAddrs
+	addrs   []netip.AddrPort // of the target, besides the advertised one (addrs.go)
 	refusal relayRefusal
 }
 
@@ -48,7 +49,7 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 	p.relays = append(p.relays, r)
 	p.out.send(Peer{target.Name, target.Addr}, Message{Kind: Ping, Seq: r.seq, Name: target.Name, Life: req.Life})
 	p.dialAsRelay(r, &target)
-	r.addrs.collect(target, view)
+	r.addrs = unadvertisedAddrs(target, view)
 }
 
 // forwardAck passes the target's ack on to the prober.
@@ -60,8 +61,8 @@ func (p *Prober) forwardAck(seq uint32) {
 	r := p.relays[i]
 	p.relays = slices.Delete(p.relays, i, i+1)
 	p.out.Answered = true
-	ack := Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name, Life: r.request.Life}
-	p.out.send(r.prober, r.addrs.addTo(ack))
+	ack := Message{Kind: Ack, Seq: r.request.Seq, Target: r.request.Name, Life: r.request.Life, OtherAddrs: r.addrs}
+	p.out.send(r.prober, ack)
 }
 
 // expireRelays sends the nacks that are due. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A).
@@ -78,6 +79,6 @@ func (p *Prober) expireRelays(now time.Duration) {
 
 func (p *Prober) nack(r *relay) {
 	if p.cfg.Rules != member.PlainSWIM && !r.request.NoNack {
-		p.out.send(r.prober, r.refusal.addTo(Message{Kind: Nack, Seq: r.request.Seq}))
+		p.out.send(r.prober, Message{Kind: Nack, Seq: r.request.Seq, Refused: r.refusal.refused})
 	}
 }

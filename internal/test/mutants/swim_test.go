@@ -40,7 +40,7 @@ var swimMutants = []mutant{
 	{"no relay is asked", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/probe.go", "view.Pick(p.rng, k-len(relays),",
 		"view.Pick(p.rng, 0*k,"},
 	{"a relay does not forward the ack", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/relay.go",
-		"p.out.send(r.prober, r.addrs.addTo(ack))", "_ = ack"},
+		"p.out.send(r.prober, ack)", "_ = ack"},
 	{"a relay acks without an ack", "sim.TestOnlyResponsesProveLiveness", "swim/probe/relay.go", "Message{Kind: Nack,",
 		"Message{Kind: Ack,"},
 	{"a relay vouches for another instance", "sim.TestAForgedPacketHasNoLastingEffect", "swim/probe/relay.go",
