@@ -132,21 +132,3 @@ func (c *Core) handleChanges(now time.Duration, changes ...member.Change) {
 		c.verifyChange(now, change)
 	}
 }
-
-// recordChange passes a change to the caller, and to the parts that keep state about members.
-func (c *Core) recordChange(now time.Duration, change member.Change) {
-	c.reportChange(change)
-	if !change.News {
-		return
-	}
-	m := change.Member
-	wasAccused := change.Was != member.Unknown && change.Was != member.Alive
-	switch {
-	case m.Name == c.cfg.Self.Name && wasAccused:
-		c.probes.Refuted() // Lifeguard §IV-A
-	case !m.State.Live():
-		c.probes.Forget(m.Name)
-		c.noteOtherLeave(&m)
-	}
-	c.updateReach(now, change)
-}

@@ -66,6 +66,7 @@
 //
 // These run under all rules, and are deviations from the papers:
 //
+//	extensions.go    which extension runs when
 //	admission.go     a member is listed only after it has acked a ping; that probe uses TCP too
 //	window.go        the probes of a join, a mass start or a healed partition are paced by their acks
 //	spread.go        in a large cluster, the members do not all verify an event at once

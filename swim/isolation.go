@@ -54,24 +54,6 @@ func (c *Core) checkReconnected(now time.Duration, name string) {
 	}
 }
 
-// noteResponse records a response, which ends an isolation.
-func (c *Core) noteResponse(now time.Duration) {
-	c.isolation.lastResponse = now
-	if !c.CutOff() {
-		return
-	}
-	for _, change := range c.members.TakeBack(now, c.isolation.since) {
-		if !change.Meet && !change.Check {
-			c.ready.Changes = append(c.ready.Changes, change) // the caller has seen the suspicion, although no other member has
-		}
-		c.handleChanges(now, change)
-	}
-	// If the relays were only slow, the target may be dead after all. This response keeps a second probe from beginning an isolation.
-	if m := c.view.Get(c.isolation.target); m.State == member.Alive {
-		c.probeFor(now, m, probe.Doubt)
-	}
-}
-
 // isWithheld reports whether a change about a member must not be disseminated. An isolated node speaks only for itself.
 func (c *Core) isWithheld(name string) bool { return c.CutOff() && name != c.cfg.Self.Name }
 

@@ -38,8 +38,6 @@ const (
 	recentLeave = time.Second
 )
 
-func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
-
 // Leave starts a graceful leave. Departed reports its progress.
 func (c *Core) Leave(now time.Duration) {
 	if c.hasLeft() {

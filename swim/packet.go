@@ -81,21 +81,3 @@ func (c *Core) checkAck(p *Packet, solicited bool) {
 	}
 	c.dialect.Answered(p.Print, p.Probe.Payload)
 }
-
-// notePing tells the extensions what a ping implies: its sender is running, and lists this node.
-func (c *Core) notePing(now time.Duration, sender probe.Peer, p *Packet) {
-	ping := &p.Probe
-	isForAnother := ping.Name != "" && ping.Name != c.cfg.Self.Name
-	if ping.Kind != probe.Ping || isForAnother {
-		return // a ping for another name is for a member that had this address, possibly in another cluster
-	}
-	if sender.Name == c.cfg.Self.Name && !c.view.Here(sender.Addr) { // an earlier process with this name is checking for its successor
-		c.ready.Rivals = append(c.ready.Rivals, member.Claim{Name: sender.Name, Addr: sender.Addr, State: member.Alive})
-	}
-	ping.Greets = ping.Life != (member.Life{}) && hasUpdate(p, p.From)
-	c.members.Pinged(sender.Name)
-	c.probes.Pinged(sender.Name)
-	if c.view.Answers(sender.Name, ping.Name, ping.Life) {
-		c.reach.notePing(now, sender.Name)
-	}
-}

@@ -114,6 +114,52 @@ func (m *entry) suspicion() (s Suspicion) {
 	return s
 }
 
+// entries has the entry of each member, by name.
+type entries struct {
+	own    map[string]*entry // a nil entry hides a shared one
+	shared map[string]*entry // immutable; nil unless the list has settled
+}
+
+// find returns the entry of a member, or nil. The caller must not change it, unless it is a suspect's or a tombstone.
+func (e *entries) find(name string) *entry {
+	if m, isOwn := e.own[name]; isOwn {
+		return m
+	}
+	return e.shared[name]
+}
+
+func (e *entries) forget(name string) {
+	if e.shared[name] != nil {
+		e.own[name] = nil
+	} else {
+		delete(e.own, name)
+	}
+}
+
+// edit is find for a caller that may change the entry.
+func (t *Table) edit(name string) *entry {
+	m, isOwn := t.members.own[name]
+	if isOwn || t.members.shared[name] == nil {
+		return m
+	}
+	m = new(entry)
+	*m = *t.members.shared[name]
+	t.members.own[name] = m
+	t.ring[t.position(m)] = m
+	t.newcomers.replace(t.members.shared[name], m)
+	return m
+}
+
+// entryOf is edit, but creates a missing entry, for which the caller must call setState.
+func (t *Table) entryOf(name string) *entry {
+	m := t.edit(name)
+	if m == nil {
+		m = &entry{Claim: Claim{Name: name}, Place: Hash(name)}
+		t.members.own[name] = m
+	}
+	return m
+}
+
 // A Suspicion is the state of a suspect's timer.
 type Suspicion struct {
 	Start    time.Duration

@@ -94,15 +94,6 @@ func (n *newcomers) addToAddr(m *entry) {
 	}
 }
 
-// Heard records a message from a member.
-func (t *Table) Heard(now time.Duration, name string) {
-	m := t.edit(name)
-	if m != nil {
-		m.Heard = now
-		t.retime(m)
-	}
-}
-
 // expectedConfirmations returns how many confirmations of a suspicion can arrive, where Lifeguard expects k.
 func (t *Table) expectedConfirmations(m *entry, k int) int {
 	if t.cfg.Rules != Nekton {

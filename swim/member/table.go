@@ -161,6 +161,15 @@ func (t *Table) removeTombstones(now time.Duration) {
 	}
 }
 
+// Heard records a message from a member.
+func (t *Table) Heard(now time.Duration, name string) {
+	m := t.edit(name)
+	if m != nil {
+		m.Heard = now
+		t.retime(m)
+	}
+}
+
 // Update sets this node's Meta, with a new incarnation.
 func (t *Table) Update(now time.Duration, meta []byte) Change {
 	if !t.self.State.Live() {

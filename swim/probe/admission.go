@@ -87,34 +87,6 @@ func (p *Prober) nextQueued() time.Duration {
 	}
 }
 
-// Meet probes the queued candidates, as far as the pacing allows. It starts with this node's successors on the ring, so that the load
-// is even, and two nodes seldom probe each other at once.
-func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
-	out := p.out.reset()
-	a := &p.admission
-	p.spread.resize(view)
-	for now >= p.nextQueued() {
-		if len(a.disputed) > 0 {
-			p.probeDisputed(now, view)
-			continue
-		}
-		i := a.search(view.Self().Place) % len(a.queue)
-		c := a.queue[i]
-		a.dequeue(i)
-		m := view.Get(c.target.Name)
-		isListedThere := m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
-		if isListedThere && m.State == member.Alive {
-			continue // admitted in the meantime
-		}
-		a.burst.add(now)
-		p.startProbe(now, c.target, c.why)
-	}
-	if !p.Meeting() && len(a.disputed) == 0 {
-		a.window = window{} // what it has measured says nothing about the next occasion
-	}
-	return out
-}
-
 // probeDisputed probes the next disputed member, unless it has refuted or become suspect in the meantime.
 func (p *Prober) probeDisputed(now time.Duration, view member.View) {
 	a := &p.admission
@@ -177,9 +149,6 @@ func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
 	}
 	return slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed && o.why.IsStranger() })
 }
-
-// Meeting reports whether any candidate is queued or being probed.
-func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
 
 // Joining returns the candidates that have joined through this node.
 func (p *Prober) Joining() (claims []member.Claim) {

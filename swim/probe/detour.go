@@ -76,5 +76,3 @@ func (d *detours) noteAck(q *probe, from Peer) {
 		d.lastRelay = from.Name
 	}
 }
-
-func (q *probe) isRelayed(from Peer) bool { return from.Name != "" && from.Name != q.target.Name }

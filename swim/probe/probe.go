@@ -92,6 +92,8 @@ const (
 
 func (q *probe) peer() Peer { return Peer{q.target.Name, q.target.Addr} }
 
+func (q *probe) isRelayed(from Peer) bool { return from.Name != "" && from.Name != q.target.Name }
+
 // Tick runs the timers that are due. wall is the wall clock, as the time since an epoch that all members share.
 func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 	out := p.out.reset()

@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -36,18 +35,6 @@ const (
 	Dispute                   // another member lists it as dead (member/recheck.go)
 )
 
-// detectsFailure reports whether the target becomes suspect if the probe fails.
-func (r Reason) detectsFailure() bool {
-	switch r {
-	case Turn, Doubt, Beside, StreamEnded, Dispute:
-		return true
-	}
-	return false
-}
-
-// IsStranger reports whether the probe is for admission: the target is added to the list if it responds.
-func (r Reason) IsStranger() bool { return r == Meet || r == Learn || r == Join }
-
 // hasPurposeOf reports whether one probe can serve both reasons.
 func (r Reason) hasPurposeOf(other Reason) bool {
 	switch {
@@ -59,21 +46,7 @@ func (r Reason) hasPurposeOf(other Reason) bool {
 	return r == other
 }
 
-// affectsMembership reports whether the result can change the list, so that the probe always has an indirect stage.
-func (r Reason) affectsMembership() bool { return r.detectsFailure() || r.IsStranger() }
-
-// isPlain reports whether a probe follows the papers, without any extension.
-func (p *Prober) isPlain(q *probe) bool {
-	return p.cfg.Rules != member.Nekton && q.why.detectsFailure()
-}
-
 func (q *probe) reflectsOnHealth() bool { return q.why.detectsFailure() && !q.refusal.refused }
-
-func (p *Prober) reportsSuccess(v *Verdict) bool {
-	callerAwaitsResult := v.Moved || !v.Why.detectsFailure()
-	callerWantsRoundTrip := p.cfg.TellAll && v.Took > 0
-	return callerAwaitsResult || callerWantsRoundTrip
-}
 
 // Ask probes a member out of turn.
 func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
@@ -100,20 +73,6 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 func (q *probe) targets(c *member.Claim) bool {
 	isSameInstance := q.target.Name == c.Name && q.target.Stamp.Life == c.Stamp.Life
 	return isSameInstance && q.target.Addr == c.Addr
-}
-
-// maybeMerge updates the target of an equivalent probe in progress, and reports whether there is one.
-func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
-	i := slices.IndexFunc(p.probes, func(q *probe) bool { return q.why.hasPurposeOf(why) && q.targets(&target) && !q.isSearch })
-	if i < 0 {
-		return false
-	}
-	if why == StreamEnded && p.probes[i].why != StreamEnded { // only what follows the FIN is evidence, so the probe starts again
-		p.probes = slices.Delete(p.probes, i, i+1)
-		return false
-	}
-	p.probes[i].target = target
-	return true
 }
 
 // probeRelay probes a relay too. That detects simultaneous failures sooner, and shows whether this node is isolated.
