@@ -18,44 +18,32 @@ const (
 	massStartUpdates = 64
 )
 
-// isPartOfMassStart reports whether a change is one of many joins. Those are not gossiped: each joining node contacts all members sooner
+// isPartOfMassStart reports whether a new entry is one of many joins. Those are not gossiped: each joining node contacts all members sooner
 // itself, and gossip rounds would not slow down when the nodes are short of CPU.
 func (c *Core) isPartOfMassStart(change member.Change) bool {
-	isJoin := change.Was == member.Unknown && change.Member.State == member.Alive
-	if !isJoin || c.cfg.GossipAll {
+	if change.Member.State != member.Alive || c.cfg.GossipAll {
 		return false
 	}
 	return c.updates.Len() >= massStartUpdates || c.probes.IsCrowded()
 }
 
-// addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members.
-func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
-	isAdmitting := p.Probe.Greets || c.Meeting()
-	if c.dialect == nil && isAdmitting {
-		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
-	}
+// maybeGreetCandidate completes a greeting for an instance that is not listed, and reports whether the receiver is one. Its address is
+// unverified, so it gets only this node's own update.
+func (c *Core) maybeGreetCandidate(p *Packet, listed member.Life) bool {
 	life := p.Probe.Life
-	isUnlistedInstance := life != (member.Life{}) && life != peer.Stamp.Life
-	isWithheld := c.CutOff() && peer.State.Live() // for the dead, see isWithheldDeath
-	switch {
-	case p.Probe.Greets && isUnlistedInstance:
-		p.For = Mark(p.To.Name, life)
-		c.addOwnUpdate(p)
-		p.Room = min(p.Room, greetingRoom)
-		return false
-	case peer.State == member.Unknown || isWithheld:
-		p.Room = 0
+	if life == (member.Life{}) || life == listed {
 		return false
 	}
-	p.For = Mark(peer.Name, peer.Stamp.Life)
+	p.For = Mark(p.To.Name, life)
+	c.addOwnUpdate(p)
+	p.Room = min(p.Room, greetingRoom)
 	return true
 }
 
 // answerPingInAck acks the ping that a candidate has combined with its ack. The candidate is listed by now.
 func (c *Core) answerPingInAck(now time.Duration, sender probe.Peer, p *Packet) {
-	if p.Probe.Ask != 0 {
-		c.handleOutcome(now, c.probes.Receive(now, sender, probe.Message{Kind: probe.Ping, Seq: p.Probe.Ask, Life: p.Probe.Life}, c.view))
-	}
+	ping := probe.Message{Kind: probe.Ping, Seq: p.Probe.Ask, Life: p.Probe.Life}
+	c.handleOutcome(now, c.probes.Receive(now, sender, ping, c.view))
 }
 
 // handleAdmission is handleChanges for a change that comes from a push-pull or from an admission probe with a reason.

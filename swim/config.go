@@ -72,7 +72,8 @@ type Wire interface {
 
 // New returns a member that knows no other member.
 func New(cfg Config) *Core {
-	c := &Core{dialect: cfg.adaptToWire(), wakeAt: member.Never}
+	c := &Core{wakeAt: member.Never}
+	c.dialect = cfg.adaptToWire()
 	cfg.ProbeTimeout = cmp.Or(cfg.ProbeTimeout, cfg.ProbeInterval/2)
 	cfg.HealInterval = cmp.Or(cfg.HealInterval, 6*time.Second)
 	cfg.MaxMembers = cmp.Or(cfg.MaxMembers, MaxRows/2)

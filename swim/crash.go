@@ -83,11 +83,8 @@ func (c *Core) Refused(now time.Duration, dial *Dial) {
 // SetEncrypted says whether all senders hold a key. Their reports of refused connections are then trusted.
 func (c *Core) SetEncrypted(is bool) { c.members.Encrypted = is }
 
-// addCrashEvidence adds the findings of a failed probe to the target's suspicion.
+// addCrashEvidence adds the findings of a refused probe to the target's suspicion.
 func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
-	if !v.Refused {
-		return
-	}
 	c.members.Refused(now, v.Member.Name)
 	receivesNoUDP := now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval
 	if !c.cfg.IgnoreRefusals && receivesNoUDP {

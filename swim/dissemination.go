@@ -19,26 +19,23 @@ import (
 
 // disseminate queues a member's entry if it has changed. The queue holds only the name, so packets always carry the latest state.
 func (c *Core) disseminate(now time.Duration, change member.Change) {
-	if !change.News {
+	if !change.News || c.isKeptLocal(change) {
 		return
 	}
 	m := change.Member
-	if c.isWithheld(m.Name) || c.isPartOfMassStart(change) {
-		return
-	}
 	concernsSuspicion := m.State == member.Suspect || change.Was == member.Suspect
 	mayBeRefutation := m.Name == c.cfg.Self.Name
 	urgent := concernsSuspicion || mayBeRefutation // a suspicion timer is running
 	c.updates.Add(m.Name, urgent)
-	c.announceToSelected(change)
-	c.expedite(now, change) // rounds.go: under nekton's rules, the next gossip round starts at once
+
+	c.afterQueuing(now, change)
 }
 
 // receiveUpdate applies a piggybacked update. If it is new, handleChanges queues it, and so this node infects others.
 func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 	known := c.view.Holds(update)
-	if known {
-		c.countDuplicate(update.Name)
+	if known && c.countsDuplicates() {
+		c.updates.Heard(update.Name) // gossip/duplicates.go
 	}
 	if !known || update.State != member.Alive { // a known suspicion may come from a new accuser
 		c.handleChanges(now, c.apply(now, update, member.Gossip))
@@ -48,19 +45,8 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 // send sends a message, or none if it is zero, with piggybacked updates.
 func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p := c.newPacket(to, msg)
-	peer := c.view.Get(to.Name)
-	c.addLeaves(p, &peer)               // leave.go: a leaving node says so in every probe message
-	listed := c.addressPacket(p, &peer) // admission.go: an unlisted peer gets no updates, so this node amplifies no forged packets
-	if !listed {
-		return
-	}
-	included := c.addAccusation(p, buddy(to, msg)) // Lifeguard §IV-C
-	if peer.Addr != to.Addr || c.CutOff() {
-		p.Room = 0 // the peer only claims to be that member, or this node's updates are not to be trusted
-		return
-	}
-	deferred := c.maybeDeferUpdates(p) // rounds.go: probes leave the updates to a gossip round that is about to start
-	if !deferred {
+	included, takesUpdates := c.beforePiggyback(p) // with Lifeguard's buddy system (buddy.go)
+	if takesUpdates {
 		c.piggyback(p, included)
 	}
 }
@@ -78,8 +64,8 @@ func (c *Core) piggyback(p *Packet, included string) {
 			return true
 		}
 		fits := c.addUpdate(p, &m.Claim, reserved)
-		if fits {
-			c.addRefusals(p, &m, reserved)
+		if fits && m.Suspicion.Refusals != 0 {
+			c.addRefusals(p, &m, reserved) // crash.go
 		}
 		return fits
 	})

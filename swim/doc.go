@@ -1,5 +1,5 @@
 // Package swim implements SWIM (Das, Gupta, Motivala, DSN 2002) and Lifeguard (Dadgar, Phillips, Currey, 2018) as a state machine without
-// I/O. It is written to be read beside the papers. docs/protocol.md is the longer guide.
+// I/O. It is written to be read beside the papers. The [protocol guide] is the longer introduction.
 //
 // # One protocol period
 //
@@ -25,31 +25,57 @@
 //
 // # Reading order
 //
-// These eleven files implement the papers, and contain all steps above. On a first reading, skip their calls into other files.
+// A function of the papers leaves the extensions of its step to a call such as afterAck or beforeReady. On a first reading, skip those
+// calls, and the lines whose comment names the file of an extension.
 //
-//	probe/probe.go         SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
-//	probe/relay.go         SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks
-//	member/table.go        SWIM §3                       the membership list
-//	core.go                SWIM §3, §4.2                 one member: a failed probe becomes a suspicion, a change becomes an update
-//	dissemination.go       SWIM §4.1                     piggybacking
-//	gossip/queue.go        SWIM §4.1                     which updates go first, and the retransmit limit
-//	member/precedence.go   SWIM §4.2                     which update overrides which; refutation
-//	member/suspicion.go    SWIM §4.2, Lifeguard §IV-B    the suspicion timeout, and confirmations
-//	probe/roundrobin.go    SWIM §4.3                     target selection; nekton's rules use the shared schedule instead
-//	probe/health.go        Lifeguard §IV-A               the local health multiplier
-//	buddy.go               Lifeguard §IV-C               the buddy system
+// The probe, and the indirect probe:
+//
+//	probe/roundrobin.go     SWIM §4.3                     target selection; nekton's rules use the shared schedule instead
+//	probe/probe.go          SWIM §3.1                     ping, ping-req, ack, and the failure of a probe
+//	probe/relay.go          SWIM §3.1, Lifeguard §IV-A    the relay's side of an indirect probe; nacks
+//	probe/health.go         Lifeguard §IV-A               the local health multiplier
+//
+// Suspicion:
+//
+//	core.go                 SWIM §3, §4.2                 one member: a failed probe becomes a suspicion, a change becomes an update
+//	member/table.go         SWIM §3                       the membership list
+//	member/precedence.go    SWIM §4.2                     which update overrides which; refutation
+//	member/suspicion.go     SWIM §4.2, Lifeguard §IV-B    the suspicion timeout, and confirmations
+//
+// Dissemination:
+//
+//	dissemination.go        SWIM §4.1                     piggybacking
+//	gossip/queue.go         SWIM §4.1                     which updates go first, and the retransmit limit
+//	buddy.go                Lifeguard §IV-C               the buddy system
+//
+// Push-pull, which SWIM does not have. It runs under all rules, to join, to recover what gossip has missed, and to heal partitions:
+//
+//	member/fingerprint.go   a hash of the list, which is piggybacked on pings and acks
+//	repair/repair.go        when differing fingerprints lead to a push-pull; under the papers' rules only after PushPullInterval
+//	repair.go               its first frame
+//	frames.go               its other frames, and how their entries are merged; also pings over TCP
+//	repair/rows.go          which entries each side sends
+//	repair/reconnect.go     push-pulls with seeds and failed members
+//
+// Two packages complete a node, and are state machines without I/O too. [github.com/nekton-go/nekton/quorum] takes the joins and failures
+// that a Core reports, and decides whether this node has a majority. [github.com/nekton-go/nekton/store] holds each member's metadata,
+// which travels in the same packets and push-pulls. Each has its own reading order.
 //
 // Types and plumbing are in config.go, message.go, packet.go, probe/message.go, member/member.go, member/view.go, member/ring.go and
 // member/rules.go.
 //
-// Some exported names differ from the papers' terms: a Claim is a membership update, a Table is the membership list, a Life is an
-// instance ID, a Verdict is the result of a probe, and a stream is a TCP connection. Dead is the paper's "confirmed faulty".
+// Some exported names differ from the papers' terms: a Claim is a membership update, a Table is the membership list, a Life is an instance
+// ID, a Stamp is an instance ID with an incarnation, a Verdict is the result of a probe, and CutOff means isolated. A packet is a UDP
+// datagram, and a stream is a TCP connection. Dead is the paper's "confirmed faulty", and Failed in package nekton.
 //
 // # Extensions
 //
-// [Config.Rules] selects [PlainSWIM], [Lifeguard] or [Nekton]. Each extension has one file, which declares its state and says in the
-// first comment what it is for. Where it spans packages, the file has the same name in each. A field comment that ends in such a name
-// marks the extension that owns the field. Only nekton's rules run these:
+// [Config.Rules] selects [PlainSWIM], [Lifeguard] or [Nekton]. All three run the same code, because a second implementation for teaching
+// would go untested and drift.
+//
+// Each extension has one file, whose first comment says what it is for. Where it spans packages, the file has the same name in each. A
+// field comment that ends in such a name marks the extension that owns the field, and extensions.go says which extension runs at which
+// step. Only nekton's rules run these:
 //
 //	schedule.go      all members share one probe schedule, so each is probed once per period
 //	retry.go         an overdue ping is repeated, also over TCP, before relays are asked
@@ -66,7 +92,6 @@
 //
 // These run under all rules, and are deviations from the papers:
 //
-//	extensions.go    which extension runs when
 //	admission.go     a member is listed only after it has acked a ping; that probe uses TCP too
 //	window.go        the probes of a join, a mass start or a healed partition are paced by their acks
 //	spread.go        in a large cluster, the members do not all verify an event at once
@@ -76,12 +101,8 @@
 //	rounds.go        dedicated gossip packets, unless GossipInterval is zero; early and along a graph only under nekton's rules
 //	zones.go         rounds without membership updates stay within a zone, if the caller has named the zones
 //	together.go      all packets of a round carry the same gossiped broadcasts
-//	fingerprint.go   a hash of the list is piggybacked on pings and acks
-//	repair.go        lists that differ are reconciled by a push-pull (rows.go); under the papers' rules only after PushPullInterval
 //	churn.go         continuous metadata changes do not cause continuous push-pulls
 //	pace.go          frequent changes of large metadata share push-pulls
-//	reconnect.go     seeds and failed members are contacted, to join and to heal partitions
-//	frames.go        push-pulls and pings over TCP
 //	foreign.go       a process of another cluster at a member's address is rejected
 //	addrs.go         a member may have several addresses, and a node learns its own
 //	reason.go        the probes that these extensions start out of turn
@@ -106,4 +127,6 @@
 //
 // The package encodes nothing: a packet is a struct, and a [Wire] gives its size. It does not read the members' metadata either, but
 // detects different versions by the hash that is passed to [Core.Publish].
+//
+// [protocol guide]: https://github.com/nekton-go/nekton/blob/main/docs/protocol.md
 package swim

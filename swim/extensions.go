@@ -1,64 +1,218 @@
 package swim
 
 import (
+	"net/netip"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/dialect"
+	"github.com/nekton-go/nekton/swim/gossip"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
 )
+
+// This file says which extension runs when. The steps of core.go and dissemination.go call its functions, which enter the file of an
+// extension only if that has something to do. A first reading can skip it.
+
+// extensions is the state that the extensions add to a Core.
+type extensions struct {
+	dialect   *dialect.Dialect   // nil on nekton's wire protocol (memberlist.go)
+	selection *dialect.Selection // nil: all members get gossip (memberlist.go)
+	rounds    *gossip.Rounds     // the schedule of dedicated gossip (rounds.go)
+	repairs   *repair.Repairer   // the schedule of push-pulls (repair.go)
+	foreign   foreign
+	isolation isolation
+	leave     leave
+	reach     reach
+	report    report
+	stalls    stalls
+	witnesses witnesses
+	zoneRoom  int // the bytes that are kept free in each ack, in which the caller names this node's zone (zones.go)
+
+	// The caller can read these two under all rules.
+	lastPing     time.Duration // when the last ping arrived, or the first member since then was admitted (reach.go)
+	lastResponse time.Duration // when a request was last answered (isolation.go)
+}
 
 func (c *Core) hasLeft() bool { return c.view.Self().State == member.Left }
 
+func (c *Core) afterTick(now, wall time.Duration) {
+	if c.cfg.Rules == Nekton {
+		c.checkReach(now) // reach.go
+	}
+	if c.needsRounds() && now >= c.rounds.Next() {
+		c.gossipRound(now) // rounds.go
+	}
+	if now >= c.nextAntiEntropy() {
+		c.runAntiEntropy(now, wall) // repair.go
+	}
+}
+
+// needsRounds reports whether there is something to gossip, and a member that would trust it.
+func (c *Core) needsRounds() bool {
+	hasContent := c.updates.Len() > 0 || c.appGossip || c.cfg.Talks
+	return hasContent && !c.members.CutOff && c.view.Others() > 0
+}
+
+// beforeReady starts the probes that wait for the end of a batch of inputs, and returns when afterTick has work to do.
+func (c *Core) beforeReady(now time.Duration, appGossip bool) (next time.Duration) {
+	c.noteInput(now)                                 // stall.go
+	c.handleOutcome(now, c.probes.Meet(now, c.view)) // only now, so that all candidates of the batch are probed in ring order
+	if c.hasLeft() {
+		c.continueLeave(now) // leave.go
+	}
+	c.appGossip = appGossip
+
+	next = c.nextAntiEntropy()
+	if c.needsRounds() {
+		next = min(next, c.rounds.Next())
+	}
+	if c.cfg.Rules == Nekton {
+		next = min(next, c.nextReachCheck())
+	}
+	return next
+}
+
+// beforeReceive records what the handling of a packet's updates and message depends on.
+func (c *Core) beforeReceive(now time.Duration, from netip.AddrPort, p *Packet) {
+	c.noteInput(now) // stall.go
+	c.members.Heard(now, p.From)
+	if c.view.Get(p.From).Addr.Addr() != from.Addr() {
+		c.Spoke(p.From, netip.AddrPortFrom(from.Addr(), 0)) // addrs.go
+	}
+	if c.dialect != nil {
+		p.Print = c.dialect.Read(p.Print)
+	}
+	if ping := &p.Probe; ping.Kind == probe.Ping {
+		ping.Greets = ping.Life != (member.Life{}) && hasUpdate(p, p.From) // admission.go
+	}
+}
+
+func (c *Core) afterReceive(now time.Duration, sender probe.Peer, p *Packet) {
+	switch msg := &p.Probe; {
+	case msg.Kind == probe.Ping:
+		c.notePing(now, sender, msg)
+	case msg.Kind == probe.Nack && msg.Refused:
+		c.noteWitness(now, msg) // spread.go
+	case msg.Ask != 0:
+		c.answerPingInAck(now, sender, p) // admission.go
+	}
+	if c.members.CutOff {
+		c.checkReconnected(now, sender.Name) // isolation.go
+	}
+	c.compareFingerprint(now, sender.Name, p.Print) // repair.go
+}
+
 // notePing tells the extensions what a ping implies: its sender is running, and lists this node.
-func (c *Core) notePing(now time.Duration, sender probe.Peer, p *Packet) {
-	ping := &p.Probe
-	isForAnother := ping.Name != "" && ping.Name != c.cfg.Self.Name
-	if ping.Kind != probe.Ping || isForAnother {
-		return // a ping for another name is for a member that had this address, possibly in another cluster
+func (c *Core) notePing(now time.Duration, sender probe.Peer, ping *probe.Message) {
+	if ping.Name != "" && ping.Name != c.cfg.Self.Name {
+		return // it is for a member that had this address, possibly in another cluster
 	}
 	if sender.Name == c.cfg.Self.Name && !c.view.Here(sender.Addr) { // an earlier process with this name is checking for its successor
 		c.ready.Rivals = append(c.ready.Rivals, member.Claim{Name: sender.Name, Addr: sender.Addr, State: member.Alive})
 	}
-	ping.Greets = ping.Life != (member.Life{}) && hasUpdate(p, p.From)
-	c.members.Pinged(sender.Name)
-	c.probes.Pinged(sender.Name)
+	if c.cfg.Rules == Nekton { // crash.go
+		c.members.Pinged(sender.Name)
+		c.probes.Pinged(sender.Name)
+	}
 	if c.view.Answers(sender.Name, ping.Name, ping.Life) {
-		c.reach.notePing(now, sender.Name)
+		c.noteReached(now, sender.Name)
 	}
 }
 
-// noteResponse records a response, which ends an isolation.
+// noteReached records that a member can reach this node.
+func (c *Core) noteReached(now time.Duration, by string) {
+	c.lastPing = now
+	if c.cfg.Rules == Nekton { // reach.go
+		c.reach.unreachable = false
+		c.reach.dropWitness(by)
+	}
+}
+
+// afterSends carries out the parts of an outcome that the papers do not have.
+func (c *Core) afterSends(now time.Duration, out *probe.Outcome) {
+	if len(out.Dials) > 0 {
+		c.dialPings(out) // frames.go
+	}
+	if out.Answered {
+		c.noteResponse(now)
+	}
+}
+
+// noteResponse records that this node can reach a member.
 func (c *Core) noteResponse(now time.Duration) {
-	c.isolation.lastResponse = now
-	if !c.CutOff() {
-		return
-	}
-	for _, change := range c.members.TakeBack(now, c.isolation.since) {
-		if !change.Meet && !change.Check {
-			c.ready.Changes = append(c.ready.Changes, change) // the caller has seen the suspicion, although no other member has
-		}
-		c.handleChanges(now, change)
-	}
-	// If the relays were only slow, the target may be dead after all. This response keeps a second probe from beginning an isolation.
-	if m := c.view.Get(c.isolation.target); m.State == member.Alive {
-		c.probeFor(now, m, probe.Doubt)
+	c.lastResponse = now
+	if c.members.CutOff {
+		c.endIsolation(now) // isolation.go
 	}
 }
 
-// recordChange passes a change to the caller, and to the parts that keep state about members.
-func (c *Core) recordChange(now time.Duration, change member.Change) {
-	c.reportChange(change)
-	if !change.News {
-		return
+func (c *Core) beforeSuspect(now time.Duration, v *probe.Verdict) {
+	if c.cfg.Rules == Nekton {
+		c.detectIsolation(now, v.Start, v.Member.Name) // isolation.go: if no relay has responded either, the suspicion stays local
+		c.members.Health = c.probes.Health()           // member/history.go
 	}
-	m := change.Member
-	wasAccused := change.Was != member.Unknown && change.Was != member.Alive
-	switch {
-	case m.Name == c.cfg.Self.Name && wasAccused:
-		c.probes.Refuted() // Lifeguard §IV-A
-	case !m.State.Live():
-		c.probes.Forget(m.Name)
-		c.noteOtherLeave(&m)
+}
+
+// isKeptLocal reports whether a change is not disseminated.
+func (c *Core) isKeptLocal(change member.Change) bool {
+	if c.members.CutOff && change.Member.Name != c.cfg.Self.Name {
+		return true // isolation.go: an isolated node speaks only for itself
 	}
-	c.updateReach(now, change)
+	return change.Was == member.Unknown && c.isPartOfMassStart(change) // admission.go
+}
+
+func (c *Core) afterQueuing(now time.Duration, change member.Change) {
+	if c.selection != nil {
+		c.announceToSelected(change) // memberlist.go
+	}
+	c.expedite(now, change) // rounds.go: under nekton's rules, the next gossip round starts at once
+}
+
+// countsDuplicates reports whether gossip may end early. That takes fingerprints, which reveal what it has missed.
+func (c *Core) countsDuplicates() bool { return c.cfg.Rules == Nekton && !c.cfg.GossipAll }
+
+// beforePiggyback adds the updates that a packet needs whatever the queue holds, and reports whether queued ones may follow. included is
+// the member whose accusation it has added.
+func (c *Core) beforePiggyback(p *Packet) (included string, takesUpdates bool) {
+	peer := c.view.Get(p.To.Name)
+	if c.hasLeft() && p.Probe.Kind != 0 {
+		c.addLeaves(p, &peer) // leave.go
+	}
+	listed := c.addressPacket(p, &peer)
+	if !listed {
+		return "", false
+	}
+	if peer.State != member.Alive || peer.Suspicion.Disputed || p.Probe.Kind == probe.PingReq {
+		included = c.addAccusation(p, buddy(p.To, p.Probe)) // buddy.go
+	}
+	if peer.Addr != p.To.Addr || c.members.CutOff {
+		p.Room = 0 // the peer only claims to be that member, or this node's updates are not to be trusted
+		return included, false
+	}
+	if p.Probe.Greets {
+		c.addOwnUpdate(p) // and no other, or the greetings of a mass start would use up the retransmissions
+		return included, false
+	}
+	deferred := c.updates.Len() > 0 && c.maybeDeferUpdates(p) // rounds.go
+	return included, !deferred
+}
+
+// addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members. One to an
+// unlisted peer may not, so that this node amplifies no forged packets.
+func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
+	if c.dialect == nil && (p.Probe.Greets || c.probes.Meeting()) {
+		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
+	}
+	greeted := p.Probe.Greets && c.maybeGreetCandidate(p, peer.Stamp.Life) // admission.go
+	if greeted {
+		return false
+	}
+	isWithheld := c.members.CutOff && peer.State.Live() // for the dead, see isWithheldDeath
+	if peer.State == member.Unknown || isWithheld {
+		p.Room = 0
+		return false
+	}
+	p.For = Mark(peer.Name, peer.Stamp.Life)
+	return true
 }

@@ -58,7 +58,7 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 		at = dial.To
 		c.Spoke(f.From.Name, at)
 		c.noteResponse(now)
-	} else {
+	} else if c.CutOff() {
 		c.checkReconnected(now, sender)
 	}
 	switch f.Kind {
@@ -76,7 +76,7 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	case FramePing:
 		c.mergeFrame(now, f, at)
 		if c.view.Answers(sender, f.Name, f.Life) {
-			c.reach.notePing(now, sender)
+			c.noteReached(now, sender)
 			answer = c.ackFrame(f)
 		}
 	case FrameAck:

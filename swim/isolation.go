@@ -13,9 +13,8 @@ import (
 //
 // Only a response to an outstanding request counts, so a node that can receive but not send is isolated too.
 type isolation struct {
-	lastResponse time.Duration
-	since        time.Duration // valid while members.CutOff is set
-	target       string        // the member whose failed probe began it
+	since  time.Duration // valid while members.CutOff is set
+	target string        // the member whose failed probe began it
 }
 
 // survivorSample is the number of members that a newly isolated node pings, in case the target and the relays have crashed together.
@@ -25,14 +24,14 @@ const survivorSample = 64
 func (c *Core) CutOff() bool { return c.members.CutOff }
 
 // LastAnswer returns when this node last received a response to one of its requests.
-func (c *Core) LastAnswer() time.Duration { return c.isolation.lastResponse }
+func (c *Core) LastAnswer() time.Duration { return c.lastResponse }
 
 // detectIsolation begins the isolation if no member has responded since the start of a failed probe.
 func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
-	if c.cfg.Rules != Nekton || c.CutOff() {
+	if c.CutOff() {
 		return
 	}
-	anyResponded := c.isolation.lastResponse >= probeStart
+	anyResponded := c.lastResponse >= probeStart
 	if anyResponded || c.view.Others() == 0 {
 		return
 	}
@@ -46,7 +45,7 @@ func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
 
 // checkReconnected probes a member whose traffic arrives during an isolation. Only its ack shows that the reverse path works too.
 func (c *Core) checkReconnected(now time.Duration, name string) {
-	if !c.CutOff() || name == c.cfg.Self.Name {
+	if name == c.cfg.Self.Name {
 		return
 	}
 	if m := c.view.Get(name); m.State.Live() || c.isWithheldDeath(&m) {
@@ -54,8 +53,19 @@ func (c *Core) checkReconnected(now time.Duration, name string) {
 	}
 }
 
-// isWithheld reports whether a change about a member must not be disseminated. An isolated node speaks only for itself.
-func (c *Core) isWithheld(name string) bool { return c.CutOff() && name != c.cfg.Self.Name }
+// endIsolation withdraws what this node has concluded during the isolation.
+func (c *Core) endIsolation(now time.Duration) {
+	for _, change := range c.members.TakeBack(now, c.isolation.since) {
+		if !change.Meet && !change.Check {
+			c.ready.Changes = append(c.ready.Changes, change) // the caller has seen the suspicion, although no other member has
+		}
+		c.handleChanges(now, change)
+	}
+	// If the relays were only slow, the target may be dead after all. This response keeps a second probe from beginning an isolation.
+	if m := c.view.Get(c.isolation.target); m.State == member.Alive {
+		c.probeFor(now, m, probe.Doubt)
+	}
+}
 
 // isWithheldDeath reports whether a member is dead in the list of a node that is isolated, or was when it declared that. The member is
 // not told, and need not refute it.

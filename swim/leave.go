@@ -117,9 +117,6 @@ func (c *Core) announceLeave(now time.Duration, to member.Member) {
 // addLeaves adds this node's leave and the other recent ones to a probe message, whatever the retransmit limit says. An ack then proves
 // that the member has them, and shows whether it is leaving too.
 func (c *Core) addLeaves(p *Packet, to *member.Member) {
-	if !c.hasLeft() || p.Probe.Kind == 0 {
-		return
-	}
 	isListedThere := to.State != member.Unknown && to.Addr == p.To.Addr
 	if !isListedThere {
 		return

@@ -10,8 +10,8 @@ import (
 )
 
 // Extension: memberlist's wire protocol, for clusters that also have memberlist or serf nodes. The differences in behavior are named fields
-// of Config, and package dialect supplies what the messages omit. Only admission.go and repair.go also ask which wire protocol is in use,
-// for the fingerprints of incomplete lists.
+// of Config, and package dialect supplies what the messages omit. One core thus serves both wire protocols. Other files ask which one is
+// in use only for fingerprints, for the name in a Dial, and for witnesses.
 
 // adaptToWire sets the fields that describe memberlist nodes and returns a dialect, or does nothing and returns nil.
 func (cfg *Config) adaptToWire() *dialect.Dialect {
@@ -61,7 +61,7 @@ func (c *Core) Select(s *Selection) { c.selection = (*dialect.Selection)(s) }
 // announceToSelected disseminates this node's entry again after a join, since other members' selections may exclude the newcomer.
 func (c *Core) announceToSelected(change member.Change) {
 	isJoin := change.Member.State.Live() && !change.Was.Live()
-	if c.selection != nil && isJoin {
+	if isJoin {
 		c.updates.Add(c.cfg.Self.Name, false)
 	}
 }

@@ -15,8 +15,14 @@ func (c *Core) newPacket(to probe.Peer, msg probe.Message) *Packet {
 	c.ready.Packets = slices.Grow(c.ready.Packets, 1)[:last+1]
 	p := &c.ready.Packets[last]
 	*p = Packet{To: to, From: c.cfg.Self.Name, ReplyTo: c.view.Self().Addr, Probe: msg, Claims: p.Claims[:0]}
-	p.Print = c.dialect.Sent(c.view.Fingerprint())
-	p.Room = c.cfg.Budget - c.cfg.Wire.PacketSize(p) - c.zoneRoom(&msg)
+	p.Print = c.view.Fingerprint()
+	if c.dialect != nil {
+		p.Print = c.dialect.Sent(p.Print)
+	}
+	p.Room = c.cfg.Budget - c.cfg.Wire.PacketSize(p)
+	if msg.Kind == probe.Ack {
+		p.Room -= c.zoneRoom
+	}
 	return p
 }
 
@@ -63,13 +69,11 @@ func (c *Core) checkPacket(now time.Duration, from netip.AddrPort, p *Packet) (s
 	if p.From == "" {
 		p.From = c.view.Whose(from)
 	}
-	p.Print = c.dialect.Read(p.Print)
-	c.members.Spoke(p.From, netip.AddrPortFrom(from.Addr(), 0))
-	c.members.Heard(now, p.From)
 	if self := c.view.Self(); self.Stamp.Life != (member.Life{}) && p.For != Mark(self.Name, self.Stamp.Life) {
 		p.Claims = p.Claims[:0]
 		p.Pieces = p.Pieces[:0]
 	}
+	c.beforeReceive(now, from, p)
 	return probe.Peer{Name: p.From, Addr: from}
 }
 
@@ -79,5 +83,7 @@ func (c *Core) checkAck(p *Packet, solicited bool) {
 		p.Probe.Payload = nil
 		p.Probe.Ask = 0
 	}
-	c.dialect.Answered(p.Print, p.Probe.Payload)
+	if c.dialect != nil {
+		c.dialect.Answered(p.Print, p.Probe.Payload)
+	}
 }

@@ -15,7 +15,6 @@ import (
 //   - It receives no pings, although a listed member gets about one per period.
 //   - A peer's list omits it, and still does a period later. This also works for a group behind one firewall, whose nodes ping each other.
 type reach struct {
-	pinged      time.Duration // the time of the last ping received, or of the first admission since then
 	requested   time.Duration // when this node last asked to be pinged
 	unreachable bool
 
@@ -31,12 +30,6 @@ const (
 	unreachablePeriods = 8 // without a ping, after which it is unreachable
 )
 
-func (r *reach) notePing(now time.Duration, from string) {
-	r.pinged = now
-	r.unreachable = false
-	r.dropWitness(from)
-}
-
 // dropWitness records that a member lists this node, or is gone.
 func (r *reach) dropWitness(name string) {
 	if name == r.witness {
@@ -50,12 +43,12 @@ func (c *Core) updateReach(now time.Duration, change member.Change) {
 	if !change.Member.State.Live() {
 		c.reach.dropWitness(change.Member.Name)
 	} else if !change.Was.Live() && c.view.Others() == 1 {
-		c.reach.notePing(now, "") // until now, there was no member to send pings
+		c.noteReached(now, "") // until now, there was no member to send pings
 	}
 }
 
 // Pinged returns the time of the last ping received, over UDP or TCP, or that of the first admission since then.
-func (c *Core) Pinged() time.Duration { return c.reach.pinged }
+func (c *Core) Pinged() time.Duration { return c.lastPing }
 
 // Apart reports whether some members respond to this node, but do not list it.
 func (c *Core) Apart() bool { return c.reach.unreachable || c.reach.confirmed }
@@ -69,13 +62,12 @@ func (c *Core) Lists(name string) bool {
 func (c *Core) nextReachCheck() time.Duration {
 	r := &c.reach
 	period := c.cfg.ProbeInterval
-	expectsPings := period > 0 && c.view.Others() > 0
-	if c.cfg.Rules != Nekton || !expectsPings {
-		return member.Never
+	if period <= 0 || c.view.Others() == 0 {
+		return member.Never // no ping is expected
 	}
 	next := member.Never
 	if !r.unreachable {
-		next = max(r.pinged+overduePeriods*period, r.requested+period)
+		next = max(c.lastPing+overduePeriods*period, r.requested+period)
 	}
 	if r.witness != "" {
 		next = min(next, r.recheckAt)
@@ -96,9 +88,9 @@ func (c *Core) checkReach(now time.Duration) {
 		d.First.Bare = true
 		c.dial(d)
 	}
-	if now >= r.pinged+unreachablePeriods*period {
+	if now >= c.lastPing+unreachablePeriods*period {
 		r.unreachable = true
-	} else if now >= r.pinged+overduePeriods*period {
+	} else if now >= c.lastPing+overduePeriods*period {
 		// Where clocks or lists differ, pings arrive at random, so a gap alone proves nothing. A ping-req for this node forces one.
 		r.requested = now
 		self := c.view.Self()

@@ -32,8 +32,8 @@ func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64)
 		return
 	}
 	c.repairs.Seen(now, m.Addr, ours, theirs)
-	if theirs == ours {
-		c.reach.dropWitness(name)
+	if theirs == ours && c.cfg.Rules == Nekton {
+		c.reach.dropWitness(name) // an equal list includes this node
 	}
 }
 
@@ -54,9 +54,6 @@ func (c *Core) nextAntiEntropy() time.Duration {
 
 // runAntiEntropy starts the push-pulls that are due: with live members, and with addresses at which failed ones may have returned.
 func (c *Core) runAntiEntropy(now, wall time.Duration) {
-	if c.hasLeft() {
-		return
-	}
 	regular := c.repairs.Regular(now)
 	peer := c.repairs.Partner(now, c.view)
 	if peer.IsValid() {
@@ -98,5 +95,9 @@ func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
 	}
 	verify = verify && !c.isTrustedSeed(with)
 	f.Join = f.Join && !verify
-	return Dial{To: with, Name: c.dialect.Name(c.view, with), First: f, Verify: verify}
+	d := Dial{To: with, First: f, Verify: verify}
+	if c.dialect != nil {
+		d.Name = c.dialect.Name(c.view, with)
+	}
+	return d
 }

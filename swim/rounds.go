@@ -10,23 +10,10 @@ import (
 
 // Extension: gossip rounds, which gossip/rounds.go explains. This part sends them.
 
-// nextRound returns when to send the next round: never while there is nothing to send, or no member that would trust it.
-func (c *Core) nextRound() time.Duration {
-	hasAppData := c.appGossip || c.cfg.Talks
-	hasContent := hasAppData || c.updates.Len() > 0
-	hasReceivers := !c.CutOff() && c.view.Others() > 0
-	if !hasContent || !hasReceivers {
-		return member.Never
-	}
-	return c.rounds.Next()
-}
-
 func (c *Core) gossipRound(now time.Duration) {
-	if now >= c.nextRound() {
-		first := c.startRound(now)
-		for _, m := range c.chooseMembers(c.cfg.GossipNodes, first...) {
-			c.send(peerOf(m), probe.Message{})
-		}
+	first := c.startRound(now)
+	for _, m := range c.chooseMembers(c.cfg.GossipNodes, first...) {
+		c.send(peerOf(m), probe.Message{})
 	}
 }
 
@@ -66,24 +53,14 @@ func (c *Core) expedite(now time.Duration, change member.Change) {
 }
 
 // maybeDeferUpdates limits a probe message to this node's own update, and reports whether it did. Probes often go to the same few
-// members, so they must not use up the retransmissions just before a round. Nor must the greetings of a mass start.
+// members, so they must not use up the retransmissions just before a round.
 func (c *Core) maybeDeferUpdates(p *Packet) bool {
-	if p.Probe.Greets {
-		c.addOwnUpdate(p)
-		return true
-	}
 	roundCarriesThem := c.cfg.GossipAll || c.rounds.Due(c.stalls.lastInput)
 	deferred := p.Probe.Kind != 0 && roundCarriesThem
 	if deferred && c.updates.Has(c.cfg.Self.Name) {
 		c.addOwnUpdate(p)
 	}
 	return deferred
-}
-
-func (c *Core) countDuplicate(name string) {
-	if c.cfg.Rules == Nekton && !c.cfg.GossipAll {
-		c.updates.Heard(name)
-	}
 }
 
 // News reports that the application has new data to disseminate.

@@ -13,5 +13,5 @@ func (c *Core) Settle(now time.Duration, with *member.Table) {
 	c.noteInput(now)
 	c.members.Settle(with)
 	c.noteResponse(now)
-	c.reach.notePing(now, "")
+	c.noteReached(now, "")
 }

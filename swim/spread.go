@@ -74,9 +74,6 @@ func (c *Core) maybeAskWitness(m member.Member) bool {
 
 // noteWitness counts a witness's refusal as this node's own.
 func (c *Core) noteWitness(now time.Duration, answer *probe.Message) {
-	if answer.Kind != probe.Nack || !answer.Refused {
-		return
-	}
 	for name, q := range c.witnesses.asked {
 		if q.seq == answer.Seq && c.view.Get(name).Stamp == q.about {
 			c.members.Refused(now, name)

@@ -20,7 +20,7 @@ func (c *Core) noteInput(now time.Duration) {
 		s.end = now
 		s.length = now - s.lastInput
 		c.wakeAt = now
-		c.reach.pinged = min(now, c.reach.pinged+s.length)
+		c.lastPing = min(now, c.lastPing+s.length)
 		if c.cfg.Rules == Nekton {
 			c.members.Forgive(now, s.length)
 			c.probes.Forgive(now, s.length)

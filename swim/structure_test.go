@@ -17,7 +17,7 @@ import (
 )
 
 // fillCaches are the functions that write only to a cache, and so count as pure.
-var fillCaches = []string{"latestArrivalAt", "expectedConfirmations"}
+var fillCaches = []string{"latestArrivalAt", "expectedConfirmations", "cachedTimer"}
 
 const module = "github.com/nekton-go/nekton/"
 

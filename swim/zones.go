@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // Extension: zones, which member/zones.go and gossip/zones.go explain. This part decides which rounds and fetches follow them.
 
 // SetZone records the zone of a live member, which may be this node. Call it again when another member has restarted or returned.
-func (c *Core) SetZone(name, zone string) { c.members.SetZone(name, zone) }
+func (c *Core) SetZone(name, zone string) {
+	c.members.SetZone(name, zone)
+	c.zoneRoom = len(c.view.OwnZone())
+}
 
 // startRound starts a gossip round, and returns its first targets. A round with membership updates ignores zones, so that no
 // suspicion or refutation depends on a carrier.
@@ -43,12 +45,4 @@ func (c *Core) PreferOwnZone(source netip.AddrPort) netip.AddrPort {
 		source = m.Addr
 	}
 	return source
-}
-
-// zoneRoom returns how many bytes of a packet are kept free, because the caller names this node's zone in each ack.
-func (c *Core) zoneRoom(msg *probe.Message) int {
-	if msg.Kind != probe.Ack {
-		return 0
-	}
-	return len(c.view.OwnZone())
 }

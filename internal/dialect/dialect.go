@@ -13,7 +13,7 @@ import (
 	"github.com/nekton-go/nekton/swim/repair"
 )
 
-// A Dialect is one node's state for memberlist's wire protocol. On nekton's it is nil, and its methods have no effect.
+// A Dialect is one node's state for memberlist's wire protocol.
 type Dialect struct {
 	rng    *rand.Rand
 	ours   bool // this node's application uses the payload of acks
@@ -31,7 +31,7 @@ func Stamp(life member.Life) member.Stamp { return member.Stamp{Incarnation: uin
 // Sent returns the fingerprint to send, given that of this node's membership list. nekton nodes carry it in the payload of acks. If an
 // application uses that payload, Sent returns 0, which is not sent.
 func (d *Dialect) Sent(print uint64) uint64 {
-	if d != nil && (d.ours || d.theirs) {
+	if d.ours || d.theirs {
 		return 0
 	}
 	return print
@@ -39,7 +39,7 @@ func (d *Dialect) Sent(print uint64) uint64 {
 
 // Read returns the fingerprint that was parsed from a payload, or 0 if this node's application uses payloads.
 func (d *Dialect) Read(print uint64) uint64 {
-	if d != nil && d.ours {
+	if d.ours {
 		return 0
 	}
 	return print
@@ -47,7 +47,7 @@ func (d *Dialect) Read(print uint64) uint64 {
 
 // Answered notes the payload of an ack. One that is not a fingerprint belongs to the sender's application.
 func (d *Dialect) Answered(print uint64, payload []byte) {
-	if d != nil && len(payload) > 0 && print == 0 {
+	if len(payload) > 0 && print == 0 {
 		d.theirs = true
 	}
 }
@@ -75,9 +75,6 @@ func Fingerprint(table []repair.Row) (print uint64) {
 
 // Name returns the name of a live member at an address, for transports that route by name. If several share it, the choice is random.
 func (d *Dialect) Name(view member.View, at netip.AddrPort) (name string) {
-	if d == nil {
-		return ""
-	}
 	for _, m := range view.Pick(d.rng, 1, func(m member.Member) bool { return m.Addr == at }) {
 		name = m.Name
 	}

@@ -39,7 +39,6 @@ func TestFingerprintsMakeRoomForPrograms(t *testing.T) {
 		payload    []byte
 		sent, read uint64
 	}{
-		{"on nekton's own wire, payloads do not matter", nil, []byte("text"), ours, theirs},
 		{"nobody uses payloads", New(nil, false), nil, ours, theirs},
 		{"another program does", New(nil, false), []byte("text"), 0, theirs},
 		{"our program does", New(nil, true), nil, 0, 0},

@@ -64,10 +64,11 @@ func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
 	return Never
 }
 
-// noteRefusal handles the first update of a suspicion. If another accuser was refused, this node tries to connect too.
+// noteRefusal handles the first update of a suspicion, whose accuser was refused. If that is another member, this node tries to connect
+// too.
 func (t *Table) noteRefusal(now time.Duration, m *entry, c Claim, change *Change) {
 	t.countRefusal(now, m, c)
-	change.Check = c.Refused && c.From != t.self.Name
+	change.Check = c.From != t.self.Name
 }
 
 // confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.

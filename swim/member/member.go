@@ -1,6 +1,7 @@
 package member
 
 import (
+	"bytes"
 	"net/netip"
 	"time"
 )
@@ -117,7 +118,7 @@ func (m *entry) suspicion() (s Suspicion) {
 // entries has the entry of each member, by name.
 type entries struct {
 	own    map[string]*entry // a nil entry hides a shared one
-	shared map[string]*entry // immutable; nil unless the list has settled
+	shared map[string]*entry // immutable; nil unless the list has settled (settled.go)
 }
 
 // find returns the entry of a member, or nil. The caller must not change it, unless it is a suspect's or a tombstone.
@@ -142,12 +143,7 @@ func (t *Table) edit(name string) *entry {
 	if isOwn || t.members.shared[name] == nil {
 		return m
 	}
-	m = new(entry)
-	*m = *t.members.shared[name]
-	t.members.own[name] = m
-	t.ring[t.position(m)] = m
-	t.newcomers.replace(t.members.shared[name], m)
-	return m
+	return t.unshare(name)
 }
 
 // entryOf is edit, but creates a missing entry, for which the caller must call setState.
@@ -200,4 +196,17 @@ type Change struct {
 	Full        bool   // it was not added, because of MaxMembers (admission.go)
 	Replaced    bool   // another process has taken this node's name, so this node is Left (life.go)
 	Heir        Claim  // that process (life.go)
+}
+
+// changeFrom describes how an entry differs from what it was.
+func (m *entry) changeFrom(was *entry) Change {
+	change := Change{Member: m.member(), Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, m.Meta)}
+	change.Restarted = was.State != Unknown && m.Stamp.Life != was.Stamp.Life
+	if change.Restarted {
+		change.Predecessor = was.Stamp.Life
+	}
+	if was.State.Live() && m.Addr != was.Addr {
+		change.Former = was.Claim
+	}
+	return change
 }

@@ -59,13 +59,6 @@ func (t *Table) updateCaches(m, was *entry) {
 	}
 }
 
-// replace follows the copying of an entry.
-func (n *newcomers) replace(original, clone *entry) {
-	if i := slices.Index(n.earliest, original); i >= 0 {
-		n.earliest[i] = clone
-	}
-}
-
 func (n *newcomers) dropAddrs() {
 	n.byAddr = nil
 	n.hasAllAddrs = false
@@ -94,11 +87,10 @@ func (n *newcomers) addToAddr(m *entry) {
 	}
 }
 
-// expectedConfirmations returns how many confirmations of a suspicion can arrive, where Lifeguard expects k.
-func (t *Table) expectedConfirmations(m *entry, k int) int {
-	if t.cfg.Rules != Nekton {
-		return k
-	}
+// expectedConfirmations returns how many confirmations of a suspicion can arrive. It counts, up to K, the alive members that joined before
+// the suspect's last message. It expects none if the suspect has been declared dead elsewhere, or if this node is isolated, receives no
+// UDP, or has missed them.
+func (t *Table) expectedConfirmations(m *entry) int {
 	noneCanArrive := m.Suspicion.NoGossip || t.CutOff
 	if m.Suspicion.Declared || noneCanArrive {
 		return 0

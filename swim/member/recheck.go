@@ -5,53 +5,92 @@ import "time"
 // Extension: rechecks. SWIM accepts other members' conclusions at once, although the accuser may be the one whose network has failed.
 // Here a node verifies them with probes of its own, which prevents most false positives under packet loss and partial partitions.
 
-// verifyDeath applies a dead update from another member. The member gets the shortest suspicion timeout to refute, counted from when
-// this node first held it suspect.
+// A deathReading is what this node takes another member's dead update for.
+type deathReading uint8
+
+const (
+	asNothing      deathReading = iota
+	asConfirmation              // one more accuser of a suspect
+	asDispute                   // the member stays alive, is probed, and is told to refute
+	asSuspicion                 // an ordinary suspect update
+	asDeclaration               // the member is suspect, with the shortest timeout from when this node first held it so
+)
+
+// readDeath judges a dead update from another member:
 //
-// A dead entry of a push-pull may be the view from the other side of a partition, where half of all members are dead. So an alive member
-// is only disputed: this node probes it, and tells it to refute. Where members may not be nekton's, an ordinary suspicion starts.
-func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) (change Change) {
-	isCurrent := supersedes(Dead, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation)
-	if !isCurrent {
-		if m.State == Suspect && t.cfg.Rules == Nekton {
-			return t.confirm(now, m, c, trust) // the sender has missed a refutation, so it can confirm in no other way
-		}
-		return Change{}
-	}
+//	update \ entry         alive          suspect
+//	outdated               nothing        confirmation [1]
+//	current, by gossip     declaration    declaration
+//	current, by push-pull  dispute [2]    suspicion [2, 3]
+//
+// [1] The sender has missed a refutation, so it can confirm in no other way. Under the papers' rules: nothing.
+// [2] The list may be the view from the other side of a partition, where half of all members are dead. A dispute needs a member that
+// runs nekton's rules, and is a suspicion otherwise.
+// [3] A declaration if the member has refused both the sender and this node, which has then missed the gossip about a crash.
+func (t *Table) readDeath(m *entry, c *Claim, trust Trust) deathReading {
+	isOutdated := !supersedes(Dead, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation)
 	runsNekton := t.cfg.Rules == Nekton && m.Stamp.Life != (Life{})
-	canDispute := runsNekton && m.State == Alive
-	bothWereRefused := c.Refused && m.suspicion().Refused > 0 // this node has missed the gossip about a crash
 	switch {
-	case trust == Exchange && canDispute:
+	case isOutdated && m.State == Suspect && t.cfg.Rules == Nekton:
+		return asConfirmation
+	case isOutdated:
+		return asNothing
+	case trust == Gossip:
+		return asDeclaration
+	case m.State == Alive && runsNekton:
+		return asDispute
+	case c.Refused && m.suspicion().Refused > 0:
+		return asDeclaration
+	}
+	return asSuspicion
+}
+
+// verifyDeath applies a dead update from another member. None makes the member dead at once.
+func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) Change {
+	switch t.readDeath(m, &c, trust) {
+	case asConfirmation:
+		return t.confirm(now, m, c, trust)
+	case asDispute:
 		m.Suspicion = &Suspicion{Disputed: true}
 		return Change{Member: m.member(), Was: Alive, Check: true}
-	case trust == Exchange && !bothWereRefused:
+	case asSuspicion:
 		if t.cfg.BelieveDeaths && m.suspicion().Silent > 0 {
 			m.Suspicion.NoGossip = true // the confirmations are over, and memberlist's entries name no accuser that could count as one
 		}
-		c.State = Suspect
-		return t.applyFailure(now, m, c, trust)
-	case m.State == Alive:
-		c.State = Suspect
-		change = t.suspect(now, m, c, trust)
+		return t.accuse(now, m, c, trust)
+	case asDeclaration:
+		return t.applyDeclaration(now, m, c, trust)
+	}
+	return Change{}
+}
+
+// accuse starts or confirms the suspicion of a live member.
+func (t *Table) accuse(now time.Duration, m *entry, c Claim, trust Trust) Change {
+	c.State = Suspect
+	if m.State == Alive {
+		return t.suspect(now, m, c, trust)
+	}
+	return t.confirm(now, m, c, trust)
+}
+
+func (t *Table) applyDeclaration(now time.Duration, m *entry, c Claim, trust Trust) Change {
+	change := t.accuse(now, m, c, trust)
+	if change.Was == Suspect {
+		change.News = false // the dead update is under way, and says more than a confirmation
+	}
+	probeDecides := t.cfg.BelieveDeaths && !m.Suspicion.Declared // see adjustForRecheck
+	if change.Was == Alive || probeDecides {
 		change.Check = true
-	default:
-		change = t.confirm(now, m, c, trust)
-		change.News = false
-		if t.cfg.BelieveDeaths && !m.Suspicion.Declared {
-			change.Check = true
-		}
 	}
 	m.Suspicion.Declared = true
 	return change
 }
 
 // noteOwnAccusation records that this node's own probe of a suspect has failed.
-func (t *Table) noteOwnAccusation(now time.Duration, m *entry, trust Trust) {
-	isFirstAccusation := trust == Own && !m.Suspicion.isOwn()
-	if isFirstAccusation && t.cfg.Rules == Nekton {
-		m.Suspicion.Silent = now
-		m.Suspicion.Health = int8(t.Health)
+func (t *Table) noteOwnAccusation(now time.Duration, m *entry) {
+	if s := m.Suspicion; !s.isOwn() {
+		s.Silent = now
+		s.Health = int8(t.Health)
 	}
 }
 
@@ -82,7 +121,7 @@ func (t *Table) nextRecheck(m *entry, end time.Duration) time.Duration {
 		return Never
 	case t.cfg.ForgivenPause > 0:
 		return max(s.Start, end-period-t.finalProbeLead(m)) // a final probe, early enough to keep the fixed timeout
-	case len(s.Accusers) <= t.expectedConfirmations(m, t.cfg.Confirmations):
+	case len(s.Accusers) <= t.expectedConfirmations(m):
 		return end // a final probe, because fewer members have confirmed than could have
 	}
 	return Never
@@ -102,19 +141,20 @@ func (t *Table) nextRecheckAsAccuser(s *Suspicion, end time.Duration) time.Durat
 	return Never
 }
 
-// maybeRecheck asks for another probe of a suspect if one is due. The suspect is then not declared dead yet.
-func (t *Table) maybeRecheck(now time.Duration, m *entry, end time.Duration) (Change, bool) {
-	s := m.Suspicion
-	finalProbeExpired := s.Asked > 0 && now >= end
-	switch {
-	case now < t.nextRecheck(m, end) || finalProbeExpired:
-		return Change{}, false
-	case s.isOwn():
+// isRecheckDue reports whether to probe a suspect again. It is then not declared dead yet.
+func (t *Table) isRecheckDue(now time.Duration, m *entry, end time.Duration) bool {
+	finalProbeExpired := m.Suspicion.Asked > 0 && now >= end
+	return now >= t.nextRecheck(m, end) && !finalProbeExpired
+}
+
+// recheck asks for that probe.
+func (t *Table) recheck(now time.Duration, m *entry) Change {
+	if s := m.Suspicion; s.isOwn() {
 		s.Silent = now
-	default:
+	} else {
 		s.Asked = now
 	}
-	return Change{Member: m.member(), Was: Suspect, Check: true}, true
+	return Change{Member: m.member(), Was: Suspect, Check: true}
 }
 
 // adjustForRecheck returns the deadline of a suspect whose timeout ends at end.

@@ -43,8 +43,7 @@ func (cfg Config) SuspicionTimeout(n, c, k int) time.Duration {
 // suspect starts the suspicion of an alive member (SWIM §4.2).
 func (t *Table) suspect(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := t.setState(now, m, c)
-	t.noteRefusal(now, m, c, &change)
-	t.noteOwnAccusation(now, m, trust)
+	t.afterSuspect(now, m, c, trust, &change)
 	return change
 }
 
@@ -58,9 +57,8 @@ func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Chang
 		m.From = c.From // the next update names this accuser; the earlier ones have been sent
 		change.News = true
 	}
-	t.confirmRefusal(now, m, c, &change)
-	change.Member = m.member()
-	t.noteOwnAccusation(now, m, trust)
+
+	t.afterConfirm(now, m, c, trust, &change)
 	return change
 }
 
@@ -79,38 +77,55 @@ func (s *Suspicion) addAccuser(name string) {
 	}
 }
 
-// deadline returns when a suspect is dead unless it refutes. Under the papers' rules it is SuspicionTimeout after the start of the
-// suspicion. Nekton's rules adjust it as the comments below say, and move the start by the length of any local stall (stall.go).
+// deadline returns when a suspect is dead unless it refutes: SuspicionTimeout after the start of the suspicion.
 func (t *Table) deadline(m *entry) time.Duration {
-	n := len(t.ring)
-	s := m.Suspicion
-	k := min(t.cfg.Confirmations, n-2) // all but the suspect and the first accuser can confirm
-	// newcomers.go: count only the alive members that joined before the suspect's last message. Count none if the suspect has been
-	// declared dead elsewhere, or if no confirmation can arrive: this node is isolated, receives no UDP, or has missed them.
-	k = t.expectedConfirmations(m, k)
-	confirmations := len(s.Accusers) - 1
-	end := s.Start + t.timeout(confirmations, k)
-	end = t.shortenForCrash(m, end)   // crash.go: a tenth of a period after a crash, one period if its address was taken over
-	return t.adjustForRecheck(m, end) // recheck.go: not before this node's final probe has had a period
+	k := min(t.cfg.Confirmations, len(t.ring)-2) // all but the suspect and the first accuser can confirm
+	if t.cfg.Rules == Nekton {
+		k = t.expectedConfirmations(m) // newcomers.go: often fewer can
+	}
+	confirmations := len(m.Suspicion.Accusers) - 1
+	end := m.Suspicion.Start + t.timeout(confirmations, k)
+	return t.adjustDeadline(m, end)
 }
 
 // Expire declares the suspects dead whose timeout has passed (SWIM §4.2), and removes old tombstones.
 func (t *Table) Expire(now time.Duration) (changes []Change) {
-	for _, m := range t.suspectsToCheck(now) {
-		end := t.deadline(m)
-		recheck, postponed := t.maybeRecheck(now, m, end)
-		if postponed {
-			changes = append(changes, recheck)
-		} else if now >= end {
-			dead := m.Claim
-			dead.State = Dead
-			dead.From = t.self.Name
-			dead.Refused = m.Suspicion.Refused > 0 // crash.go
-			changes = append(changes, t.setState(now, m, dead))
-		}
+	if now >= t.nextTimer() {
+		changes = t.expireSuspects(now)
 	}
 	t.removeTombstones(now)
 	return changes
+}
+
+func (t *Table) expireSuspects(now time.Duration) (changes []Change) {
+	t.retimeAll()
+	for _, m := range slices.Clone(t.suspects) { // a copy, because each death changes the list
+		end := t.deadline(m)
+		switch {
+		case t.cfg.Rules == Nekton && t.isRecheckDue(now, m, end):
+			changes = append(changes, t.recheck(now, m)) // recheck.go
+		case now >= end:
+			changes = append(changes, t.declareDead(now, m))
+		}
+	}
+	return changes
+}
+
+// declareDead is the paper's Confirm.
+func (t *Table) declareDead(now time.Duration, m *entry) Change {
+	dead := m.Claim
+	dead.State = Dead
+	dead.From = t.self.Name
+	dead.Refused = m.Suspicion.Refused > 0 // crash.go
+	return t.setState(now, m, dead)
+}
+
+// nextTimer returns the earliest timer of all suspects.
+func (t *Table) nextTimer() time.Duration {
+	if len(t.suspects) == 0 {
+		return Never
+	}
+	return t.cachedTimer() // timers.go
 }
 
 // Next returns when Expire has work to do.

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"bytes"
 	"net/netip"
 	"slices"
 	"time"
@@ -41,20 +40,12 @@ type Table struct {
 	suspects   []*entry
 	tombstones []*entry // dead and left members, oldest first; they keep old updates from adding a member again
 
-	addrs       addrs
-	fingerprint fingerprint
-	history     history
-	lives       lives
-	newcomers   newcomers
-	timers      timers
-	zones       zones
+	extensions
 }
 
 // New returns a list with one member, self.
 func New(cfg Config, self Claim) *Table {
-	t := &Table{cfg: cfg, members: entries{own: map[string]*entry{}}, lives: lives{self.Stamp.Boot}}
-	t.addrs.other = map[string]otherAddrs{}
-	t.history.deaths = map[string]Suspicion{}
+	t := &Table{cfg: cfg, members: entries{own: map[string]*entry{}}, extensions: newExtensions(self.Stamp.Life)}
 	t.self = t.entryOf(self.Name)
 	self.State = Alive
 	self.Stamp.Incarnation = max(1, self.Stamp.Incarnation)
@@ -83,23 +74,9 @@ func (t *Table) setState(now time.Duration, m *entry, c Claim) Change {
 		m.Suspicion = &Suspicion{Start: now, Accusers: []string{c.From}}
 	}
 	t.relist(m, was.State)
-	t.retimeAll()
 
-	t.noteArrival(now, m, &was)
-	t.recordHistory(m, &was)
-	t.rehashEntry(m, &was)
-	t.rezoneEntry(m, &was)
-	t.forgetSource(m)
-
-	change := Change{Member: m.member(), Was: was.State, News: true, Updated: !bytes.Equal(was.Meta, c.Meta)}
-	change.Restarted = was.State != Unknown && c.Stamp.Life != was.Stamp.Life
-	if change.Restarted {
-		change.Predecessor = was.Stamp.Life
-	}
-	if was.State.Live() && c.Addr != was.Addr {
-		change.Former = was.Claim
-	}
-	return change
+	t.afterSetState(now, m, &was)
+	return m.changeFrom(&was)
 }
 
 // relist moves a member from the lists of its previous state to those of its current one.
@@ -156,17 +133,19 @@ func (t *Table) removeTombstones(now time.Duration) {
 		}
 		t.tombstones = t.tombstones[1:]
 		t.members.forget(oldest.Name)
-		delete(t.addrs.other, oldest.Name)
-		delete(t.history.deaths, oldest.Name)
+		t.afterRemoval(oldest.Name)
 	}
 }
 
 // Heard records a message from a member.
 func (t *Table) Heard(now time.Duration, name string) {
 	m := t.edit(name)
-	if m != nil {
-		m.Heard = now
-		t.retime(m)
+	if m == nil {
+		return
+	}
+	m.Heard = now
+	if m.State == Suspect {
+		t.retime(m) // more members may be able to confirm now (newcomers.go)
 	}
 }
 

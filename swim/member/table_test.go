@@ -202,12 +202,12 @@ func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 		tab.Apply(0, c, Gossip)
 	}
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 3 {
+	if got := tab.expectedConfirmations(tab.members.find("a")); got != 3 {
 		t.Errorf("one suspect of 5 members: %d confirmations are expected, want 3", got)
 	}
 	suspect("b", "self")
 	suspect("c", "self")
-	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 1 {
+	if got := tab.expectedConfirmations(tab.members.find("a")); got != 1 {
 		t.Errorf("three suspects of 5 members: %d confirmations are expected, want 1", got)
 	}
 	if suspect("a", "b"); len(tab.members.find("a").Suspicion.Accusers) != 1 {
@@ -223,11 +223,11 @@ func TestOnlyPossibleConfirmationsAreExpected(t *testing.T) {
 	tab = table("a")
 	tab.Apply(time.Second, claim("newcomer", Alive, 2), Own)
 	suspect("a", "self")
-	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 0 {
+	if got := tab.expectedConfirmations(tab.members.find("a")); got != 0 {
 		t.Errorf("a member has joined since the suspect's last message: %d confirmations are expected, want 0", got)
 	}
 	tab.Heard(2*time.Second, "a")
-	if got := tab.expectedConfirmations(tab.members.find("a"), 3); got != 1 {
+	if got := tab.expectedConfirmations(tab.members.find("a")); got != 1 {
 		t.Errorf("the suspect was heard since then: %d confirmations are expected, want 1", got)
 	}
 }

@@ -1,9 +1,6 @@
 package member
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Extension: the timer cache. A zone that fails leaves thousands of suspects, and every input ends with the question which of their timers
 // is next. The answer is kept until it can have changed, so that most inputs cost the same however many members are suspect.
@@ -24,8 +21,8 @@ func (t *Table) timerOf(m *entry) time.Duration {
 	return min(end, t.nextRecheck(m, end))
 }
 
-// nextTimer returns the earliest timer of all suspects.
-func (t *Table) nextTimer() time.Duration {
+// cachedTimer is nextTimer. The caller can set CutOff and Encrypted without any call, so they are compared each time.
+func (t *Table) cachedTimer() time.Duration {
 	c := &t.timers
 	fieldsChanged := c.cutOff != t.CutOff || c.encrypted != t.Encrypted
 	if !c.isValid || fieldsChanged {
@@ -39,16 +36,6 @@ func (t *Table) nextTimer() time.Duration {
 		}
 	}
 	return c.due
-}
-
-// suspectsToCheck returns no suspect if no timer is due, and otherwise all. The caller may change them.
-func (t *Table) suspectsToCheck(now time.Duration) []*entry {
-	due := t.nextTimer()
-	if now < due {
-		return nil
-	}
-	t.retimeAll()
-	return slices.Clone(t.suspects)
 }
 
 // retime must follow each change that can move the timer of one member.

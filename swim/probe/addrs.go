@@ -30,12 +30,16 @@ func (a *otherAddrs) drop(seq uint32) {
 	a.pending = slices.DeleteFunc(a.pending, func(d Dial) bool { return d.Seq == seq })
 }
 
+func (q *probe) untriedAddrs(view member.View, reported []netip.AddrPort) []netip.AddrPort {
+	if !q.why.affectsMembership() {
+		return nil
+	}
+	return slices.DeleteFunc(view.Elsewhere(q.target, reported...), func(at netip.AddrPort) bool { return slices.Contains(q.addrs.tried, at) })
+}
+
 // pingOtherAddrs pings the addresses that were not tried yet. They are unverified, so only the target's instance may respond there.
 func (p *Prober) pingOtherAddrs(q *probe, view member.View, reported ...netip.AddrPort) {
-	for _, addr := range view.Elsewhere(q.target, reported...) {
-		if !q.why.affectsMembership() || slices.Contains(q.addrs.tried, addr) {
-			continue
-		}
+	for _, addr := range q.untriedAddrs(view, reported) {
 		d := Dial{Peer{q.target.Name, addr}, q.target.Stamp.Life, p.rng.Uint32()}
 		q.addrs.tried = append(q.addrs.tried, addr)
 		q.addrs.pending = append(q.addrs.pending, d)
@@ -51,30 +55,42 @@ func (p *Prober) isProvenAddr(q *probe) bool {
 	return !q.why.IsStranger() && p.RoundTrip(q.target.Name) > 0
 }
 
-// locateByAck adds to v what an ack says about the target's address, and reports whether the ack ends the probe.
-func (p *Prober) locateByAck(now time.Duration, q *probe, from Peer, ack *Message, view member.View, v *Verdict) (final bool) {
+// isAddrInQuestion reports whether a probe continues after an ack that has not come straight from the target's current address:
+//
+//	the ack has come from   the current address is proven               it is not
+//	another address         yes: the current one has until the end [1]  no: the target moves
+//	a relay                 no                                          yes, if another address may give a direct path
+//
+// [1] Otherwise packet loss would make the member move back and forth.
+func (p *Prober) isAddrInQuestion(q *probe, from Peer, ack *Message, view member.View) bool {
 	proven := p.isProvenAddr(q)
+	switch {
+	case q.addrs.index(ack.Seq) >= 0:
+		return proven
+	case q.isRelayed(from) && !proven:
+		return len(q.addrs.pending) > 0 || len(q.untriedAddrs(view, ack.OtherAddrs)) > 0
+	}
+	return false
+}
+
+// keepLocating records an ack that has left the address in question.
+func (p *Prober) keepLocating(now time.Duration, q *probe, ack *Message, view member.View) {
 	if i := q.addrs.index(ack.Seq); i >= 0 {
 		q.addrs.found = q.addrs.pending[i].To.Addr
-		if !proven { // otherwise the current address has until the deadline, or packet loss would make the member move back and forth
-			*v, _ = p.resultAtOtherAddrs(q)
-		}
-		return !proven
+		return
 	}
-	v.OtherAddrs = ack.OtherAddrs
-	if q.isRelayed(from) && !proven {
-		p.pingOtherAddrs(q, view, ack.OtherAddrs...)
-	}
-	switch {
-	case !q.isRelayed(from) || len(q.addrs.pending) == 0:
-		return true
-	case proven:
-		p.Forget(q.target.Name) // the address is no longer proven, unless it responds next time
-		return true
-	}
+	p.pingOtherAddrs(q, view, ack.OtherAddrs...)
 	q.addrs.vouched = true
 	q.next = now + (q.deadline-q.start)*2/5
-	return false
+}
+
+// endLocating handles the conclusive ack of a probe that has pinged other addresses.
+func (p *Prober) endLocating(q *probe, from Peer, seq uint32, v *Verdict) {
+	if i := q.addrs.index(seq); i >= 0 {
+		*v = p.moveTarget(q, q.addrs.pending[i].To.Addr)
+	} else if q.isRelayed(from) {
+		p.Forget(q.target.Name) // the address is no longer proven, unless it responds next time
+	}
 }
 
 // expireVouch disregards a relay's ack if the target has been declared dead since the probe started.
@@ -84,13 +100,21 @@ func (q *probe) expireVouch(view member.View) {
 	}
 }
 
-// resultAtOtherAddrs reports whether the target is alive although it has not acked at its current address, and moves it if it has
-// acked at another one.
-func (p *Prober) resultAtOtherAddrs(q *probe) (v Verdict, alive bool) {
-	if !q.addrs.found.IsValid() {
-		return Verdict{}, q.addrs.vouched
+// succeedElsewhere ends a probe whose target has acked only at another address, or only through a relay.
+func (p *Prober) succeedElsewhere(q *probe) {
+	p.succeed(q)
+	v := q.verdict()
+	if q.addrs.found.IsValid() {
+		v = p.moveTarget(q, q.addrs.found)
 	}
-	q.target = q.target.At(q.addrs.found)
-	p.Forget(q.target.Name)
-	return Verdict{Moved: true}, true
+	p.reportSuccess(q, &v)
+}
+
+// moveTarget returns the result that gives the target another address.
+func (p *Prober) moveTarget(q *probe, to netip.AddrPort) Verdict {
+	p.Forget(q.target.Name) // its round trips were those of another path
+	v := q.verdict()
+	v.Member.Claim = q.target.At(to)
+	v.Moved = true
+	return v
 }

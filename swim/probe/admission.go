@@ -76,7 +76,7 @@ func (a *admission) dequeue(i int) {
 // nextQueued returns when Meet has work to do.
 func (p *Prober) nextQueued() time.Duration {
 	switch a := &p.admission; {
-	case len(a.queue)+len(a.disputed) == 0 || p.isWindowFull():
+	case !p.hasQueued() || p.isWindowFull():
 		return member.Never
 	case len(a.disputed) > 0:
 		return a.burst.next()
@@ -84,6 +84,28 @@ func (p *Prober) nextQueued() time.Duration {
 		return member.Never
 	default:
 		return max(a.burst.next(), p.spread.heldUntil)
+	}
+}
+
+// probeQueued starts as many queued probes as the pacing allows. It begins with this node's successors on the ring, so that the load
+// is even, and two nodes seldom probe each other at once.
+func (p *Prober) probeQueued(now time.Duration, view member.View) {
+	a := &p.admission
+	for now >= p.nextQueued() {
+		if len(a.disputed) > 0 {
+			p.probeDisputed(now, view)
+			continue
+		}
+		i := a.search(view.Self().Place) % len(a.queue)
+		c := a.queue[i]
+		a.dequeue(i)
+		m := view.Get(c.target.Name)
+		isListedThere := m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
+		if isListedThere && m.State == member.Alive {
+			continue // admitted in the meantime
+		}
+		a.burst.add(now)
+		p.startProbe(now, c.target, c.why)
 	}
 }
 
@@ -111,7 +133,7 @@ func (a *admission) noteOpened(q *probe) {
 }
 
 func (a *admission) noteFinished(q *probe) {
-	if q.why.IsStranger() && !q.isSearch {
+	if !q.isSearch { // a search is not counted, so that it holds up no join
 		a.probing--
 	}
 }
@@ -119,9 +141,6 @@ func (a *admission) noteFinished(q *probe) {
 // greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. Releases
 // that send no greeting would not read that, and wait for their turn.
 func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, view member.View) {
-	if ping.Life == (member.Life{}) {
-		return
-	}
 	ack.Greets = true
 	ack.OtherAddrs = view.OtherAddrs()
 	i, queued := p.admission.find(from.Name, from.Addr)
@@ -132,9 +151,9 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 	ack.Life = c.target.Stamp.Life
 	if ping.Greets {
 		p.admission.dequeue(i)
-		q := p.open(now, c.target, c.why)
-		if q != nil {
-			ack.Ask = q.seq
+		merged := p.maybeMerge(c.target, c.why)
+		if !merged {
+			ack.Ask = p.open(now, c.target, c.why).seq
 		}
 	}
 }

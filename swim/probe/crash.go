@@ -9,9 +9,6 @@ import (
 
 // Extension: crash detection, which swim/crash.go explains. This part ends a probe within milliseconds if the target refuses the
 // connections of the prober and of its relays.
-type crashes struct {
-	lastHeard time.Duration // the start of the latest probe that got an ack or a nack over UDP
-}
 
 // refusal is the evidence of one probe.
 type refusal struct {
@@ -31,19 +28,9 @@ const finTimeoutDivisor = 50
 
 // hurryAfterFIN connects at once to a member that has closed its idle connection, which shows whether the process still exists.
 func (p *Prober) hurryAfterFIN(now time.Duration, q *probe) {
-	if q.why == StreamEnded {
-		q.refusal.afterFIN = true
-		q.next = now + (q.deadline-q.start)/finTimeoutDivisor
-		p.dial(now, q)
-	}
-}
-
-// dialAsRelay pings a relay's target over TCP too.
-func (p *Prober) dialAsRelay(r *relay, target *member.Member) {
-	r.refusal.stamp = target.Stamp
-	if p.cfg.DialSoon {
-		p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
-	}
+	q.refusal.afterFIN = true
+	q.next = now + (q.deadline-q.start)/finTimeoutDivisor
+	p.dial(now, q)
 }
 
 // Refused reports that the connection of a [Dial] was refused: the host is up, and nothing listens on the port.
@@ -68,20 +55,6 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 	return out
 }
 
-func (c *crashes) noteResponse(q *probe, kind Kind) {
-	if kind != 0 {
-		c.lastHeard = max(c.lastHeard, q.start)
-	}
-}
-
-func (p *Prober) countRelayRefusal(q *probe, nack *Message) {
-	p.crashes.noteResponse(q, Nack)
-	if nack.Refused {
-		q.refusal.relays++
-	}
-	p.maybeFailEarly(q)
-}
-
 // maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and all relays. After a FIN, one is enough.
 func (p *Prober) maybeFailEarly(q *probe) {
 	refusedEverywhere := q.refusal.refused && len(q.addrs.pending) == 0
@@ -95,12 +68,11 @@ func (p *Prober) maybeFailEarly(q *probe) {
 	}
 }
 
-// refusalEvidence returns the result of a failed probe. A crash is certain only if a ping from the target would have arrived. If no UDP
+// provesCrash reports whether a refused probe shows a crash. That is certain only if a ping from the target would have arrived. If no UDP
 // response has, this node's own proxy may be restarting too. Without relays there is no way to check.
-func (p *Prober) refusalEvidence(q *probe) Verdict {
-	canReceive := p.crashes.lastHeard >= q.start || q.relays == 0
-	refusedAfterFIN := q.why == StreamEnded && q.refusal.refused
-	return Verdict{Refused: q.refusal.refused, Crashed: refusedAfterFIN && canReceive}
+func (p *Prober) provesCrash(q *probe) bool {
+	canReceive := p.lastHeard >= q.start || q.relays == 0
+	return q.why == StreamEnded && canReceive
 }
 
 // Pinged records a ping from a member. It has not crashed, so its probe continues as an ordinary one.
@@ -126,4 +98,4 @@ func (p *Prober) WasRefused(m member.Member) bool {
 }
 
 // LastHeard returns the start of the latest probe that got an ack or a nack over UDP.
-func (p *Prober) LastHeard() time.Duration { return p.crashes.lastHeard }
+func (p *Prober) LastHeard() time.Duration { return p.lastHeard }

@@ -9,9 +9,6 @@ import (
 // Extension: detours. In a partial partition few members can reach the target, and k random relays usually miss them. So the last relay
 // that has succeeded is always asked again. And if a suspect has refuted through gossip, some member can reach it, so the number of
 // relays doubles until one succeeds.
-type detours struct {
-	lastRelay string
-}
 
 // detour is the state of one probe's search.
 type detour struct {
@@ -28,9 +25,6 @@ const (
 
 // countRelays returns how many relays to ask in the next round.
 func (p *Prober) countRelays(q *probe, view member.View) int {
-	if p.isPlain(q) {
-		return p.cfg.IndirectProbes
-	}
 	k := max(2*q.detour.k, p.cfg.IndirectProbes)
 	barred := view.Get(q.target.Name).Addr != q.target.Addr
 	neighborsAskToo := q.why == StreamEnded && view.Live() > oneRelayAbove
@@ -44,14 +38,15 @@ func (p *Prober) countRelays(q *probe, view member.View) int {
 	return k
 }
 
-// preferredRelays returns at most one relay that must be among the k.
-func (p *Prober) preferredRelays(q *probe, k int, view member.View) []member.Member {
-	last := view.Get(p.detours.lastRelay)
-	isUsable := q.canUseRelay(&last) && last.Name != view.Self().Name
-	if k == 0 || !isUsable || p.isPlain(q) {
-		return nil
+// chooseDetours returns up to k relays: the last successful one, and random ones. If a single member connects two halves of a cluster,
+// their probes thus soon all go through it.
+func (p *Prober) chooseDetours(q *probe, k int, view member.View) []member.Member {
+	last := view.Get(p.lastRelay)
+	if k == 0 || !q.canUseRelay(last) || last.Name == view.Self().Name {
+		return view.Pick(p.rng, k, q.canUseRelay)
 	}
-	return []member.Member{last}
+	random := view.Pick(p.rng, k-1, func(m member.Member) bool { return q.canUseRelay(m) && m.Name != last.Name })
+	return append([]member.Member{last}, random...)
 }
 
 // wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
@@ -68,11 +63,5 @@ func (q *probe) wantsMoreRelays(view member.View) bool {
 func (q *probe) hurryDetour(now time.Duration, view member.View) {
 	if 2*q.nacks >= q.relays && q.wantsMoreRelays(view) {
 		q.next = now
-	}
-}
-
-func (d *detours) noteAck(q *probe, from Peer) {
-	if q.isRelayed(from) {
-		d.lastRelay = from.Name
 	}
 }

@@ -7,6 +7,38 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
+// This file says which extension runs when. The steps of probe.go and relay.go call its functions, which enter the file of an
+// extension only if that has something to do. A first reading can skip it.
+
+// extensions is the state that the extensions add to a Prober.
+type extensions struct {
+	admission admission
+	schedule  schedule
+	searches  searches
+	spread    spread
+	timing    timing
+
+	lastHeard time.Duration // the start of the latest probe that got an ack or a nack over UDP (crash.go)
+	lastRelay string        // the latest member that has forwarded an ack (detour.go)
+}
+
+// probeExtensions is the state that they add to a probe.
+type probeExtensions struct {
+	addrs   otherAddrs
+	detour  detour
+	refusal refusal
+	retry   retry
+
+	inWindow bool // queued probes may be waiting for its ack (window.go)
+	isSearch bool // it follows a failed admission probe (search.go)
+}
+
+func newExtensions() (e extensions) {
+	e.timing.byHash = map[uint64]roundTrip{}
+	e.schedule.newcomers.hasNewcomers = true
+	return e
+}
+
 // isPlain reports whether a probe follows the papers, without any extension.
 func (p *Prober) isPlain(q *probe) bool {
 	return p.cfg.Rules != member.Nekton && q.why.detectsFailure()
@@ -27,6 +59,46 @@ func (r Reason) IsStranger() bool { return r == Meet || r == Learn || r == Join 
 // affectsMembership reports whether the result can change the list, so that the probe always has an indirect stage.
 func (r Reason) affectsMembership() bool { return r.detectsFailure() || r.IsStranger() }
 
+// Meeting reports whether any candidate is queued or being probed.
+func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
+
+// hasQueued reports whether candidates or disputed members wait for their probe.
+func (p *Prober) hasQueued() bool { return len(p.admission.queue)+len(p.admission.disputed) > 0 }
+
+// isPacing reports whether the window of window.go is in use.
+func (p *Prober) isPacing() bool { return p.admission.probing > 0 || p.hasQueued() }
+
+func (p *Prober) afterTick(now, wall time.Duration, view member.View) {
+	if p.cfg.Rules == member.Nekton {
+		p.probeOnSchedule(now, wall, view) // schedule.go, instead of round-robin
+		p.continueSearches(now, view)      // search.go
+	}
+}
+
+func (p *Prober) nextForExtensions() time.Duration {
+	next := member.Never
+	if p.cfg.Rules == member.Nekton {
+		next = min(p.schedule.established.due, p.schedule.newcomers.due, p.searches.nextRound())
+	}
+	if p.hasQueued() {
+		next = min(next, p.nextQueued()) // admission.go
+	}
+	return next
+}
+
+// Meet probes the queued candidates, as far as the pacing allows. Call it after each batch of inputs.
+func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
+	out := p.out.reset()
+	p.spread.members = view.Live()
+	if p.hasQueued() {
+		p.probeQueued(now, view) // admission.go
+	}
+	if !p.isPacing() {
+		p.admission.window = window{} // what it has measured says nothing about the next occasion
+	}
+	return out
+}
+
 // maybeMerge updates the target of an equivalent probe in progress, and reports whether there is one.
 func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
 	i := slices.IndexFunc(p.probes, func(q *probe) bool { return q.why.hasPurposeOf(why) && q.targets(&target) && !q.isSearch })
@@ -41,39 +113,142 @@ func (p *Prober) maybeMerge(target member.Claim, why Reason) bool {
 	return true
 }
 
-func (p *Prober) reportsSuccess(v *Verdict) bool {
-	callerAwaitsResult := v.Moved || !v.Why.detectsFailure()
-	callerWantsRoundTrip := p.cfg.TellAll && v.Took > 0
-	return callerAwaitsResult || callerWantsRoundTrip
+func (p *Prober) afterOpen(now time.Duration, q *probe) {
+	if !p.isPlain(q) {
+		p.scheduleRetries(now, q) // retry.go: the earlier times of nekton's timeline
+	}
+	switch {
+	case q.why == Turn && !p.isPlain(q):
+		p.startTiming(now, q) // roundtrip.go
+	case q.why == StreamEnded:
+		p.hurryAfterFIN(now, q) // crash.go
+	case q.why.IsStranger() || q.why == Dispute:
+		p.admission.noteOpened(q) // admission.go
+	}
 }
 
-// Meeting reports whether any candidate is queued or being probed.
-func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
+// beforeTimeOut reports whether an extension has taken over a probe whose stage has ended.
+func (p *Prober) beforeTimeOut(now time.Duration, q *probe, view member.View) (prolonged bool) {
+	if q.stage == direct {
+		return !p.isPlain(q) && p.maybeExtendDirectStage(now, q) // retry.go: up to two more pings, and one over TCP
+	}
+	if q.why.IsStranger() {
+		if q.wantsMoreRelays(view) { // detour.go: the target has refuted, so some member can reach it
+			p.probeIndirectly(now, q, view)
+			return true
+		}
+		p.maybeBeginSearch(now, q) // search.go
+	}
+	if q.addrs.vouched {
+		q.expireVouch(view) // addrs.go
+	}
+	return false
+}
 
-// Meet probes the queued candidates, as far as the pacing allows. It starts with this node's successors on the ring, so that the load
-// is even, and two nodes seldom probe each other at once.
-func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
-	out := p.out.reset()
-	a := &p.admission
-	p.spread.resize(view)
-	for now >= p.nextQueued() {
-		if len(a.disputed) > 0 {
-			p.probeDisputed(now, view)
-			continue
-		}
-		i := a.search(view.Self().Place) % len(a.queue)
-		c := a.queue[i]
-		a.dequeue(i)
-		m := view.Get(c.target.Name)
-		isListedThere := m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
-		if isListedThere && m.State == member.Alive {
-			continue // admitted in the meantime
-		}
-		a.burst.add(now)
-		p.startProbe(now, c.target, c.why)
+// beforePingReqs tries the other paths to the target, and returns how many relays to ask.
+func (p *Prober) beforePingReqs(now time.Duration, q *probe, view member.View) (k int) {
+	k = p.cfg.IndirectProbes
+	if !p.isPlain(q) {
+		p.prepareIndirectStage(now, q) // retry.go
+		k = p.countRelays(q, view)     // detour.go
 	}
-	if !p.Meeting() && len(a.disputed) == 0 {
-		a.window = window{} // what it has measured says nothing about the next occasion
+	p.pingOtherAddrs(q, view) // addrs.go
+	return k
+}
+
+// afterPingReq probes the relay too. That detects simultaneous failures sooner, and shows whether this node is isolated. The relays of
+// that probe are not probed in turn, or one lost packet could set off probes of all members.
+func (p *Prober) afterPingReq(now time.Duration, q *probe, relay member.Claim) {
+	if p.isPlain(q) {
+		return
 	}
-	return out
+	switch q.why {
+	case Turn, Doubt, StreamEnded:
+		p.startProbe(now, relay, Beside)
+	}
+}
+
+func (p *Prober) afterRelayPing(r *relay, target *member.Member, view member.View) {
+	r.refusal.stamp = target.Stamp
+	if p.cfg.DialSoon { // crash.go: the nack says whether the target has refused this connection
+		p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+	}
+	r.addrs = unadvertisedAddrs(*target, view) // addrs.go
+}
+
+// isExtraPing reports whether seq is that of a repeated ping (retry.go), or of one to another address (addrs.go).
+func (q *probe) isExtraPing(seq uint32) bool { return q.isRetry(seq) || q.addrs.index(seq) >= 0 }
+
+// isConclusive reports whether an ack ends its probe. Every ack does if the target has a single address, as in the papers.
+func (p *Prober) isConclusive(q *probe, from Peer, ack *Message, view member.View) bool {
+	isDirect := ack.Seq == q.seq && !q.isRelayed(from)
+	return isDirect || !p.isAddrInQuestion(q, from, ack, view) // addrs.go
+}
+
+func (q *probe) hasInconclusiveAck() bool { return q.addrs.vouched || q.addrs.found.IsValid() }
+
+// afterAck follows every ack. q is nil if the ack is late, or for another prober.
+func (p *Prober) afterAck(now time.Duration, q *probe, from Peer, ack *Message, view member.View) {
+	timed := p.cfg.Rules == member.Nekton && p.maybeEndTiming(now, from, ack.Seq) // roundtrip.go
+	if q == nil {
+		return
+	}
+	p.out.Answered = true
+	if ack.Kind == Ack { // not over TCP
+		p.lastHeard = max(p.lastHeard, q.start)
+	}
+	if q.isRelayed(from) {
+		p.lastRelay = from.Name
+	}
+	if !p.isPlain(q) || p.isPacing() {
+		p.paceByAck(now, q, from, ack) // window.go
+	}
+	v := q.verdict()
+	v.OtherAddrs = ack.OtherAddrs
+	p.measureAck(now, q, ack, timed, &v) // roundtrip.go
+
+	if slices.Contains(p.probes, q) { // the ack was not conclusive
+		p.keepLocating(now, q, ack, view) // addrs.go
+		return
+	}
+	if len(q.addrs.pending) > 0 {
+		p.endLocating(q, from, ack.Seq, &v) // addrs.go
+	}
+	p.reportSuccess(q, &v)
+}
+
+// reportSuccess returns the result of a successful probe to the caller if an extension waits for it. The papers need only failures.
+func (p *Prober) reportSuccess(q *probe, v *Verdict) {
+	if q.why.IsStranger() {
+		p.admission.noteFinished(q) // admission.go
+	}
+	wantsRoundTrip := p.cfg.TellAll && v.Took > 0
+	if !q.why.detectsFailure() || v.Moved || wantsRoundTrip {
+		v.Alive = true
+		p.out.Verdicts = append(p.out.Verdicts, *v)
+	}
+}
+
+func (p *Prober) afterNack(now time.Duration, q *probe, nack *Message, view member.View) {
+	p.out.Answered = true
+	p.lastHeard = max(p.lastHeard, q.start)
+	if q.why.IsStranger() {
+		q.hurryDetour(now, view) // detour.go
+	}
+	if nack.Refused {
+		q.refusal.relays++
+	}
+	if q.refusal.refused {
+		p.maybeFailEarly(q) // crash.go
+	}
+}
+
+func (p *Prober) afterFailure(q *probe, v *Verdict) {
+	if q.why.IsStranger() {
+		p.admission.noteFinished(q) // admission.go
+	}
+	if q.refusal.refused {
+		v.Refused = true
+		v.Crashed = p.provesCrash(q) // crash.go
+	}
 }

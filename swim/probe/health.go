@@ -31,6 +31,9 @@ func (h *health) add(n int) {
 func (h *health) probeSucceeded()               { h.add(-1) }
 func (h *health) probeFailed(relays, nacks int) { h.add(max(1, relays) - nacks) }
 
+// reflectsOnHealth reports whether a failure may be this node's fault. A refused connection shows that it can send and receive.
+func (q *probe) reflectsOnHealth() bool { return q.why.detectsFailure() && !q.refusal.refused }
+
 // Refuted records that this node has refuted an accusation, which suggests that it has not processed a ping in time.
 func (p *Prober) Refuted() { p.health.add(1) }
 

@@ -28,21 +28,13 @@ type Prober struct {
 	health     health
 	out        Outcome
 
-	admission admission
-	crashes   crashes
-	detours   detours
-	schedule  schedule
-	searches  searches
-	spread    spread
-	timing    timing
+	extensions
 }
 
 // New returns a prober.
 func New(cfg Config, rng *rand.Rand) *Prober {
-	p := &Prober{cfg: cfg, rng: rng}
+	p := &Prober{cfg: cfg, rng: rng, extensions: newExtensions()}
 	p.health.enabled = cfg.Rules != member.PlainSWIM
-	p.timing.byHash = map[uint64]roundTrip{}
-	p.schedule.newcomers.hasNewcomers = true
 	p.roundRobin.due = member.Never
 	if cfg.Rules != member.Nekton && cfg.ProbeInterval > 0 {
 		p.roundRobin.seed = rng.Uint64()
@@ -74,13 +66,8 @@ type probe struct {
 	deadline time.Duration // when the probe fails
 	relays   int           // ping-reqs sent
 	nacks    int           // nacks received
-	inWindow bool          // queued probes may be waiting for its ack (window.go)
-	isSearch bool          // it follows a failed admission probe (search.go)
 
-	addrs   otherAddrs
-	detour  detour
-	refusal refusal
-	retry   retry
+	probeExtensions
 }
 
 type stage uint8
@@ -97,56 +84,53 @@ func (q *probe) isRelayed(from Peer) bool { return from.Name != "" && from.Name 
 // Tick runs the timers that are due. wall is the wall clock, as the time since an epoch that all members share.
 func (p *Prober) Tick(now, wall time.Duration, view member.View) *Outcome {
 	out := p.out.reset()
-	p.expireRelays(now)
+	for _, r := range slices.Clone(p.relays) { // a copy, because a timeout can change the list
+		if r.next <= now {
+			p.timeOutRelay(now, r)
+		}
+	}
 	for _, q := range slices.Clone(p.probes) {
 		if q.next <= now {
 			p.timeOut(now, q, view)
 		}
 	}
-	if p.cfg.Rules == member.Nekton {
-		p.probeOnSchedule(now, wall, view)
-		p.continueSearches(now, view)
-	} else {
+	if p.roundRobin.due <= now {
 		p.probeRoundRobin(now, view)
 	}
+
+	p.afterTick(now, wall, view)
 	return out
 }
 
 // Next returns when Tick has work to do.
 func (p *Prober) Next() time.Duration {
-	next := min(p.roundRobin.due, p.nextOnSchedule(), p.nextQueued(), p.searches.nextRound())
+	next := p.roundRobin.due
 	for _, q := range p.probes {
 		next = min(next, q.next)
 	}
 	for _, r := range p.relays {
 		next = min(next, r.next)
 	}
-	return next
+	return min(next, p.nextForExtensions())
 }
 
-// startProbe pings a member (SWIM §3.1).
+// startProbe pings a member (SWIM §3.1), unless it is being probed already.
 func (p *Prober) startProbe(now time.Duration, target member.Claim, why Reason) {
-	q := p.open(now, target, why)
-	if q != nil {
+	merged := p.maybeMerge(target, why)
+	if !merged {
+		q := p.open(now, target, why)
 		p.ping(q, q.seq)
 	}
 }
 
-// open creates a probe and sets its timers. It returns nil if an equivalent probe is in progress.
+// open creates a probe and sets its timers. The sequence number is random, so only a receiver of the ping can ack it.
 func (p *Prober) open(now time.Duration, target member.Claim, why Reason) *probe {
-	merged := p.maybeMerge(target, why)
-	if merged {
-		return nil
-	}
 	q := &probe{target: target, why: why, seq: p.rng.Uint32(), start: now}
 	q.next = now + p.health.stretch(p.cfg.ProbeTimeout) // Lifeguard §IV-A
 	q.deadline = now + p.health.stretch(p.cfg.ProbeInterval)
 	p.probes = append(p.probes, q)
 
-	p.admission.noteOpened(q)
-	p.scheduleRetries(now, q) // sets the earlier times of nekton's timeline
-	p.startTiming(now, q)
-	p.hurryAfterFIN(now, q)
+	p.afterOpen(now, q)
 	return q
 }
 
@@ -158,19 +142,15 @@ func (p *Prober) ping(q *probe, seq uint32) {
 
 // timeOut continues a probe whose stage has ended without an ack.
 func (p *Prober) timeOut(now time.Duration, q *probe, view member.View) {
-	periodIsOver := p.isPlain(q) && now >= q.deadline
-	switch {
-	case q.stage == indirect && q.wantsMoreRelays(view):
-		p.probeIndirectly(now, q, view) // detour.go: the target has refuted, so some member can reach it
-	case q.stage == indirect || periodIsOver:
-		q.expireVouch(view)
-		p.maybeBeginSearch(now, q)
+	prolonged := p.beforeTimeOut(now, q, view)
+	if prolonged {
+		return
+	}
+	periodIsOver := p.isPlain(q) && now >= q.deadline // other probes ask relays however late it is
+	if q.stage == direct && !periodIsOver {
+		p.probeIndirectly(now, q, view)
+	} else {
 		p.fail(q)
-	default:
-		extended := p.maybeExtendDirectStage(now, q) // retry.go: up to two more pings, and one over TCP
-		if !extended {
-			p.probeIndirectly(now, q, view)
-		}
 	}
 }
 
@@ -178,27 +158,31 @@ func (p *Prober) timeOut(now time.Duration, q *probe, view member.View) {
 func (p *Prober) probeIndirectly(now time.Duration, q *probe, view member.View) {
 	q.stage = indirect
 	q.next = q.deadline
-	p.prepareIndirectStage(now, q) // retry.go: the relays get at least two fifths of the timeout
-	p.pingOtherAddrs(q, view)
-	p.askRelays(now, q, p.countRelays(q, view), view)
-	p.maybeFailEarly(q) // crash.go: refused connections leave nothing to wait for
-}
-
-func (p *Prober) askRelays(now time.Duration, q *probe, k int, view member.View) {
-	relays := p.preferredRelays(q, k, view) // detour.go: the last relay that has succeeded is one of the k
-	random := view.Pick(p.rng, k-len(relays), func(m member.Member) bool {
-		isChosen := len(relays) > 0 && m.Name == relays[0].Name
-		return q.canUseRelay(&m) && !isChosen
-	})
-	relays = append(relays, random...)
-	for _, relay := range relays {
-		q.relays++
-		p.out.send(Peer{relay.Name, relay.Addr}, q.pingReq(now))
-		p.probeRelay(now, q, relay.Claim) // reason.go: if no relay responds either, this node is the one at fault
+	k := p.beforePingReqs(now, q, view)
+	p.askRelays(now, q, k, view)
+	if q.refusal.refused {
+		p.maybeFailEarly(q) // crash.go: without relays, there is nothing to wait for
 	}
 }
 
-func (q *probe) canUseRelay(m *member.Member) bool {
+// askRelays sends the ping-reqs. They have the probe's sequence number, so a forwarded ack looks like the target's own.
+func (p *Prober) askRelays(now time.Duration, q *probe, k int, view member.View) {
+	for _, relay := range p.chooseRelays(q, k, view) {
+		q.relays++
+		p.out.send(Peer{relay.Name, relay.Addr}, q.pingReq(now))
+		p.afterPingReq(now, q, relay.Claim)
+	}
+}
+
+func (p *Prober) chooseRelays(q *probe, k int, view member.View) []member.Member {
+	if p.isPlain(q) {
+		return view.Pick(p.rng, k, q.canUseRelay)
+	}
+	return p.chooseDetours(q, k, view) // detour.go: the last relay that has succeeded is one of the k
+}
+
+// canUseRelay excludes suspects, which would probably waste one of the k ping-reqs.
+func (q *probe) canUseRelay(m member.Member) bool {
 	return m.State == member.Alive && m.Name != q.target.Name
 }
 
@@ -226,34 +210,29 @@ func (p *Prober) Receive(now time.Duration, from Peer, msg Message, view member.
 func (p *Prober) handlePing(now time.Duration, from Peer, ping Message, view member.View) {
 	if view.Answers(from.Name, ping.Name, ping.Life) {
 		ack := Message{Kind: Ack, Seq: ping.Seq, Name: view.Self().Name}
-		p.greetBack(now, from, &ping, &ack, view)
+		if ping.Life != (member.Life{}) {
+			p.greetBack(now, from, &ping, &ack, view) // admission.go
+		}
 		p.out.send(from, ack)
 	}
 }
 
-// handleAck ends the probe that an ack belongs to. The ack may come from the target or from a relay.
+// handleAck ends the probe that an ack belongs to (SWIM §3.1). The ack may come from the target or from a relay.
 func (p *Prober) handleAck(now time.Duration, from Peer, ack Message, view member.View) {
 	q := p.find(ack.Seq)
-	var v Verdict
-	p.measureAck(now, q, from, &ack, &v)
 	if q == nil {
-		p.forwardAck(ack.Seq)
-		return
+		p.forwardAck(ack.Seq) // this node may be the relay
+	} else if p.isConclusive(q, from, &ack, view) {
+		p.succeed(q)
 	}
-	p.out.Answered = true
-	p.crashes.noteResponse(q, ack.Kind)
-	p.detours.noteAck(q, from)
-	final := p.locateByAck(now, q, from, &ack, view, &v) // addrs.go: false while the target's address is in question
-	if final {
-		p.succeed(q, v)
-	}
+
+	p.afterAck(now, q, from, &ack, view)
 }
 
 // find returns the probe that has sent a sequence number, or nil.
 func (p *Prober) find(seq uint32) *probe {
 	for _, q := range p.probes {
-		isExtraPing := q.isRetry(seq) || q.addrs.index(seq) >= 0
-		if q.seq == seq || isExtraPing {
+		if q.seq == seq || q.isExtraPing(seq) {
 			return q
 		}
 	}
@@ -263,44 +242,39 @@ func (p *Prober) find(seq uint32) *probe {
 // handleNack counts a relay that is reachable, although it cannot reach the target either (Lifeguard §IV-A).
 func (p *Prober) handleNack(now time.Duration, nack Message, view member.View) {
 	q := p.find(nack.Seq)
-	answersPingReq := q != nil && q.seq == nack.Seq
-	if !answersPingReq || q.nacks >= q.relays {
-		return
+	if q == nil || q.seq != nack.Seq || q.nacks >= q.relays {
+		return // it answers no ping-req, or the network has duplicated it
 	}
 	q.nacks++
-	p.out.Answered = true
-	q.hurryDetour(now, view)
-	p.countRelayRefusal(q, &nack)
+
+	p.afterNack(now, q, &nack, view)
 }
 
-// succeed ends a probe whose target has responded.
-func (p *Prober) succeed(q *probe, v Verdict) {
-	p.health.probeSucceeded()
-	v.Alive = true
-	p.finish(q, v)
+// succeed ends a probe whose target has responded. The membership list does not change.
+func (p *Prober) succeed(q *probe) {
+	p.remove(q)
+	p.health.probeSucceeded() // Lifeguard §IV-A
 }
 
-// fail ends a probe that has got no ack.
+// fail ends a probe that has got no conclusive ack. Its result makes package swim suspect the target.
 func (p *Prober) fail(q *probe) {
-	v, alive := p.resultAtOtherAddrs(q)
-	if alive {
-		p.succeed(q, v)
+	if q.hasInconclusiveAck() {
+		p.succeedElsewhere(q) // addrs.go
 		return
 	}
-	if q.reflectsOnHealth() { // not if the target's host has refused a connection, which shows that this node can receive
-		p.health.probeFailed(q.relays, q.nacks)
+	p.remove(q)
+	if q.reflectsOnHealth() {
+		p.health.probeFailed(q.relays, q.nacks) // Lifeguard §IV-A
 	}
-	p.finish(q, p.refusalEvidence(q))
+	v := q.verdict()
+	p.afterFailure(q, &v)
+	p.out.Verdicts = append(p.out.Verdicts, v)
 }
 
-// finish removes a probe, and reports its result.
-func (p *Prober) finish(q *probe, v Verdict) {
+func (p *Prober) remove(q *probe) {
 	p.probes = slices.DeleteFunc(p.probes, func(o *probe) bool { return o == q })
-	p.admission.noteFinished(q)
-	v.Member.Claim = q.target
-	v.Start = q.start
-	v.Why = q.why
-	if !v.Alive || p.reportsSuccess(&v) {
-		p.out.Verdicts = append(p.out.Verdicts, v)
-	}
+}
+
+func (q *probe) verdict() Verdict {
+	return Verdict{Member: member.Member{Claim: q.target}, Start: q.start, Why: q.why}
 }

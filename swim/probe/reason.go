@@ -46,8 +46,6 @@ func (r Reason) hasPurposeOf(other Reason) bool {
 	return r == other
 }
 
-func (q *probe) reflectsOnHealth() bool { return q.why.detectsFailure() && !q.refusal.refused }
-
 // Ask probes a member out of turn.
 func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 	out := p.out.reset()
@@ -73,15 +71,4 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 func (q *probe) targets(c *member.Claim) bool {
 	isSameInstance := q.target.Name == c.Name && q.target.Stamp.Life == c.Stamp.Life
 	return isSameInstance && q.target.Addr == c.Addr
-}
-
-// probeRelay probes a relay too. That detects simultaneous failures sooner, and shows whether this node is isolated.
-func (p *Prober) probeRelay(now time.Duration, q *probe, relay member.Claim) {
-	if p.isPlain(q) {
-		return
-	}
-	switch q.why {
-	case Turn, Doubt, StreamEnded:
-		p.startProbe(now, relay, Beside)
-	}
 }

@@ -38,9 +38,11 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 		p.nack(r)
 		return
 	}
-	answered := p.maybeAnswerAsWitness(now, r, &target) // spread.go: in a large cluster, a target that has just crashed is not pinged again
-	if answered {
-		return
+	if target.Refused { // spread.go: in a large cluster, a target that has just crashed is not pinged again
+		answered := p.maybeAnswerAsWitness(now, r, &target)
+		if answered {
+			return
+		}
 	}
 	// The nack is sent after 80 % of the prober's wait, so that it arrives in time (Lifeguard §IV-A). memberlist does not send its wait.
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
@@ -48,8 +50,8 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 	r.next = now + wait*4/5
 	p.relays = append(p.relays, r)
 	p.out.send(Peer{target.Name, target.Addr}, Message{Kind: Ping, Seq: r.seq, Name: target.Name, Life: req.Life})
-	p.dialAsRelay(r, &target)
-	r.addrs = unadvertisedAddrs(target, view)
+
+	p.afterRelayPing(r, &target, view)
 }
 
 // forwardAck passes the target's ack on to the prober.
@@ -65,16 +67,15 @@ func (p *Prober) forwardAck(seq uint32) {
 	p.out.send(r.prober, ack)
 }
 
-// expireRelays sends the nacks that are due. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A).
-func (p *Prober) expireRelays(now time.Duration) {
-	p.relays = slices.DeleteFunc(p.relays, func(r *relay) bool { return r.nacked && r.next <= now })
-	for _, r := range p.relays {
-		if r.next <= now {
-			p.nack(r)
-			r.nacked = true
-			r.next = now + p.cfg.ProbeTimeout
-		}
+// timeOutRelay sends the nack. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A).
+func (p *Prober) timeOutRelay(now time.Duration, r *relay) {
+	if r.nacked {
+		p.relays = slices.DeleteFunc(p.relays, func(o *relay) bool { return o == r })
+		return
 	}
+	p.nack(r)
+	r.nacked = true
+	r.next = now + p.cfg.ProbeTimeout
 }
 
 func (p *Prober) nack(r *relay) {

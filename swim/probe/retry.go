@@ -21,9 +21,6 @@ func (q *probe) isRetry(seq uint32) bool { return q.retry.count > 0 && seq == q.
 
 // scheduleRetries replaces the papers' timers of a new probe.
 func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
-	if p.isPlain(q) {
-		return
-	}
 	q.deadline = now + p.cfg.ProbeTimeout
 	if q.why.affectsMembership() {
 		q.deadline = now + p.health.stretch(p.cfg.ProbeTimeout)
@@ -33,9 +30,6 @@ func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
 
 // maybeExtendDirectStage handles an overdue ack. It returns false if it is time to ask relays.
 func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
-	if p.isPlain(q) {
-		return false
-	}
 	postponed := p.maybeWaitForQueue(now, q)
 	if postponed {
 		return true
@@ -75,10 +69,8 @@ func (q *probe) shouldRetry(now time.Duration) bool {
 
 // prepareIndirectStage sends the TCP ping if that is still to do, and leaves the relays enough time, however long the retries took.
 func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
-	if !p.isPlain(q) {
-		p.dial(now, q)
-		q.next = max(q.deadline, now+(q.deadline-q.start)*2/5, now+p.timing.shortestStage())
-	}
+	p.dial(now, q)
+	q.next = max(q.deadline, now+(q.deadline-q.start)*2/5, now+p.timing.shortestStage())
 }
 
 func (p *Prober) dial(now time.Duration, q *probe) {

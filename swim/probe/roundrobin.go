@@ -21,9 +21,6 @@ type roundRobin struct {
 // probeRoundRobin starts the probe of a protocol period.
 func (p *Prober) probeRoundRobin(now time.Duration, view member.View) {
 	r := &p.roundRobin
-	if now < r.due {
-		return
-	}
 	r.due = now + p.health.stretch(p.cfg.ProbeInterval) // Lifeguard §IV-A
 	target, position := r.following(view)
 	if target.Name == "" {

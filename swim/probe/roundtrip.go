@@ -65,9 +65,6 @@ func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
 
 // startTiming times a scheduled probe, unless the ack of another one may still arrive.
 func (p *Prober) startTiming(now time.Duration, q *probe) {
-	if q.why != Turn || p.isPlain(q) {
-		return
-	}
 	t := &p.timing
 	awaitsAck := t.timed.name != "" && now-t.timed.sent <= 4*p.cfg.ProbeTimeout
 	if !awaitsAck {
@@ -75,30 +72,31 @@ func (p *Prober) startTiming(now time.Duration, q *probe) {
 	}
 }
 
-// measureAck takes the round-trip time of an ack, and adds it to v. q is nil if the probe has ended.
-func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message, v *Verdict) {
+// maybeEndTiming takes the round trip of the timed ping, and reports whether an ack belongs to that. A relay's ack does not.
+func (p *Prober) maybeEndTiming(now time.Duration, from Peer, seq uint32) bool {
 	t := &p.timing
-	isTimedMember := from.Name != "" && from.Name == t.timed.name
-	timed := isTimedMember && ack.Seq == t.timed.seq
-	if timed {
-		took := now - t.timed.sent
-		t.timed = timedPing{}
-		t.typical += (min(took, p.cfg.ProbeTimeout) - t.typical) / 8 // capped, so that one paused member changes little
-		if took <= max(p.cfg.ProbeTimeout, t.shortestStage()) {
-			t.sample(from.Name, took)
-		}
+	if from.Name == "" || from.Name != t.timed.name || seq != t.timed.seq {
+		return false
 	}
-	if q == nil {
-		return
+	took := now - t.timed.sent
+	t.timed = timedPing{}
+	t.typical += (min(took, p.cfg.ProbeTimeout) - t.typical) / 8 // capped, so that one paused member changes little
+	if took <= max(p.cfg.ProbeTimeout, t.shortestStage()) {
+		t.sample(from.Name, took)
 	}
-	p.paceByAck(now, q, from, ack)
+	return true
+}
+
+// measureAck adds the round trip of a probe to v and to the statistics. Only a UDP ack to a single ping counts, since any other includes
+// a timeout or a handshake. timed says that maybeEndTiming has taken the sample already.
+func (p *Prober) measureAck(now time.Duration, q *probe, ack *Message, timed bool, v *Verdict) {
 	sentOnePing := q.stage == direct && q.retry.count == 0
-	isMeasurable := sentOnePing && !q.refusal.afterFIN
-	if ack.Kind != Ack || !isMeasurable {
+	if ack.Kind != Ack || !sentOnePing || q.refusal.afterFIN {
 		return
 	}
 	v.Took = now - q.start
-	v.Payload = bytes.Clone(ack.Payload)
+	v.Payload = bytes.Clone(ack.Payload) // the caller reuses the packet's memory
+	t := &p.timing
 	t.acks++
 	t.total += v.Took
 	t.histogram[Bucket(v.Took)]++

@@ -104,10 +104,3 @@ func (t *turn) plan(now, wall, interval time.Duration, view member.View) {
 		period++
 	}
 }
-
-func (p *Prober) nextOnSchedule() time.Duration {
-	if p.cfg.Rules != member.Nekton {
-		return member.Never
-	}
-	return min(p.schedule.established.due, p.schedule.newcomers.due)
-}

@@ -9,7 +9,7 @@ import (
 
 // Extension: spreading, which swim/spread.go explains. This part delays the pings to a joiner, and answers as a witness.
 type spread struct {
-	window    time.Duration // over which the members spread their pings; zero in a small cluster
+	members   int           // the live members at the last call of Meet
 	heldUntil time.Duration // the queue of candidates waits until then
 }
 
@@ -20,15 +20,16 @@ const (
 	spreadPerMember = 100 * time.Microsecond
 )
 
-func (s *spread) resize(view member.View) {
-	s.window = time.Duration(max(0, view.Live()-spreadAbove)) * spreadPerMember
+// window returns the time over which the members spread their pings: none in a small cluster, and one second among 10,000.
+func (s *spread) window() time.Duration {
+	return time.Duration(max(0, s.members-spreadAbove)) * spreadPerMember
 }
 
 // mayQueue reports whether an admission probe can wait. That of a suspect cannot, since it has little time to refute. But only its
 // accusers probe for that reason. All others do when it has restarted or moved, which in a large cluster they must not do at once.
 func (p *Prober) mayQueue(m *member.Member) bool {
 	isAccuser := m.Suspicion.Silent > 0
-	return len(m.Suspicion.Accusers) == 0 || p.spread.window > 0 && !isAccuser
+	return len(m.Suspicion.Accusers) == 0 || p.spread.window() > 0 && !isAccuser
 }
 
 // holdQueue is called before a candidate is queued. If other members have announced it, they are all about to ping it, so each waits for a
@@ -36,18 +37,18 @@ func (p *Prober) mayQueue(m *member.Member) bool {
 func (p *Prober) holdQueue(now time.Duration, why Reason) {
 	s := &p.spread
 	switch {
-	case why != Meet || s.window == 0:
+	case why != Meet || s.window() == 0:
 		s.heldUntil = 0
 	case len(p.admission.queue) == 0:
-		s.heldUntil = now + time.Duration(p.rng.Int64N(int64(s.window)))
+		s.heldUntil = now + time.Duration(p.rng.Int64N(int64(s.window())))
 	}
 }
 
-// maybeAnswerAsWitness handles a ping-req for a member that seems to have crashed, and reports whether it did. All requests of a moment
+// maybeAnswerAsWitness handles a ping-req for a member that has refused its accuser, and reports whether it did. All requests of a moment
 // share one connection attempt: one that the target has just refused, or one that is under way.
 func (p *Prober) maybeAnswerAsWitness(now time.Duration, r *relay, target *member.Member) bool {
-	seemsCrashed := target.State == member.Suspect && target.Refused && target.Stamp.Life == r.request.Life
-	if p.spread.window == 0 || !seemsCrashed {
+	seemsCrashed := target.State == member.Suspect && target.Stamp.Life == r.request.Life
+	if p.spread.window() == 0 || !seemsCrashed {
 		return false
 	}
 	if refusedAt := target.Suspicion.Refused; refusedAt > 0 {

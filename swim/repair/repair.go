@@ -143,7 +143,12 @@ func (r *Repairer) Compared(now time.Duration, learned bool, next netip.AddrPort
 func (r *Repairer) backOff() { r.delay = min(2*r.delay, max(r.maxDelay, minDelay)) }
 
 // due returns when the scheduled push-pull may start.
-func (r *Repairer) due() time.Duration { return max(r.next, r.pace.next()) }
+func (r *Repairer) due() time.Duration {
+	if r.next == member.Never {
+		return member.Never
+	}
+	return max(r.next, r.pace.next())
+}
 
 // Regular reports whether a periodic push-pull is due.
 func (r *Repairer) Regular(now time.Duration) bool { return now >= r.regularAt }
