@@ -2,6 +2,9 @@
 // a state machine. It performs no I/O, reads no clock and starts no goroutine: the inputs are events and the time, and
 // the outputs are status changes, deadlines and requests to ping peers.
 //
+// Read count.go for the majority, transition.go for the changes of status, and then machine.go, which connects them to
+// the inputs. The joins and failures among those come from [github.com/nekton-go/nekton/swim].
+//
 // # Self status
 //
 // A node has quorum while it sees a majority of the quorum members (voters) alive. The provider selects the exact rule:

@@ -20,6 +20,15 @@
 //		b = s.AppendDelta(nil, "a", digest)   // what it is missing
 //	}
 //
+// Read record.go for one member's map, store.go for the owner's changes, delta.go and digest.go for what is sent, and
+// then merge.go.
+//
+// # Relation to StoreMap
+//
+// A member's map is the replicated form of its [types.StoreMap], with the same keys. A StoreMap holds Go values and no
+// versions, and a Store holds bytes that it never interprets. [github.com/nekton-go/nekton/gossip] converts between the
+// two, so its users need no Store. On memberlist's wire protocol, it exchanges whole StoreMaps instead.
+//
 // # Merge rule
 //
 // The newer version of a key wins, even if earlier changes were missed. A replica tracks the version up to which it is

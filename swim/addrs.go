@@ -17,8 +17,7 @@ func (c *Core) Reached(now time.Duration, at netip.Addr) {
 	c.noteInput(now)
 	hasPeers := !c.CutOff() && c.view.Others() > 0
 	unpinged := hasPeers && now-c.Pinged() > staleAddrPeriods*c.cfg.ProbeInterval
-	unreachable := unpinged || c.members.Astray()
-	c.handleChanges(now, c.members.Move(now, at, unreachable))
+	c.handleChanges(now, c.members.Move(now, at, unpinged || c.members.Astray()))
 }
 
 // Host sets the addresses of this node's host. If the advertised one is gone, a connection to a member shows the new one: see Reached.

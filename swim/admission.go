@@ -59,8 +59,8 @@ func (c *Core) handleAdmission(now time.Duration, change member.Change, why prob
 	}
 }
 
-// introduceJoiners prepares the list for a joining node. It is shuffled, so that nodes that join together start with different members,
-// and it includes the other candidates.
+// introduceJoiners prepares the list for a joining node. It is shuffled, so that nodes that join together start with different members, and
+// it includes the other candidates, so that they need not wait for gossip.
 func (c *Core) introduceJoiners(f *Frame) {
 	c.cfg.Rand.Shuffle(len(f.Rows), func(i, j int) { f.Rows[i], f.Rows[j] = f.Rows[j], f.Rows[i] })
 	for _, candidate := range c.probes.Joining() {

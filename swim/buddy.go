@@ -17,8 +17,8 @@ func buddy(to probe.Peer, msg probe.Message) string {
 	return to.Name
 }
 
-// addAccusation adds a member's entry to a packet unless it is alive, and then returns its name. This does not count toward the
-// retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
+// addAccusation adds a member's entry to a packet unless it is alive, and then returns its name. This does not count toward the retransmit
+// limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
 func (c *Core) addAccusation(p *Packet, name string) (included string) {
 	m := c.asToldIn(p, name)
 	if m.State == member.Unknown || m.State == member.Alive {

@@ -15,6 +15,9 @@ import (
 //	a probe fails ──▶ suspect ───────┐
 //	an update arrives ───────────────┼──▶ members ── change ──▶ disseminate ──▶ updates ──▶ piggyback
 //	a suspicion times out ───────────┘
+//
+// The components return what they want done, and call neither the Core nor each other. They share only a read-only view of the list, so
+// each can be read and tested alone.
 type Core struct {
 	cfg     Config
 	members *member.Table
@@ -114,10 +117,9 @@ func (c *Core) recordChange(now time.Duration, change member.Change) {
 		return
 	}
 	m := change.Member
-	wasAccused := change.Was != member.Unknown && change.Was != member.Alive
 	switch {
-	case m.Name == c.cfg.Self.Name && wasAccused:
-		c.probes.Refuted() // Lifeguard §IV-A
+	case m.Name == c.cfg.Self.Name && change.Was != member.Unknown && change.Was != member.Alive:
+		c.probes.Refuted() // Lifeguard §IV-A: this node was accused
 	case !m.State.Live():
 		c.probes.Forget(m.Name)
 		c.noteOtherLeave(&m)

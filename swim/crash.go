@@ -42,8 +42,7 @@ func (c *Core) StreamStays(now time.Duration, name string) {
 	if c.cfg.Rules != Nekton {
 		return
 	}
-	hasAckedOverUDP := c.probes.RoundTrip(name) != 0
-	if m := c.view.Get(name); m.State.Live() && !hasAckedOverUDP {
+	if m := c.view.Get(name); m.State.Live() && c.probes.RoundTrip(name) == 0 {
 		c.probeFor(now, m, probe.Doubt)
 	}
 }
@@ -57,11 +56,11 @@ func (c *Core) Outlived(now time.Duration, name string, seq uint32) {
 	}
 }
 
-// StreamEnded reports that a member has closed its idle connection with FIN, and has not said that it has outlived it.
+// StreamEnded reports that a member has closed its idle connection with FIN, and has not said that it has outlived it. That starts a probe,
+// not a suspicion, because routers and proxies close connections too.
 func (c *Core) StreamEnded(now time.Duration, name string) {
 	c.noteInput(now)
-	mayAccuse := !c.CutOff() && !c.hasLeft()
-	if c.cfg.Rules != Nekton || !mayAccuse {
+	if c.cfg.Rules != Nekton || c.CutOff() || c.hasLeft() {
 		return
 	}
 	if m := c.view.Get(name); m.State.Live() {
@@ -122,7 +121,8 @@ func (c *Core) noteRefusal(now time.Duration, name string) {
 	}
 }
 
-// addRefusals adds to a packet with a suspicion one update for each other accuser that was refused, as far as there is room.
+// addRefusals adds to a packet with a suspicion one update for each other accuser that was refused, as far as there is room. An update
+// names one accuser, and the receiver needs three (member/crash.go).
 func (c *Core) addRefusals(p *Packet, m *member.Member, reserved int) {
 	for i, accuser := range m.Suspicion.Accusers {
 		wasRefused := m.Suspicion.Refusals>>i&1 == 1

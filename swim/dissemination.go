@@ -23,9 +23,8 @@ func (c *Core) disseminate(now time.Duration, change member.Change) {
 		return
 	}
 	m := change.Member
-	concernsSuspicion := m.State == member.Suspect || change.Was == member.Suspect
-	mayBeRefutation := m.Name == c.cfg.Self.Name
-	urgent := concernsSuspicion || mayBeRefutation // a suspicion timer is running
+	// A lost suspicion or refutation can end in a false positive. Any update about this node may be a refutation.
+	urgent := m.State == member.Suspect || change.Was == member.Suspect || m.Name == c.cfg.Self.Name
 	c.updates.Add(m.Name, urgent)
 
 	c.afterQueuing(now, change)
@@ -55,13 +54,12 @@ func (c *Core) send(to probe.Peer, msg probe.Message) {
 func (c *Core) piggyback(p *Packet, included string) {
 	reserved := 0
 	if c.appGossip {
-		reserved = c.cfg.Budget / 2
+		reserved = c.cfg.Budget / 2 // so that many membership updates do not starve the application
 	}
 	c.updates.Take(c.view.Live(), func(name string) bool {
 		m := c.view.Get(name)
-		isInPacket := name == included || hasUpdate(p, name)
-		if m.State == member.Unknown || isInPacket {
-			return true
+		if m.State == member.Unknown || name == included || hasUpdate(p, name) {
+			return true // there is nothing to add, and it counts as sent
 		}
 		fits := c.addUpdate(p, &m.Claim, reserved)
 		if fits && m.Suspicion.Refusals != 0 {

@@ -66,8 +66,8 @@ func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
 // alone or lists another member that has restarted in the same way.
 func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	for bucket, sum := range dial.First.Sums {
-		isEqual := len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) // the answer omits equal buckets
-		if sum != 0 && isEqual {
+		// The answer omits equal buckets. One that is not empty has a shared member.
+		if sum != 0 && len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) {
 			return true
 		}
 	}
@@ -102,8 +102,7 @@ func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
 	sharesMember := false
 	alone := true
 	for _, r := range answer.Rows {
-		isResponder := r.Addr == dial.To && r.Name == answer.From.Name
-		if isResponder {
+		if r.Addr == dial.To && r.Name == answer.From.Name {
 			continue
 		}
 		if c.listsAt(r.Name, r.Addr) {

@@ -11,6 +11,15 @@ import (
 )
 
 // Extension: TCP. The papers use only UDP. Connections carry the push-pulls of anti-entropy, and pings where UDP may be blocked.
+//
+// A push-pull costs in proportion to the difference between two lists:
+//
+//	a ── FrameOpen ────▶ b     a fingerprint for each of 64 buckets      pushPull
+//	a ◀─ FrameAnswer ─── b     b's entries in the buckets that differ    Answer
+//	a ── FrameRest ────▶ b     those of a's entries that are newer       restFrame
+//
+// Each side applies the entries as updates (mergeFrame), so the order of SWIM §4.2 decides here too. A join is a push-pull without
+// fingerprints, which gets the whole list.
 
 func (c *Core) dial(d Dial) { c.ready.Dials = append(c.ready.Dials, d) }
 
@@ -41,11 +50,10 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	if f.Kind.isRequest() != isInbound {
 		return answer, false
 	}
-	needsVerifying := f.Kind == FrameAnswer && dial.Verify
 	switch {
 	case f.Kind == FrameAck && f.Seq != dial.First.Seq: // such an ack may be a replay
 		return answer, false
-	case c.cfg.WholeTables && needsVerifying:
+	case c.cfg.WholeTables && f.Kind == FrameAnswer && dial.Verify:
 		c.finishPeek(now, dial, f)
 		return answer, false
 	case !c.isTrusted(dial, f):
@@ -63,7 +71,7 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 	}
 	switch f.Kind {
 	case FrameOpen:
-		answer = c.Answer(f)
+		answer = c.Answer(f) // before the merge, which would change the buckets
 		c.mergeFrame(now, f, at)
 	case FrameAnswer:
 		c.checkListed(now, dial, f)
@@ -95,7 +103,7 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 // Answer returns the response to the first frame of a push-pull.
 func (c *Core) Answer(open *Frame) Frame {
 	answer := Frame{Kind: FrameAnswer, From: c.ownRow(), Join: open.Join, Bare: open.Bare}
-	if !c.CutOff() {
+	if !c.CutOff() { // the list of an isolated node would accuse all members
 		answer.Buckets = repair.Differ(repair.Sums(c.view), open.Sums)
 		answer.Rows = repair.Rows(c.view, answer.Buckets)
 		if open.Join {
@@ -147,13 +155,11 @@ func (c *Core) mergeFrame(now time.Duration, f *Frame, at netip.AddrPort) {
 
 // admissionReason returns the reason with which to probe the new members in a frame.
 func (c *Core) admissionReason(f *Frame) probe.Reason {
-	senderJoins := f.Kind == FrameOpen && f.Join
-	selfJoins := f.Kind == FrameAnswer && c.view.Live() == 1
 	switch {
-	case senderJoins:
+	case f.Kind == FrameOpen && f.Join:
 		return probe.Join
-	case selfJoins && !c.cfg.WholeTables:
-		return probe.Learn
+	case f.Kind == FrameAnswer && c.view.Live() == 1 && !c.cfg.WholeTables:
+		return probe.Learn // this node is joining
 	}
 	return probe.Meet
 }
@@ -164,6 +170,5 @@ func (c *Core) provesAddress(sender *member.Claim, at netip.AddrPort) bool {
 		return true
 	}
 	m := c.view.Get(sender.Name)
-	isListedThere := m.Addr == at && m.Stamp.Life == sender.Stamp.Life
-	return at.IsValid() && isListedThere
+	return at.IsValid() && m.Addr == at && m.Stamp.Life == sender.Stamp.Life
 }

@@ -11,7 +11,8 @@ import (
 // it would declare all members dead one by one, and spread that when its network returns. Here it suspects all members at once, tells no
 // other member, and withdraws its conclusions at the first response.
 //
-// Only a response to an outstanding request counts, so a node that can receive but not send is isolated too.
+// Only a response to an outstanding request counts, so a node that can receive but not send is isolated too, and a delayed or
+// replayed packet ends no isolation.
 type isolation struct {
 	since  time.Duration // valid while members.CutOff is set
 	target string        // the member whose failed probe began it
@@ -31,8 +32,7 @@ func (c *Core) detectIsolation(now, probeStart time.Duration, target string) {
 	if c.CutOff() {
 		return
 	}
-	anyResponded := c.lastResponse >= probeStart
-	if anyResponded || c.view.Others() == 0 {
+	if c.lastResponse >= probeStart || c.view.Others() == 0 {
 		return
 	}
 	c.isolation.since = now

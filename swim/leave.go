@@ -68,8 +68,7 @@ func (c *Core) Leave(now time.Duration) {
 func (c *Core) Departed() (heard, missed int, done bool) {
 	l := &c.leave
 	missed = len(l.remaining) - l.takers
-	isSettled := l.takers >= leaveAcks || l.isAnswered()
-	return l.acks, missed, c.hasLeft() && isSettled
+	return l.acks, missed, c.hasLeft() && (l.takers >= leaveAcks || l.isAnswered())
 }
 
 // isAnswered reports whether no ack is worth waiting for. That of a leaving member is, if it would be the first: when all leave at once,
@@ -78,8 +77,7 @@ func (l *leave) isAnswered() bool {
 	if l.probing == 0 {
 		return true
 	}
-	awaitsOnlyLeavers := len(l.pending) == 0
-	return awaitsOnlyLeavers && l.acks > 0
+	return len(l.pending) == 0 && l.acks > 0
 }
 
 // continueLeave pings further members until enough have taken over. If fewer remain, it pings those again with the leaves that have
@@ -117,8 +115,8 @@ func (c *Core) announceLeave(now time.Duration, to member.Member) {
 // addLeaves adds this node's leave and the other recent ones to a probe message, whatever the retransmit limit says. An ack then proves
 // that the member has them, and shows whether it is leaving too.
 func (c *Core) addLeaves(p *Packet, to *member.Member) {
-	isListedThere := to.State != member.Unknown && to.Addr == p.To.Addr
-	if !isListedThere {
+	// As with other updates, an unverified address gets none.
+	if to.State == member.Unknown || to.Addr != p.To.Addr {
 		return
 	}
 	p.For = Mark(to.Name, to.Stamp.Life) // an isolated node sends no other updates

@@ -19,8 +19,9 @@ func (cfg *Config) adaptToWire() *dialect.Dialect {
 		return nil
 	}
 	cfg.Self.Stamp = dialect.Stamp(cfg.Self.Stamp.Life)
-	cfg.Confirmations = cmp.Or(max(0, cfg.SuspicionMult-2), -1)
+	cfg.Confirmations = cmp.Or(max(0, cfg.SuspicionMult-2), -1) // memberlist's K
 	cfg.IgnoreRefusals = !cfg.DetectCrashes
+	// Settings often differ in a mixed cluster, and a node with long timeouts should not list a dead member for longer than the others do.
 	cfg.BelieveDeaths = true
 	cfg.GossipAll = true
 	cfg.WholeTables = true
@@ -39,9 +40,8 @@ func (c *Core) apply(now time.Duration, update *member.Claim, trust member.Trust
 // hasConflictingAddr reports whether an alive update puts a live member at another address.
 func (c *Core) hasConflictingAddr(update *member.Claim) bool {
 	m := c.view.Get(update.Name)
-	bothLive := update.State == member.Alive && m.State.Live()
 	addrDiffers := update.Addr != m.Addr && !m.Addr.Addr().IsUnspecified()
-	return bothLive && addrDiffers
+	return update.State == member.Alive && m.State.Live() && addrDiffers
 }
 
 // Update sets this node's Meta, and disseminates it.
@@ -60,16 +60,14 @@ func (c *Core) Select(s *Selection) { c.selection = (*dialect.Selection)(s) }
 
 // announceToSelected disseminates this node's entry again after a join, since other members' selections may exclude the newcomer.
 func (c *Core) announceToSelected(change member.Change) {
-	isJoin := change.Member.State.Live() && !change.Was.Live()
-	if isJoin {
+	if change.Member.State.Live() && !change.Was.Live() {
 		c.updates.Add(c.cfg.Self.Name, false)
 	}
 }
 
 // completeFrame adds what memberlist's response to a push-pull omits: that it is a response, and who sent it.
 func (c *Core) completeFrame(dial *Dial, f *Frame) {
-	isResponse := dial != nil && f.Kind == FrameOpen
-	if c.dialect == nil || !isResponse {
+	if c.dialect == nil || dial == nil || f.Kind != FrameOpen {
 		return
 	}
 	f.Kind = FrameAnswer

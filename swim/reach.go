@@ -55,8 +55,10 @@ func (c *Core) Apart() bool { return c.reach.unreachable || c.reach.confirmed }
 
 // Lists reports whether a live member lists this node too, as far as is known.
 func (c *Core) Lists(name string) bool {
-	omitsThisNode := c.reach.confirmed && slices.Contains(c.reach.apart, name)
-	return !c.reach.unreachable && !omitsThisNode
+	if c.reach.unreachable {
+		return false
+	}
+	return !c.reach.confirmed || !slices.Contains(c.reach.apart, name)
 }
 
 func (c *Core) nextReachCheck() time.Duration {

@@ -12,7 +12,6 @@ import (
 // verifyChange contacts a member if a change of its entry needs its own response.
 func (c *Core) verifyChange(now time.Duration, change member.Change) {
 	m := change.Member
-	hasJustLeft := m.State == member.Left && change.Was.Live()
 	switch {
 	case change.Meet:
 		c.probeFor(now, m, probe.Meet)
@@ -22,7 +21,7 @@ func (c *Core) verifyChange(now time.Duration, change member.Change) {
 		c.checkRefusal(now, m)
 	case change.Check:
 		c.probeFor(now, m, probe.Doubt)
-	case hasJustLeft && m.Name != c.cfg.Self.Name:
+	case m.State == member.Left && change.Was.Live() && m.Name != c.cfg.Self.Name:
 		c.confirmLeave(m)
 	}
 }
@@ -34,7 +33,6 @@ func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
 // maybeHandleExtraVerdict handles the result of a probe, unless it is a failure that makes the target suspect.
 func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool {
 	c.AlsoAt(v.Member.Name, v.OtherAddrs)
-	reportsRoundTrip := v.Alive && c.cfg.Payloads
 	switch {
 	case v.Why.IsStranger():
 		c.reportAdmission(now, v.Member.Claim, v.Alive)
@@ -43,7 +41,7 @@ func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool 
 		c.noteLeaveResult(v)
 	case v.Moved:
 		c.useOtherAddr(v.Member.Claim)
-	case v.Why == probe.Command || reportsRoundTrip:
+	case v.Why == probe.Command, v.Alive && c.cfg.Payloads:
 		c.ready.Pings = append(c.ready.Pings, v)
 	default:
 		return false

@@ -20,11 +20,10 @@ func (c *Core) Publish(name string, values uint64) { c.members.Publish(name, val
 func (c *Core) Repairs() *repair.Repairer { return c.repairs }
 
 // compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while
-// members are being admitted. Releases up to 0.3 even put the fingerprint of their incomplete list into their greetings.
+// members are being admitted, and a peer may even put the fingerprint of its incomplete list into its greeting.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
 	m := c.view.Get(name)
-	isPeer := m.State.Live() && name != c.cfg.Self.Name
-	if theirs == 0 || !isPeer {
+	if theirs == 0 || !m.State.Live() || name == c.cfg.Self.Name {
 		return
 	}
 	ours := c.view.Fingerprint()
@@ -59,15 +58,14 @@ func (c *Core) runAntiEntropy(now, wall time.Duration) {
 	if peer.IsValid() {
 		for _, m := range c.chooseMembers(c.cfg.Partners, member.Member{Claim: member.Claim{Addr: peer}}) {
 			d := c.verifiedPushPull(m.Addr)
-			d.First.Bare = !regular
+			d.First.Bare = !regular // an application of memberlist expects its state to be exchanged only periodically
 			c.dial(d)
 		}
 	}
 	for _, addr := range c.repairs.Seek(now, wall, c.view, c.CutOff()) {
 		m := c.view.Get(c.view.Whose(addr))
-		mayBeReused := m.State == member.Dead && !c.repairs.IsSeed(addr)
-		if c.cfg.WholeTables && mayBeReused {
-			c.dial(peek(m))
+		if c.cfg.WholeTables && m.State == member.Dead && !c.repairs.IsSeed(addr) {
+			c.dial(peek(m)) // another cluster may have the address by now
 		} else {
 			c.dial(c.verifiedPushPull(addr))
 		}

@@ -52,8 +52,7 @@ func (c *Core) reportChange(change member.Change) {
 	isReleasedDeath := change.Was == member.Dead && m.State == member.Dead // the caller has seen it during the isolation
 	isNew := change.News && !isReleasedDeath
 	isRefutation := change.Was == member.Suspect && m.State == member.Alive
-	isPeersRefutation := isRefutation && m.Name != c.cfg.Self.Name
-	if isNew && isPeersRefutation {
+	if isNew && isRefutation && m.Name != c.cfg.Self.Name {
 		c.report.stats.FalseAlarms++
 	}
 	if isNew || change.Replaced {
@@ -88,7 +87,7 @@ const maxUnmet = 8
 func (c *Core) Unmet() []Unmet { return c.report.unmet }
 
 func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, responded bool) {
-	unmet := slices.Clone(c.report.unmet)
+	unmet := slices.Clone(c.report.unmet) // the caller may still hold the old list
 	since := now
 	if i := slices.IndexFunc(unmet, func(u Unmet) bool { return u.Claim.Name == candidate.Name }); i >= 0 {
 		if unmet[i].Claim.Stamp.Life == candidate.Stamp.Life {

@@ -24,26 +24,24 @@ func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
 		return first
 	}
 	return append(first, c.view.Pick(c.cfg.Rand, k-len(first), func(m member.Member) bool {
-		isSkipped := c.cfg.Rules == Nekton && !isAlive(m)
-		if isSkipped || !c.selection.Allows(m.Name) {
+		if c.cfg.Rules == Nekton && !isAlive(m) {
 			return false
 		}
-		return !slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
+		return c.selection.Allows(m.Name) && !slices.ContainsFunc(first, func(o member.Member) bool { return o.Addr == m.Addr })
 	})...)
 }
 
 // expedite sends a newly queued change sooner than the next regular round would.
 func (c *Core) expedite(now time.Duration, change member.Change) {
 	m := change.Member
-	leavesWait := c.cfg.Talks || c.cfg.ByesWait
+	leavesWait := c.cfg.Talks || c.cfg.ByesWait // so that they do not overtake the member's messages
 	if m.State != member.Left || !leavesWait {
 		c.rounds.Fresh()
 	}
 	if m.State == member.Dead && m.Refused {
 		c.rounds.Hurry(now) // the suspicion has just used up the early rounds
 	}
-	isOwnAccusation := m.State == member.Suspect && m.From == c.cfg.Self.Name
-	if isOwnAccusation && c.cfg.Rules == Nekton {
+	if m.State == member.Suspect && m.From == c.cfg.Self.Name && c.cfg.Rules == Nekton {
 		// The round may go to newcomers, which do not list the suspect and would not forward the suspicion.
 		listsSuspect := func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard }
 		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, listsSuspect) {

@@ -36,8 +36,7 @@ const spreadAbove = 128
 // confirmLeave tells a member that it has left. If that update was forged, the member refutes it.
 func (c *Core) confirmLeave(m member.Member) {
 	n := c.view.Live()
-	isChosen := n <= spreadAbove || c.cfg.Rand.IntN(n) < spreadAbove
-	if isChosen {
+	if n <= spreadAbove || c.cfg.Rand.IntN(n) < spreadAbove {
 		c.send(peerOf(m), probe.Message{})
 	}
 }
@@ -46,8 +45,9 @@ func (c *Core) confirmLeave(m member.Member) {
 func (c *Core) maybeAskWitness(m member.Member) bool {
 	w := &c.witnesses
 	n := c.view.Live()
-	hasAsked := w.asked[m.Name].about == m.Stamp
-	if n <= spreadAbove || hasAsked || c.dialect != nil {
+	// One question per suspicion is enough: if it has brought no refusal, this node connects itself. A nack of memberlist cannot report
+	// one.
+	if n <= spreadAbove || w.asked[m.Name].about == m.Stamp || c.dialect != nil {
 		return false
 	}
 	ring := c.view.Ring()
@@ -58,7 +58,7 @@ func (c *Core) maybeAskWitness(m member.Member) bool {
 	if isWitness || !isAlive(witness) {
 		return false
 	}
-	if len(w.asked) >= 2*c.view.Suspects() {
+	if len(w.asked) >= 2*c.view.Suspects() { // only then, so that a zone of suspects does not cost a pass for each
 		maps.DeleteFunc(w.asked, func(name string, _ question) bool { return c.view.Get(name).State != member.Suspect })
 	}
 	if w.asked == nil {

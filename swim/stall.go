@@ -18,8 +18,8 @@ func (c *Core) noteInput(now time.Duration) {
 	s.worst[0] = max(s.worst[0], now-c.wakeAt)
 	if now-c.wakeAt > c.cfg.ProbeTimeout {
 		s.end = now
-		s.length = now - s.lastInput
-		c.wakeAt = now
+		s.length = now - s.lastInput // it may have begun at any time since then
+		c.wakeAt = now               // so that the next input does not count it again
 		c.lastPing = min(now, c.lastPing+s.length)
 		if c.cfg.Rules == Nekton {
 			c.members.Forgive(now, s.length)

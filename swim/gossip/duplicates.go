@@ -14,7 +14,8 @@ type duplicates struct {
 	sentAt  time.Duration // when TakeOften last offered the item
 }
 
-// credit returns how many transmissions the duplicates replace.
+// credit returns how many transmissions the duplicates replace. The first round is always sent, because the successors in the graph rely on
+// it.
 func (d *duplicates) credit(sent, fanout int) int {
 	if d.ignored || sent < fanout {
 		return 0
@@ -41,8 +42,7 @@ func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (drop
 		return false
 	}
 	weight := 1
-	followsGraph := q.fanout > 1 && isGraphUsable(view)
-	if followsGraph && !view.HasNewcomers(now-ringSettles) {
+	if q.fanout > 1 && isGraphUsable(view) && !view.HasNewcomers(now-ringSettles) {
 		weight = q.graphWeight(view.Live())
 	}
 	e.duplicates.count += weight
@@ -69,8 +69,8 @@ func (q *Queue[T]) graphWeight(n int) int {
 func (q *Queue[T]) TakeOften(now, wait time.Duration, n int, fits func(T) bool) {
 	q.take(n, func(e *entry[T]) bool {
 		d := &e.duplicates
-		isSameRound := now == d.sentAt
-		return e.sent >= q.fanout && !isSameRound && now < d.sentAt+wait
+		// All packets of a round are filled at the same instant.
+		return e.sent >= q.fanout && now != d.sentAt && now < d.sentAt+wait
 	}, func(e *entry[T]) bool {
 		added := fits(e.item)
 		if added {

@@ -53,7 +53,8 @@ func (q *Queue[T]) insert(e *entry[T]) {
 	q.ranks[e.rank] = append(q.ranks[e.rank], e)
 }
 
-// maxMisses is the number of items that do not fit after which a packet counts as full.
+// maxMisses is the number of items that do not fit after which a packet counts as full. A smaller item may still fit, but
+// each packet would then cost a pass over the whole queue.
 const maxMisses = 8
 
 // Take chooses the items for one packet among n members, and counts them as sent. It offers the least-sent items first (SWIM §4.1), and
@@ -90,7 +91,8 @@ func (q *Queue[T]) take(n int, skip, fits func(*entry[T]) bool) {
 	q.countSent(taken, n)
 }
 
-// countSent drops the entries that have reached the retransmit limit, and queues the others again.
+// countSent drops the entries that have reached the retransmit limit, and queues the others again. That comes after the packet is full, or
+// take would offer an entry again at its next rank.
 func (q *Queue[T]) countSent(taken []*entry[T], n int) {
 	limit := q.Copies(n)
 	remaining := taken[:0]

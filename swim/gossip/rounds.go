@@ -44,8 +44,9 @@ func (r *Rounds) Fresh() {
 	r.hasOther = r.fresh
 }
 
-// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, further ones run at a
-// higher average rate. Steady changes thus wait a few milliseconds at each hop, and share packets.
+// Churn is Fresh for a change of metadata, which may recur at any rate. When the early rounds are used up, further ones run at a higher
+// average rate. Steady changes thus wait up to a sixth of the interval at each hop, and share packets. They wait only a twentieth if their
+// packet is nearly full, or another kind of update is waiting too.
 func (r *Rounds) Churn() {
 	r.fresh = r.Rules == member.Nekton
 	r.churn = r.fresh
@@ -107,13 +108,13 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 // begin books a round, and reports whether it has new updates for the graph.
 func (r *Rounds) begin(now time.Duration) (followsGraph bool) {
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
+		// An early round delays the later ones, which keeps the average. The jitter keeps the members' rounds apart.
 		r.next = max(r.next, now) + r.interval/2 + time.Duration(r.rng.Int64N(int64(r.interval)))
 	}
 	if r.churn {
 		r.churnAt = min(max(r.churnAt, now), now+maxEarlyRounds*r.churnGap()) + r.churnGap()
 	}
-	hasNewUpdates := r.fresh || r.leftOver
-	followsGraph = hasNewUpdates && r.Rules == member.Nekton
+	followsGraph = (r.fresh || r.leftOver) && r.Rules == member.Nekton
 	r.fresh = false
 	r.churn = false
 	r.hasOther = false

@@ -19,8 +19,7 @@ const carriersPerEdge = 2
 // Zones are ignored while several members are suspect, since all carriers of an edge may be among them.
 func (r *Rounds) RoundByZone(now time.Duration, view member.View) (targets []member.Member, due bool) {
 	self := view.Self()
-	canUseZones := isGraphUsable(view) && self.State.Live()
-	if now < r.Next() || !canUseZones {
+	if now < r.Next() || !isGraphUsable(view) || !self.State.Live() {
 		return r.Round(now, view)
 	}
 	zones, own := view.Zones()
@@ -33,9 +32,8 @@ func (r *Rounds) RoundByZone(now time.Duration, view member.View) (targets []mem
 		local = r.aliveSuccessors(home, position)
 	}
 	local = append(local, home.Pick(r.rng, r.fanout-len(local), func(m member.Member) bool {
-		isPeer := isAlive(m) && m.Name != self.Name
 		isChosen := slices.ContainsFunc(local, func(o member.Member) bool { return o.Name == m.Name })
-		return isPeer && !isChosen
+		return isAlive(m) && m.Name != self.Name && !isChosen
 	})...)
 
 	for edge, to := range r.successors(own, len(zones)) {

@@ -9,6 +9,9 @@ import (
 // Extension: multiple addresses. A member may be unreachable at its advertised address: its host is multihomed, is behind NAT, or has
 // moved. The prober then tries the member's other addresses, and keeps the one that responds. A node also learns its own address from
 // incoming connections, so that it needs no configuration.
+//
+// An update carries only the advertised address, and each node records for itself where it reaches the member. Gossiping all addresses
+// would enlarge every update, whose encoding is frozen.
 type addrs struct {
 	other   map[string]otherAddrs // by name
 	host    []netip.AddrPort      // the addresses of this node's host
@@ -42,8 +45,7 @@ func (t *Table) Spoke(name string, from netip.AddrPort) {
 	if name == "" || m == t.self {
 		return
 	}
-	isInUse := m != nil && m.Addr.Addr() == from.Addr()
-	if isInUse {
+	if m != nil && m.Addr.Addr() == from.Addr() {
 		return
 	}
 	if known := t.addrs.other[name]; !slices.Contains(known.sources, from) {
@@ -89,8 +91,7 @@ func (v View) Elsewhere(c Claim, more ...netip.AddrPort) (list []netip.AddrPort)
 		if at.Port() == 0 {
 			at = netip.AddrPortFrom(at.Addr(), c.Says().Port())
 		}
-		isDuplicate := at == c.Addr || slices.Contains(list, at)
-		if !at.IsValid() || isDuplicate {
+		if !at.IsValid() || at == c.Addr || slices.Contains(list, at) {
 			continue
 		}
 		there := c.At(at)
@@ -159,8 +160,7 @@ func (v View) Here(at netip.AddrPort) bool {
 
 // Astray reports whether the host has lost the address that this node has learned. A configured address is never questioned.
 func (t *Table) Astray() bool {
-	isGone := len(t.addrs.host) > 0 && !t.addrs.hostHas(t.self.Addr)
-	return t.addrs.learned && isGone
+	return t.addrs.learned && len(t.addrs.host) > 0 && !t.addrs.hostHas(t.self.Addr)
 }
 
 // OtherAddrs returns the host's routable addresses besides the advertised one. Link-local addresses come last.

@@ -10,19 +10,18 @@ import (
 )
 
 // Extension: admission. SWIM adds a member on any alive update, so one forged packet can invent a member or redirect its traffic. Here
-// a member is listed at an address only after it has responded there.
+// a member is listed at an address only after it has responded there. That costs a ping and an ack for each pair of members when a
+// cluster forms.
 
 // admit applies an alive update that supersedes the entry m, or asks for the probe that must come first.
 func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	c = t.locate(m, c, trust)
 	listed := m.isLiveInstance(c.Stamp.Life)
-	listedThere := listed && c.Addr == m.Addr
-	listedElsewhere := listed && c.Addr != m.Addr
 	needsNoProbe := trust == Own || acceptsRefutation(m, &c)
 	switch {
 	case !t.isUsable(&c, trust):
 		return Change{}
-	case listedThere && needsNoProbe:
+	case listed && c.Addr == m.Addr && needsNoProbe:
 		moved := c.Named != nil && *c.Named != m.Says()
 		change := t.setState(now, m, c)
 		change.Check = moved // it advertises a new address: does it still respond at the old one?
@@ -31,7 +30,7 @@ func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change 
 		return Change{Full: true}
 	case trust == Own:
 		return t.setState(now, t.entryOf(c.Name), c)
-	case listedElsewhere && m.State == Alive:
+	case listed && c.Addr != m.Addr && m.State == Alive:
 		return Change{Member: m.member(), Check: true} // it claims a new address: does it still respond at the old one?
 	}
 	return Change{Member: Member{Claim: c, Suspicion: m.suspicion()}, Meet: true}
@@ -50,8 +49,7 @@ func (t *Table) Met(now time.Duration, c Claim, there bool) Change {
 
 // isUsable reports whether an update has a valid name, and an address that this node may contact.
 func (t *Table) isUsable(c *Claim, trust Trust) bool {
-	isValidName := len(c.Name) <= MaxName && Printable(c.Name)
-	return isValidName && t.mayContact(c.Addr, trust)
+	return len(c.Name) <= MaxName && Printable(c.Name) && t.mayContact(c.Addr, trust)
 }
 
 // mayContact reports whether this node may send to an address from an update. So that a forged packet cannot direct traffic at local

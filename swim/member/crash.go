@@ -33,15 +33,14 @@ func (t *Table) shortenForCrash(m *entry, end time.Duration) time.Duration {
 // must also have closed its idle connection, or another member must have waited for a refutation and declared it dead.
 func (t *Table) hasCrashed(m *entry) bool {
 	s := m.suspicion()
-	hasRefused := t.cfg.BelieveRefusals && s.Refused > 0
 	isCorroborated := s.Crashed || s.Declared
-	return hasRefused && isCorroborated
+	return t.cfg.BelieveRefusals && s.Refused > 0 && isCorroborated
 }
 
 // isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
 func (t *Table) isTakenOver(m *entry) bool {
-	anyJoined := t.newcomers.latest > m.Heard
-	if !t.cfg.BelieveRefusals || !anyJoined {
+	// Mostly no member has joined at all, which saves the search by address.
+	if !t.cfg.BelieveRefusals || t.newcomers.latest <= m.Heard {
 		return false
 	}
 	return t.latestArrivalAt(m.Addr) > m.Heard
@@ -57,7 +56,7 @@ func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
 		return Never
 	}
 	last := max(s.Start, s.Silent, s.Asked)
-	next := last + max(t.cfg.ProbeInterval/crashTimeoutDivisor, last-s.Start)
+	next := last + max(t.cfg.ProbeInterval/crashTimeoutDivisor, last-s.Start) // the pauses double
 	if next < end {
 		return next
 	}
@@ -74,14 +73,12 @@ func (t *Table) noteRefusal(now time.Duration, m *entry, c Claim, change *Change
 // confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.
 func (t *Table) confirmRefusal(now time.Duration, m *entry, c Claim, change *Change) {
 	s := m.Suspicion
-	isNeeded := c.Refused && t.needsRefusals(s)
-	if isNeeded && t.isNewAccuser(s, c.From) {
+	if c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
 	}
 	counted := t.countRefusal(now, m, c)
 	change.News = change.News || counted
-	isFirstRefusal := c.Refused && !m.Refused
-	change.Check = isFirstRefusal && c.From != t.self.Name
+	change.Check = c.Refused && !m.Refused && c.From != t.self.Name
 	if change.News || change.Check {
 		keepsRefusal := m.Refused && !t.Encrypted // a trusted update reports only its own accuser's refusal
 		m.From = c.From
@@ -100,8 +97,7 @@ func (t *Table) countRefusal(now time.Duration, m *entry, c Claim) bool {
 		return false
 	}
 	i := slices.Index(s.Accusers, c.From)
-	isUncounted := i >= 0 && s.Refusals>>i&1 == 0
-	if !isUncounted {
+	if i < 0 || s.Refusals>>i&1 == 1 {
 		return false
 	}
 	s.Refusals |= 1 << i

@@ -3,7 +3,8 @@ package member
 import "slices"
 
 // Extension: fingerprints. A sum of hashes over the live members shows whether two lists differ, so that anti-entropy (package repair)
-// sends nothing while they agree. It ignores who is suspect.
+// sends nothing while they agree. A sum does not depend on the order of the members, and follows a change in constant time. It
+// ignores who is suspect, since a suspicion ends in a refutation or a death, and either changes the sum.
 type fingerprint struct {
 	total   uint64
 	buckets [Buckets]uint64

@@ -57,8 +57,7 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 
 // isDueToIsolation reports whether a suspicion or death rests only on this node's failed probes in the isolation that began at since.
 func (t *Table) isDueToIsolation(m *entry, since time.Duration) bool {
-	accusedMeanwhile := m.From == t.self.Name && m.Since >= since
-	if m.State == Left || !accusedMeanwhile {
+	if m.State == Left || m.From != t.self.Name || m.Since < since {
 		return false
 	}
 	return !t.hasCrashed(m) && !t.isTakenOver(m)

@@ -42,13 +42,12 @@ func (t *Table) applyToUnknownLife(now time.Duration, m *entry, c Claim, trust T
 		return Change{}
 	}
 	if m != nil {
-		isLater := c.Stamp.Life.Compare(m.Stamp.Life) > 0
-		if m.State.Live() || !isLater {
+		if m.State.Live() || c.Stamp.Life.Compare(m.Stamp.Life) <= 0 {
 			return Change{}
 		}
 	}
-	hasRoom := len(t.tombstones) < t.cfg.MaxMembers
-	if !hasRoom || !t.isUsable(&c, Gossip) {
+	// Invented leaves must not push out the tombstones of real members.
+	if len(t.tombstones) >= t.cfg.MaxMembers || !t.isUsable(&c, Gossip) {
 		return Change{}
 	}
 	if m == nil {

@@ -47,7 +47,7 @@ func (t *Table) updateCaches(m, was *entry) {
 	if n.earliest != nil {
 		t.addToEarliest(m)
 	}
-	sharedItsAddr := was.State == Alive && n.byAddr[was.Addr].count > 1
+	sharedItsAddr := was.State == Alive && n.byAddr[was.Addr].count > 1 // the cache cannot tell when the others there arrived
 	if len(t.suspects) == 0 || sharedItsAddr {
 		n.dropAddrs()
 	}
@@ -91,8 +91,7 @@ func (n *newcomers) addToAddr(m *entry) {
 // the suspect's last message. It expects none if the suspect has been declared dead elsewhere, or if this node is isolated, receives no
 // UDP, or has missed them.
 func (t *Table) expectedConfirmations(m *entry) int {
-	noneCanArrive := m.Suspicion.NoGossip || t.CutOff
-	if m.Suspicion.Declared || noneCanArrive {
+	if m.Suspicion.Declared || m.Suspicion.NoGossip || t.CutOff {
 		return 0
 	}
 	n := &t.newcomers

@@ -55,7 +55,7 @@ func (t *Table) Apply(now time.Duration, c Claim, trust Trust) Change {
 	case c.State == Alive:
 		return t.applyAlive(now, m, c, trust)
 	case m != nil && c.Stamp.Life == m.Stamp.Life:
-		defer t.retime(m)
+		defer t.retime(m) // timers.go
 		return t.applyFailure(now, m, c, trust)
 	default:
 		return t.applyToUnknownLife(now, m, c, trust) // a leave is recorded, and anything else is ignored
@@ -68,9 +68,8 @@ func (t *Table) applyAlive(now time.Duration, m *entry, c Claim, trust Trust) Ch
 		m = &entry{Claim: Claim{Name: c.Name}}
 	}
 	order := c.Stamp.Life.Compare(m.Stamp.Life)
-	isUnrefutedDeath := m.State == Dead && c.Stamp == m.Stamp
 	switch {
-	case trust == Own && isUnrefutedDeath:
+	case trust == Own && m.State == Dead && c.Stamp == m.Stamp:
 		// It responds without having refuted, so no other member has told it that it is dead.
 	case order == 0 && !supersedes(Alive, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation):
 		return Change{}
@@ -88,11 +87,10 @@ func (t *Table) applyFailure(now time.Duration, m *entry, c Claim, trust Trust) 
 		c.Stamp.Incarnation = min(c.Stamp.Incarnation, m.Stamp.Incarnation)
 	}
 	i, j := c.Stamp.Incarnation, m.Stamp.Incarnation
-	bothSuspect := c.State == Suspect && m.State == Suspect
 	switch {
 	case c.State == Dead && t.verifiesDeathsFrom(trust):
 		return t.verifyDeath(now, m, c, trust) // the member is only suspect, and has a last chance to refute
-	case bothSuspect && i == j:
+	case c.State == Suspect && m.State == Suspect && i == j:
 		return t.confirm(now, m, c, trust) // Lifeguard §IV-B
 	case !supersedes(c.State, i, m.State, j):
 		return Change{}

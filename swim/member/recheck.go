@@ -97,7 +97,8 @@ func (t *Table) noteOwnAccusation(now time.Duration, m *entry) {
 // isOwn reports whether this node is one of the accusers.
 func (s *Suspicion) isOwn() bool { return s.Silent > 0 }
 
-// acceptsRefutation reports whether a gossiped alive update is accepted without a probe. An accuser needs an ack of its own.
+// acceptsRefutation reports whether a gossiped alive update is accepted without a probe. An accuser needs an ack of its own, or forged
+// refutations could keep a dead member listed.
 func acceptsRefutation(m *entry, c *Claim) bool {
 	return c.Stamp.Incarnation > m.Stamp.Incarnation && m.suspicion().Silent == 0
 }
@@ -131,11 +132,10 @@ func (t *Table) nextRecheck(m *entry, end time.Duration) time.Duration {
 func (t *Table) nextRecheckAsAccuser(s *Suspicion, end time.Duration) time.Duration {
 	period := t.cfg.ProbeInterval
 	lastProbe := s.Silent
-	hasRefused := s.Refused > 0 && t.cfg.BelieveRefusals
 	switch {
 	case !t.CutOff && lastProbe+2*period <= end:
 		return lastProbe + period // the suspicion may not have reached it, or another relay may
-	case hasRefused && lastProbe+period/2 <= end:
+	case s.Refused > 0 && t.cfg.BelieveRefusals && lastProbe+period/2 <= end:
 		return max(lastProbe+period/4, end-period) // its host is up, and a firewall may open at any moment
 	}
 	return Never
@@ -160,10 +160,9 @@ func (t *Table) recheck(now time.Duration, m *entry) Change {
 // adjustForRecheck returns the deadline of a suspect whose timeout ends at end.
 func (t *Table) adjustForRecheck(m *entry, end time.Duration) time.Duration {
 	s := m.Suspicion
-	probeConfirmsDeath := s.Declared && s.isOwn()
 	switch {
-	case probeConfirmsDeath && t.cfg.BelieveDeaths:
-		return s.Start
+	case s.Declared && s.isOwn() && t.cfg.BelieveDeaths:
+		return s.Start // this node's own probe has confirmed the death
 	case s.Asked > 0 && !t.hasCrashed(m):
 		return max(end, s.Asked+t.cfg.ProbeInterval) // wait for the final probe
 	}

@@ -28,6 +28,7 @@ func (r Ring) Pick(rng *rand.Rand, k int, ok func(Member) bool) []Member {
 	return r.pickExcept(nil, rng, k, ok)
 }
 
+// pickExcept walks the ring from a random start with a random step, which visits each member once without a shuffled copy.
 func (r Ring) pickExcept(except *entry, rng *rand.Rand, k int, ok func(Member) bool) (picked []Member) {
 	n := len(r.entries)
 	if n == 0 {

@@ -51,8 +51,7 @@ func (t *Table) suspect(now time.Duration, m *entry, c Claim, trust Trust) Chang
 func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := Change{Was: Suspect}
 	s := m.Suspicion
-	needsMore := len(s.Accusers) <= t.cfg.Confirmations
-	if needsMore && t.isNewAccuser(s, c.From) {
+	if len(s.Accusers) <= t.cfg.Confirmations && t.isNewAccuser(s, c.From) {
 		s.addAccuser(c.From)
 		m.From = c.From // the next update names this accuser; the earlier ones have been sent
 		change.News = true
@@ -62,11 +61,11 @@ func (t *Table) confirm(now time.Duration, m *entry, c Claim, trust Trust) Chang
 	return change
 }
 
-// isNewAccuser reports whether a suspicion from a member is independent of the earlier ones. Deviation: the member must be alive.
+// isNewAccuser reports whether a suspicion from a member is independent of the earlier ones. Deviation: the member must be alive, so
+// that invented names confirm nothing.
 func (t *Table) isNewAccuser(s *Suspicion, name string) bool {
 	accuser := t.members.find(name)
-	isAlive := accuser != nil && accuser.State == Alive
-	return isAlive && !slices.Contains(s.Accusers, name)
+	return accuser != nil && accuser.State == Alive && !slices.Contains(s.Accusers, name)
 }
 
 func (s *Suspicion) addAccuser(name string) {

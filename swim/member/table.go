@@ -24,6 +24,9 @@ type Config struct {
 const Never = time.Duration(1<<63 - 1)
 
 // A Table is the membership list (SWIM §3). It includes this node. Every member is in ring or in tombstones.
+//
+// One sorted slice serves for probe targets, the gossip graph, random choices and counts. All of those are derived from it on demand, so
+// none has to be kept in step.
 type Table struct {
 	CutOff    bool // this node is isolated: see Distrust (isolation.go)
 	Health    int  // the local health score, to be recorded with the next own accusation (history.go)
@@ -113,10 +116,7 @@ func remove(list []*entry, m *entry) []*entry {
 // position returns the index that a member has on the ring, or would have. Members with the same Place are ordered by name.
 func (t *Table) position(m *entry) int {
 	i, _ := slices.BinarySearch(t.places, m.Place)
-	for i < len(t.ring) && t.places[i] == m.Place {
-		if t.ring[i].Name >= m.Name {
-			break
-		}
+	for i < len(t.ring) && t.places[i] == m.Place && t.ring[i].Name < m.Name {
 		i++
 	}
 	return i
@@ -126,9 +126,7 @@ func (t *Table) position(m *entry) int {
 func (t *Table) removeTombstones(now time.Duration) {
 	for len(t.tombstones) > 0 {
 		oldest := t.tombstones[0]
-		hasExpired := now >= oldest.Since+t.cfg.TombstoneTTL
-		isOverLimit := len(t.tombstones) > t.cfg.MaxMembers
-		if !hasExpired && !isOverLimit {
+		if now < oldest.Since+t.cfg.TombstoneTTL && len(t.tombstones) <= t.cfg.MaxMembers {
 			return
 		}
 		t.tombstones = t.tombstones[1:]

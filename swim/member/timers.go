@@ -24,8 +24,7 @@ func (t *Table) timerOf(m *entry) time.Duration {
 // cachedTimer is nextTimer. The caller can set CutOff and Encrypted without any call, so they are compared each time.
 func (t *Table) cachedTimer() time.Duration {
 	c := &t.timers
-	fieldsChanged := c.cutOff != t.CutOff || c.encrypted != t.Encrypted
-	if !c.isValid || fieldsChanged {
+	if !c.isValid || c.cutOff != t.CutOff || c.encrypted != t.Encrypted {
 		c.isValid = true
 		c.due = Never
 		c.first = nil
@@ -49,7 +48,7 @@ func (t *Table) retime(m *entry) {
 		c.due = due
 		c.first = m
 	} else if due > c.due && m == c.first {
-		c.isValid = false
+		c.isValid = false // another suspect may be first now
 	}
 }
 

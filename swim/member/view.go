@@ -30,9 +30,10 @@ func (v View) Get(name string) Member {
 // members that have left too, so that members that have missed the leave detect a failure.
 func (v View) Answers(asker, name string, life Life) bool {
 	self := v.t.self
-	nameMatches := name == "" || name == self.Name
-	instanceMatches := life == (Life{}) || life == self.Stamp.Life
-	if !nameMatches || !instanceMatches {
+	switch {
+	case name != "" && name != self.Name:
+		return false // an ack would keep the member alive that had this address before
+	case life != (Life{}) && life != self.Stamp.Life:
 		return false
 	}
 	return self.State.Live() || v.Get(asker).State == Left

@@ -25,8 +25,7 @@ type Zone struct {
 // SetZone records the zone of a live member. That of another member is forgotten when it restarts, fails or leaves.
 func (t *Table) SetZone(name, zone string) {
 	m := t.members.find(name)
-	isLive := m != nil && m.State.Live()
-	if !isLive || t.zones.of[name] == zone {
+	if m == nil || !m.State.Live() || t.zones.of[name] == zone {
 		return
 	}
 	z := &t.zones

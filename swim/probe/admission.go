@@ -100,8 +100,7 @@ func (p *Prober) probeQueued(now time.Duration, view member.View) {
 		c := a.queue[i]
 		a.dequeue(i)
 		m := view.Get(c.target.Name)
-		isListedThere := m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life
-		if isListedThere && m.State == member.Alive {
+		if m.Addr == c.target.Addr && m.Stamp.Life == c.target.Stamp.Life && m.State == member.Alive {
 			continue // admitted in the meantime
 		}
 		a.burst.add(now)
@@ -138,8 +137,8 @@ func (a *admission) noteFinished(q *probe) {
 	}
 }
 
-// greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. Releases
-// that send no greeting would not read that, and wait for their turn.
+// greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. A prober
+// that has sent no greeting would not read that, and waits for its turn.
 func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, view member.View) {
 	ack.Greets = true
 	ack.OtherAddrs = view.OtherAddrs()
@@ -161,10 +160,11 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 // mustWaitToDial reports whether another candidate is being tried over TCP. On a busy host all acks are late, and many simultaneous
 // connections would delay them further.
 func (p *Prober) mustWaitToDial(now time.Duration, q *probe) bool {
-	hasTriedTCP := q.retry.dialed || q.refusal.refused
-	canWait := q.why.IsStranger() && now < q.start+3*p.cfg.ProbeTimeout
-	if hasTriedTCP || !canWait {
+	if !q.why.IsStranger() || q.retry.dialed || q.refusal.refused {
 		return false
+	}
+	if now >= q.start+3*p.cfg.ProbeTimeout {
+		return false // where UDP is blocked, all candidates need their connection
 	}
 	return slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed && o.why.IsStranger() })
 }

@@ -57,13 +57,11 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 
 // maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and all relays. After a FIN, one is enough.
 func (p *Prober) maybeFailEarly(q *probe) {
-	refusedEverywhere := q.refusal.refused && len(q.addrs.pending) == 0
-	if q.stage != indirect || !refusedEverywhere {
+	if q.stage != indirect || !q.refusal.refused || len(q.addrs.pending) > 0 {
 		return
 	}
-	refusedAllRelays := q.refusal.relays == q.relays
 	refusedOneAfterFIN := q.why == StreamEnded && q.refusal.relays > 0
-	if refusedAllRelays || refusedOneAfterFIN {
+	if q.refusal.relays == q.relays || refusedOneAfterFIN {
 		p.fail(q)
 	}
 }
@@ -84,15 +82,14 @@ func (p *Prober) Pinged(name string) {
 	}
 }
 
-// WasRefused reports whether a member has refused the connection of a probe in progress, this node's own or a relayed one.
+// WasRefused reports whether a member has refused the connection of a probe in progress, this node's own or a relayed one. A refusal at an
+// earlier incarnation does not count, since the member has been running after it.
 func (p *Prober) WasRefused(m member.Member) bool {
 	refusedProbe := func(q *probe) bool {
-		isSameVersion := q.targets(&m.Claim) && q.target.Stamp.Incarnation == m.Stamp.Incarnation
-		return q.refusal.refused && isSameVersion
+		return q.refusal.refused && q.targets(&m.Claim) && q.target.Stamp.Incarnation == m.Stamp.Incarnation
 	}
 	refusedRelay := func(r *relay) bool {
-		isSameVersion := r.request.Name == m.Name && r.refusal.stamp == m.Stamp
-		return r.refusal.refused && isSameVersion
+		return r.refusal.refused && r.request.Name == m.Name && r.refusal.stamp == m.Stamp
 	}
 	return slices.ContainsFunc(p.probes, refusedProbe) || slices.ContainsFunc(p.relays, refusedRelay)
 }

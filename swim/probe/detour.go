@@ -49,14 +49,13 @@ func (p *Prober) chooseDetours(q *probe, k int, view member.View) []member.Membe
 	return append([]member.Member{last}, random...)
 }
 
-// wantsMoreRelays reports whether the target is a suspect that has refuted, and there are more relays to ask.
+// wantsMoreRelays reports whether the target of an admission probe is a suspect that has refuted, and there are more relays to ask.
 func (q *probe) wantsMoreRelays(view member.View) bool {
-	awaitsAdmission := q.why.IsStranger() && !q.addrs.vouched && !q.isSearch
-	canAskMore := !q.detour.barred && q.relays >= q.detour.wanted
-	if !awaitsAdmission || !canAskMore {
-		return false
+	if q.addrs.vouched || q.isSearch {
+		return false // a relay has reached it, or search.go sets the pace
 	}
-	return view.Get(q.target.Name).State == member.Suspect
+	canAskMore := !q.detour.barred && q.relays >= q.detour.wanted
+	return canAskMore && view.Get(q.target.Name).State == member.Suspect
 }
 
 // hurryDetour starts the next round once half of the relays have nacked. The rest may be unreachable too.

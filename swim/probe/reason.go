@@ -69,6 +69,5 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 
 // targets reports whether a probe is for the same instance of a member, at the same address.
 func (q *probe) targets(c *member.Claim) bool {
-	isSameInstance := q.target.Name == c.Name && q.target.Stamp.Life == c.Stamp.Life
-	return isSameInstance && q.target.Addr == c.Addr
+	return q.target.Name == c.Name && q.target.Stamp.Life == c.Stamp.Life && q.target.Addr == c.Addr
 }

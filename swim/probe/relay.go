@@ -33,8 +33,7 @@ const maxRelays = 1024
 func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view member.View) {
 	target := view.Get(req.Name)
 	r := &relay{prober: from, request: req}
-	isListedThere := target.Says() == req.Addr && target.State != member.Left
-	if !isListedThere || len(p.relays) >= maxRelays {
+	if target.Says() != req.Addr || target.State == member.Left || len(p.relays) >= maxRelays {
 		p.nack(r)
 		return
 	}
@@ -46,7 +45,7 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 	}
 	// The nack is sent after 80 % of the prober's wait, so that it arrives in time (Lifeguard §IV-A). memberlist does not send its wait.
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
-	r.seq = p.rng.Uint32()
+	r.seq = p.rng.Uint32() // not the prober's number, which only has to be unique there
 	r.next = now + wait*4/5
 	p.relays = append(p.relays, r)
 	p.out.send(Peer{target.Name, target.Addr}, Message{Kind: Ping, Seq: r.seq, Name: target.Name, Life: req.Life})

@@ -60,8 +60,8 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 
 // shouldRetry reports whether an overdue ping is repeated.
 func (q *probe) shouldRetry(now time.Duration) bool {
-	looksCrashed := q.refusal.afterFIN || q.refusal.refused
-	if looksCrashed || q.why.IsStranger() {
+	// A crashed process would not ack a second ping either, and the address of a candidate may be forged.
+	if q.refusal.afterFIN || q.refusal.refused || q.why.IsStranger() {
 		return false
 	}
 	return q.retry.count < maxRetries && now < q.deadline

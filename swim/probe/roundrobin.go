@@ -23,7 +23,7 @@ func (p *Prober) probeRoundRobin(now time.Duration, view member.View) {
 	r := &p.roundRobin
 	r.due = now + p.health.stretch(p.cfg.ProbeInterval) // Lifeguard §IV-A
 	target, position := r.following(view)
-	if target.Name == "" {
+	if target.Name == "" { // the pass is over: shuffle
 		r.seed = p.rng.Uint64()
 		r.position = 0
 		target, position = r.following(view)
@@ -43,8 +43,7 @@ func (r *roundRobin) following(view member.View) (target member.Claim, position 
 			continue
 		}
 		at := member.Hash(m.Name, r.seed)
-		isUnvisited := at > r.position
-		if isUnvisited && at < position {
+		if at > r.position && at < position {
 			target = m.Claim
 			position = at
 		}

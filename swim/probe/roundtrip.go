@@ -46,7 +46,7 @@ func (t *timing) sample(name string, took time.Duration) {
 	t.byHash[key] = r
 }
 
-// shortestStage returns the minimum duration of each stage of a probe.
+// shortestStage returns the minimum duration of each stage of a probe: three typical round trips.
 func (t *timing) shortestStage() time.Duration { return 3 * t.typical }
 
 // ackOverdueAt returns when the ack of a ping that is sent now is overdue. That is after a third of the timeout for an unmeasured
@@ -66,8 +66,7 @@ func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
 // startTiming times a scheduled probe, unless the ack of another one may still arrive.
 func (p *Prober) startTiming(now time.Duration, q *probe) {
 	t := &p.timing
-	awaitsAck := t.timed.name != "" && now-t.timed.sent <= 4*p.cfg.ProbeTimeout
-	if !awaitsAck {
+	if t.timed.name == "" || now-t.timed.sent > 4*p.cfg.ProbeTimeout {
 		t.timed = timedPing{q.target.Name, q.seq, now}
 	}
 }

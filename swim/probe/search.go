@@ -73,9 +73,12 @@ func (p *Prober) continueSearches(now time.Duration, view member.View) {
 
 // isOver reports whether the rounds are used up, or the candidate or its successor has been listed or has left.
 func (m *missing) isOver(view member.View) bool {
+	if m.rounds == searchRounds {
+		return true // the next update or push-pull that names it begins another search
+	}
 	entry := view.Get(m.target.Name)
 	isSettled := entry.State.Live() || entry.State == member.Left
-	return m.rounds == searchRounds || isSettled && entry.Stamp.Life.Compare(m.target.Stamp.Life) >= 0
+	return isSettled && entry.Stamp.Life.Compare(m.target.Stamp.Life) >= 0
 }
 
 // search starts an admission probe that has only the indirect stage.

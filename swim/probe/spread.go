@@ -28,8 +28,11 @@ func (s *spread) window() time.Duration {
 // mayQueue reports whether an admission probe can wait. That of a suspect cannot, since it has little time to refute. But only its
 // accusers probe for that reason. All others do when it has restarted or moved, which in a large cluster they must not do at once.
 func (p *Prober) mayQueue(m *member.Member) bool {
+	if len(m.Suspicion.Accusers) == 0 {
+		return true
+	}
 	isAccuser := m.Suspicion.Silent > 0
-	return len(m.Suspicion.Accusers) == 0 || p.spread.window() > 0 && !isAccuser
+	return p.spread.window() > 0 && !isAccuser
 }
 
 // holdQueue is called before a candidate is queued. If other members have announced it, they are all about to ping it, so each waits for a
@@ -47,13 +50,12 @@ func (p *Prober) holdQueue(now time.Duration, why Reason) {
 // maybeAnswerAsWitness handles a ping-req for a member that has refused its accuser, and reports whether it did. All requests of a moment
 // share one connection attempt: one that the target has just refused, or one that is under way.
 func (p *Prober) maybeAnswerAsWitness(now time.Duration, r *relay, target *member.Member) bool {
-	seemsCrashed := target.State == member.Suspect && target.Stamp.Life == r.request.Life
-	if p.spread.window() == 0 || !seemsCrashed {
+	if p.spread.window() == 0 || target.State != member.Suspect || target.Stamp.Life != r.request.Life {
 		return false
 	}
 	if refusedAt := target.Suspicion.Refused; refusedAt > 0 {
 		if now >= refusedAt+p.cfg.ProbeInterval/10 {
-			return false
+			return false // a firewall may have opened since
 		}
 		r.refusal.refused = true
 		p.nack(r)

@@ -17,6 +17,8 @@ import (
 // An ack is timely if it takes at most a third of ProbeTimeout longer than the fastest one. While a node has a crowd of members to probe,
 // an overdue ack may just be waiting in a queue. No probe is then retried, or fails, until a later ping has been acked.
 //
+// The window starts at initialWindow, and stays between minWindow and maxProbing. A burst also limits the pings per unit of time.
+//
 // The zero value is a new window.
 type window struct {
 	growth     float64       // the size, less initialWindow
@@ -74,7 +76,7 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 	if ack.Kind != Ack {
 		sent = q.retry.dialedAt
 	}
-	took := max(now-sent, 1)
+	took := max(now-sent, 1) // zero would mean no ack
 	if w.fastest == 0 || took < w.fastest {
 		w.fastest = took
 	}
@@ -107,7 +109,7 @@ func (p *Prober) sampleAdmission(now, took time.Duration) {
 	t.admissions++
 	t.lastAdmission = now
 	switch excess := min(took, 2*timeout) - t.typical; {
-	case t.admissions <= initialWindow && !p.IsCrowded():
+	case t.admissions <= initialWindow && !p.IsCrowded(): // a few admissions are no series, and may just be distant
 	case excess > 0:
 		t.typical += excess / 2
 	default:

@@ -15,6 +15,10 @@ import (
 // and often last, so each attempt tries one member of the largest such group, one recent failure, and seeds.
 //
 // Most seeds may be stale, so they form a queue: new ones come first, and one that has been tried goes to the end.
+//
+// The members take turns, so the cost does not grow with the cluster or with its failures. At the default interval, the whole cluster opens
+// about 30 connections per minute, and at most 340 with many stale seeds. A node that is alone tries at once, after 250 ms, after another
+// 500 ms, and then every second.
 type reconnect struct {
 	seeds   []netip.AddrPort
 	queue   []seed        // the same addresses, in the order in which to try them

@@ -78,7 +78,7 @@ func (r *Repairer) Seen(now time.Duration, peer netip.AddrPort, ours, theirs uin
 	if r.cfg.Rules == member.Nekton {
 		r.next = now + r.delay
 	} else {
-		r.next = now + r.maxDelay
+		r.next = now + r.maxDelay // so that dissemination does the work, as in the papers
 	}
 }
 
@@ -87,8 +87,7 @@ func (r *Repairer) mayReplacePeer(peer netip.AddrPort) bool {
 	if r.theirs == 0 {
 		return false // Missing has named the peer
 	}
-	anotherIsWaiting := r.peer.IsValid() && r.peer != peer
-	return peer != r.lastPeer || !anotherIsWaiting // a difference that persists must not keep other members waiting
+	return peer != r.lastPeer || !r.peer.IsValid() || r.peer == peer // a difference that persists must not keep other members waiting
 }
 
 // Again reports that the last push-pull could not transfer everything, so that the next one starts at once.

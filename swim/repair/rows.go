@@ -28,7 +28,8 @@ func Differ(ours, theirs []uint64) (buckets []uint8) {
 	return buckets
 }
 
-// Rows returns the entries of some buckets, including tombstones.
+// Rows returns the entries of some buckets, including tombstones. Without those, a peer that has missed a failure or a leave would not
+// learn of it.
 func Rows(view member.View, buckets []uint8) (rows []Row) {
 	if len(buckets) == 0 {
 		return nil
