@@ -11,6 +11,7 @@ type extensions struct {
 	history     history
 	lives       lives
 	newcomers   newcomers
+	partial     *partialRing // replaces ring in the result of View.Before, and is nil otherwise (newcomers.go)
 	timers      timers
 	zones       zones
 }

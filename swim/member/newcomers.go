@@ -123,38 +123,56 @@ func (t *Table) latestArrivalAt(addr netip.AddrPort) time.Duration {
 	return n.byAddr[addr].latest
 }
 
-// LiveBefore is Live without the members that were added after a time. This node always counts.
-func (v View) LiveBefore(came time.Duration) (count int) {
+// Before returns a view of the ring without the members that were added after a time. It shows only the ring.
+func (v View) Before(came time.Duration) View {
 	if v.t.newcomers.latest <= came {
-		return v.Live()
+		return v
 	}
-	for _, m := range v.t.ring {
-		if !v.t.isNewcomer(m, came) {
+	t := &Table{self: v.t.self}
+	t.partial = &partialRing{v.t, came}
+	return View{t}
+}
+
+// A partialRing is the ring of such a view. After a join, each member needs its length and one of its members in every period, so those
+// two take no copy of the list.
+type partialRing struct {
+	whole *Table
+	came  time.Duration
+}
+
+func (r *partialRing) omits(m *entry) bool { return r.whole.isNewcomer(m, r.came) }
+
+func (r *partialRing) entries() []*entry {
+	return slices.DeleteFunc(slices.Clone(r.whole.ring), r.omits)
+}
+
+func (r *partialRing) len() (count int) {
+	for _, m := range r.whole.ring {
+		if !r.omits(m) {
 			count++
 		}
 	}
 	return count
 }
 
-// AtBefore is At on the ring without those members. places must be less than LiveBefore, and not negative.
-func (v View) AtBefore(came time.Duration, places int) Member {
-	if v.t.newcomers.latest <= came {
-		return v.At(places)
-	}
-	ring := v.t.ring
-	position := v.Position()
-	for _, part := range [2][]*entry{ring[position:], ring[:position]} {
-		for _, m := range part {
-			if v.t.isNewcomer(m, came) {
-				continue
+func (r *partialRing) at(places int) Member {
+	if places >= 0 {
+		ring := r.whole.ring
+		position := r.whole.position(r.whole.self)
+		for _, part := range [2][]*entry{ring[position:], ring[:position]} {
+			for _, m := range part {
+				if r.omits(m) {
+					continue
+				}
+				if places == 0 {
+					return m.member()
+				}
+				places--
 			}
-			if places == 0 {
-				return m.member()
-			}
-			places--
 		}
 	}
-	return Member{}
+	n := r.len() // only now, since it takes a pass of its own
+	return r.at((places%n + n) % n)
 }
 
 func (t *Table) isNewcomer(m *entry, since time.Duration) bool { return m.Came > since && m != t.self }

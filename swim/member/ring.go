@@ -10,7 +10,7 @@ import (
 type Ring struct{ entries []*entry }
 
 // Ring returns all live members.
-func (v View) Ring() Ring { return Ring{v.t.ring} }
+func (v View) Ring() Ring { return Ring{v.ring()} }
 
 // Len returns the number of members.
 func (r Ring) Len() int { return len(r.entries) }

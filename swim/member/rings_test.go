@@ -21,13 +21,18 @@ func TestPartialRingsFollowTheList(t *testing.T) {
 		tab.SetZone(v.At(rng.IntN(9)).Name, []string{"", "x", "x", "y", "y", "z"}[rng.IntN(6)])
 
 		came := now - time.Duration(rng.IntN(50))*time.Second
-		want := v.Before(came)
-		if got := v.LiveBefore(came); got != want.Live() || v.HasNewcomers(came) != (got < v.Live()) {
-			t.Fatalf("step %d: %d established members, want %d", step, got, want.Live())
+		before := v.Before(came)
+		want := slices.DeleteFunc(slices.Clone(tab.ring), func(m *entry) bool { return m.Came > came && m != tab.self })
+		n, position := len(want), slices.Index(want, tab.self)
+		if got := before.Live(); got != n || v.HasNewcomers(came) != (got < v.Live()) {
+			t.Fatalf("step %d: %d established members, want %d", step, got, n)
 		}
-		for places := range want.Live() {
-			if got := v.AtBefore(came, places); got.Name != want.At(places).Name {
-				t.Fatalf("step %d: %s is %d places ahead, want %s", step, got.Name, places, want.At(places).Name)
+		if !slices.Equal(before.Ring().entries, want) || before.Position() != position || before.Others() != n-1 {
+			t.Fatalf("step %d: the ring of established members is wrong", step)
+		}
+		for places := -n; places < 2*n; places++ {
+			if got, want := before.At(places), want[(position+places+n)%n]; got.Name != want.Name {
+				t.Fatalf("step %d: %s is %d places ahead, want %s", step, got.Name, places, want.Name)
 			}
 		}
 

@@ -15,6 +15,13 @@ type View struct{ t *Table }
 // View returns a view of the list.
 func (t *Table) View() View { return View{t} }
 
+func (v View) ring() []*entry {
+	if v.t.partial != nil {
+		return v.t.partial.entries()
+	}
+	return v.t.ring
+}
+
 // Self returns this node's entry.
 func (v View) Self() Member { return v.t.self.member() }
 
@@ -60,7 +67,7 @@ func (v View) Holds(c *Claim) bool {
 // Whose returns the name of the latest live member at an address, or else of the latest one that was there. It is empty if there is none.
 func (v View) Whose(addr netip.AddrPort) string {
 	last := &entry{}
-	for _, list := range [2][]*entry{v.t.ring, v.t.tombstones} {
+	for _, list := range [2][]*entry{v.ring(), v.t.tombstones} {
 		for _, m := range list {
 			if m.Addr != addr {
 				continue
@@ -76,31 +83,44 @@ func (v View) Whose(addr netip.AddrPort) string {
 
 // LivesOn reports whether a live member is on a host. It is false for an invalid address.
 func (v View) LivesOn(host netip.Addr) bool {
-	return host.IsValid() && slices.ContainsFunc(v.t.ring, func(m *entry) bool { return m.Addr.Addr() == host || m.Says().Addr() == host })
+	return host.IsValid() && slices.ContainsFunc(v.ring(), func(m *entry) bool { return m.Addr.Addr() == host || m.Says().Addr() == host })
 }
 
 // Len returns the number of entries, including tombstones.
-func (v View) Len() int { return len(v.t.ring) + len(v.t.tombstones) }
+func (v View) Len() int { return v.Live() + len(v.t.tombstones) }
 
 // Live returns the number of live members, including this node.
-func (v View) Live() int { return len(v.t.ring) }
+func (v View) Live() int {
+	if v.t.partial != nil {
+		return v.t.partial.len()
+	}
+	return len(v.t.ring)
+}
 
 // Others returns the number of live members other than this node.
 func (v View) Others() int {
 	if v.t.self.State.Live() {
-		return len(v.t.ring) - 1
+		return v.Live() - 1
 	}
-	return len(v.t.ring)
+	return v.Live()
 }
 
 // Suspects returns the number of suspects.
 func (v View) Suspects() int { return len(v.t.suspects) }
 
 // Position returns this node's index on the ring, which is the list of live members in the order of their hashed names.
-func (v View) Position() int { return v.t.position(v.t.self) }
+func (v View) Position() int {
+	if v.t.partial != nil {
+		return v.Ring().Search(v.t.self.Place)
+	}
+	return v.t.position(v.t.self)
+}
 
 // At returns the member that is a number of places after this node on the ring.
 func (v View) At(places int) Member {
+	if v.t.partial != nil {
+		return v.t.partial.at(places)
+	}
 	n := len(v.t.ring)
 	return v.t.ring[((v.Position()+places)%n+n)%n].member()
 }
@@ -115,7 +135,7 @@ func (v View) In(buckets []uint8) iter.Seq[Member] {
 
 func (v View) filter(ok func(*entry) bool) iter.Seq[Member] {
 	return func(yield func(Member) bool) {
-		for _, list := range [][]*entry{v.t.ring, v.t.tombstones} {
+		for _, list := range [][]*entry{v.ring(), v.t.tombstones} {
 			for _, m := range list {
 				if ok(m) && !yield(m.member()) {
 					return

@@ -44,12 +44,13 @@ const (
 //
 // The ring leaves out the members that were added after came.
 func targetOf(view member.View, came time.Duration, period int64, interval time.Duration) (m member.Member, at time.Duration) {
-	n := int64(view.LiveBefore(came))
+	ring := view.Before(came)
+	n := int64(ring.Live())
 	if n < 2 {
 		return m, time.Duration(period) * interval
 	}
 	const prime = 2147483647 // coprime to n - 1, so that the distances are a permutation
-	m = view.AtBefore(came, int(1+period%(n-1)*prime%(n-1)))
+	m = ring.At(int(1 + period%(n-1)*prime%(n-1)))
 	offset, _ := bits.Mul64(m.Place, uint64(interval))
 	return m, time.Duration(period)*interval + time.Duration(offset)
 }
