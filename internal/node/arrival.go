@@ -53,9 +53,11 @@ type goodbye struct {
 
 // noteGoodbye notes a claim if it says that the predecessor of an arriving process has left.
 func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
-	_, arriving := n.heldEvents[c.Name]
-	if !arriving || c.State != member.Left || c.Stamp.Life.Compare(n.core.View().Get(c.Name).Stamp.Life) >= 0 {
+	if _, arriving := n.heldEvents[c.Name]; !arriving || c.State != member.Left {
 		return
+	}
+	if c.Stamp.Life.Compare(n.core.View().Get(c.Name).Stamp.Life) >= 0 {
+		return // it is no predecessor
 	}
 	n.goodbyes[c.Name] = goodbye{*c, now}
 	isNew := n.values.PredecessorLeft(c.Name)

@@ -25,7 +25,7 @@ import (
 //	1 │ horizon │ state │ name │ address │ life │ age …  response; the age is in milliseconds
 //
 // A joining node asks for all. Later, a node asks a peer whose table matches its own if that peer is older than its horizon, or if
-// peers have mentioned a process that it never met. It does not ask releases 0.1 and 0.2, which skip the request.
+// peers have mentioned a process that it never met. It asks only members that have announced that they answer.
 type Departure struct {
 	Name  string
 	Addr  netip.AddrPort
@@ -71,15 +71,22 @@ func (n *Node) emitMissed(names []string) {
 
 // knowsLife reports whether we have met a process or know how it ended, or the same of a later one.
 func (ds *departures) knowsLife(name string, life member.Life) bool {
-	m := ds.view.Get(name)
-	d, missed := ds.missed[name]
-	return name == ds.self || m.State != member.Unknown && life.Compare(m.Stamp.Life) <= 0 || missed && life.Compare(d.Life) <= 0
+	if d, missed := ds.missed[name]; missed && life.Compare(d.Life) <= 0 {
+		return true
+	}
+	if m := ds.view.Get(name); m.State != member.Unknown && life.Compare(m.Stamp.Life) <= 0 {
+		return true
+	}
+	return name == ds.self
 }
 
 // noteUnmet notes a process that a peer knows, and reports whether we do not. It may fail before it answers us.
 func (ds *departures) noteUnmet(c *member.Claim) bool {
-	if c.State == member.Left || len(c.Name) > member.MaxName || ds.knowsLife(c.Name, c.Stamp.Life) || len(ds.unmet) >= MaxMembers {
+	if c.State == member.Left || ds.knowsLife(c.Name, c.Stamp.Life) {
 		return false
+	}
+	if len(c.Name) > member.MaxName || len(ds.unmet) >= MaxMembers {
+		return false // the update is unverified, and must not take unbounded memory
 	}
 	if ds.unmet == nil {
 		ds.unmet = map[string]member.Life{}
@@ -94,7 +101,9 @@ func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 	for i := range p.Claims {
 		if c := &p.Claims[i]; c.State != member.Alive {
 			unmet := ds.noteUnmet(c)
-			knowsMore = knowsMore || unmet && c.State == member.Dead
+			if unmet && c.State == member.Dead {
+				knowsMore = true
+			}
 		}
 	}
 	if knowsMore {
@@ -104,8 +113,11 @@ func (ds *departures) watch(now time.Duration, p *swim.Packet) {
 
 // maybeAsk prepares a request to a member, if it may know something that we lack.
 func (ds *departures) maybeAsk(now time.Duration, name string) {
+	if now < ds.askNext || name == ds.self {
+		return
+	}
 	peer := ds.view.Get(name)
-	if now < ds.askNext || !peer.State.Live() || name == ds.self || !ds.announced.has(name, tellsDepartures) {
+	if !peer.State.Live() || !ds.announced.has(name, tellsDepartures) {
 		return
 	}
 	maps.DeleteFunc(ds.unmet, ds.knowsLife)
@@ -162,9 +174,11 @@ func (ds *departures) answer(now time.Duration, open, answer *swim.Frame) {
 func (ds *departures) all() []Departure {
 	list := slices.Collect(maps.Values(ds.missed))
 	for m := range ds.view.All() {
-		_, superseded := ds.missed[m.Name]
+		if _, superseded := ds.missed[m.Name]; superseded || m.Name == ds.self {
+			continue
+		}
 		_, answered := ds.announced.lookUp(m.Name) // the table also keeps the goodbyes of processes that never answered
-		if (m.State == member.Dead || m.State == member.Left && answered) && !superseded && m.Name != ds.self {
+		if m.State == member.Dead || m.State == member.Left && answered {
 			list = append(list, Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since})
 		}
 	}
@@ -207,8 +221,13 @@ func parseDeparture(r *fields.Reader, now time.Duration) (d Departure, ok bool) 
 	d.Life = member.Life{Generation: r.Number(), Boot: r.Number()}
 	age := r.Number()
 	d.Since = now - time.Duration(age)*time.Millisecond
-	return d, !r.Bad && (d.State == member.Dead || d.State == member.Left) && age < uint64(tombstoneTTL.Milliseconds()) &&
-		d.Name != "" && len(d.Name) <= member.MaxName && member.Printable(d.Name)
+	switch {
+	case r.Bad, d.State != member.Dead && d.State != member.Left:
+		return d, false
+	case age >= uint64(tombstoneTTL.Milliseconds()): // it has expired, and Since may have overflowed
+		return d, false
+	}
+	return d, d.Name != "" && len(d.Name) <= member.MaxName && member.Printable(d.Name)
 }
 
 // record stores a departure if there is room, and then appends its name.
@@ -225,7 +244,7 @@ func (ds *departures) follow(now time.Duration, m *member.Member) (names []strin
 	switch d, ok := ds.missed[m.Name]; {
 	case ok && m.State.Live():
 		delete(ds.missed, m.Name)
-	case ok && m.State == member.Left && (m.Stamp.Life.Compare(d.Life) > 0 || m.Stamp.Life == d.Life && d.State == member.Dead):
+	case ok && m.State == member.Left && d.yieldsToLeaveOf(m.Stamp.Life):
 		names = ds.record(nil, Departure{m.Name, m.Addr, m.Stamp.Life, member.Left, now})
 	}
 	if life, ok := ds.unmet[m.Name]; ok && ds.knowsLife(m.Name, life) { // after a join, all members of the cluster are unmet
@@ -235,6 +254,14 @@ func (ds *departures) follow(now time.Duration, m *member.Member) (names []strin
 		ds.unmet = nil // a map never shrinks
 	}
 	return names
+}
+
+// yieldsToLeaveOf reports whether the leave of a process replaces a departure. A process that was taken for failed may have left.
+func (d Departure) yieldsToLeaveOf(life member.Life) bool {
+	if life == d.Life {
+		return d.State == member.Dead
+	}
+	return life.Compare(d.Life) > 0
 }
 
 // expire drops missed departures when the table would drop them, and unmet processes that have been met since.

@@ -65,7 +65,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if m.State == member.Left && c.Was.Live() && !self {
 		n.holdLeave(now, m.Name)
 	}
-	begins := !n.memberlist && m.State.Live() && (c.Restarted || !self && !c.Was.Live())
+	begins := n.beginsProcess(&c)
 	overtakesLeave := begins && n.dropHeldLeave(now, m.Name)
 	if begins && !self {
 		n.holdEvents(m.Name)
@@ -82,6 +82,18 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if overtakesLeave {
 		n.values.PredecessorLeft(m.Name)
 	}
+}
+
+// beginsProcess reports whether a change lists a process whose metadata has yet to begin. Open has begun that of this node, which
+// begins again only with a new instance ID.
+func (n *Node) beginsProcess(c *member.Change) bool {
+	switch {
+	case n.memberlist || !c.Member.State.Live():
+		return false
+	case c.Member.Name == n.cfg.Name:
+		return c.Restarted
+	}
+	return c.Restarted || !c.Was.Live()
 }
 
 // emit reports an event to the owner, and joins and departures to the quorum machine. Those of an arriving or departing member are

@@ -66,7 +66,8 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 		n.values.Describe(&answer)
 	}
 	learned := view.Fingerprint() != before
-	if answered := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState; answered && (learned || !requested) {
+	isResponse := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState
+	if isResponse && (learned || !requested) { // otherwise the requested metadata decides whether the push-pull has helped
 		source := n.core.PreferOwnZone(n.values.NextSource(now, view))
 		n.core.Repairs().Compared(now, learned, source)
 	}

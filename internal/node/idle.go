@@ -17,8 +17,8 @@ import (
 //	a ══════════▶ c                    c is at place 2
 //
 // A connection begins with a ping and its ack, like any that a probe opens. An entry in their State asks to keep it open, and has the
-// place. Each connection occupies a slot: a positive one if we have opened it, and otherwise a negative one. The owner closes the
-// previous connection of a slot when the next one is open.
+// place. Each connection occupies a slot: a positive one if we have opened it, and otherwise a negative one. The owner closes the previous
+// connection of a slot when the next one is open. A node thus has up to ten, and replaces one only if its peer is no longer a successor.
 type idleStream struct {
 	name string
 	life member.Life
@@ -44,7 +44,7 @@ type idleOutcome struct {
 	closed   string       // this member may have crashed
 }
 
-// farthest is how many places away we look for members that keep idle connections. Those of release 0.1 do not.
+// farthest is how many places away we look for members that keep idle connections. Not all do.
 const farthest = 16
 
 func (r *idleRing) isOn() bool { return r.announced.parts&idleStreams != 0 }
@@ -91,8 +91,11 @@ func (r *idleRing) dial(now time.Duration) (dials []swim.Dial, out idleOutcome) 
 	for i, m := range near {
 		place, slot := i+1, r.slotFor(m.Name, 1, near)
 		isThere := r.slots[slot].name == m.Name && r.slots[slot].life == m.Stamp.Life
-		if len(dials) == budget || isThere || place > swim.IdleStreams && !r.announced.has(m.Name, farStreams) {
+		if len(dials) == budget || isThere {
 			continue
+		}
+		if place > swim.IdleStreams && !r.announced.has(m.Name, farStreams) {
+			continue // it would decline
 		}
 		dial := entries.Ping(r.view, &m, r.rng.Uint32(), append(appendPlace(nil, place), r.sender...))
 		dial.First.Idle = slot

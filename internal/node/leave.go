@@ -14,7 +14,10 @@ func (n *Node) HasLeft() bool { return n.core.View().Self().State == member.Left
 // acknowledged the leave, there is none to send them to.
 func (n *Node) Departed() (heard, missed int, done bool) {
 	heard, missed, done = n.core.Departed()
-	return heard, missed, done && (heard == 0 || n.IsHandedOver() && n.broadcasts.IsFlushed())
+	if done && heard > 0 {
+		done = n.IsHandedOver() && n.broadcasts.IsFlushed()
+	}
+	return heard, missed, done
 }
 
 // IsHandedOver reports whether this node, which has left, no longer waits for a member to take its metadata.

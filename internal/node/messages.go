@@ -75,6 +75,8 @@ func (n *Node) hasJustResumed(now time.Duration) bool {
 // wait in the socket, or when no member has answered for as long.
 func (n *Node) isStale(now time.Duration) bool {
 	limit := max(broadcast.MaxSilence, 3*n.cfg.Protocol.ProbeInterval)
-	resumed, stall := n.core.LastStall()
-	return stall >= limit && now < resumed+n.cfg.Protocol.ProbeTimeout || now-n.core.LastAnswer() >= limit
+	if resumed, stall := n.core.LastStall(); stall >= limit && now < resumed+n.cfg.Protocol.ProbeTimeout {
+		return true
+	}
+	return now-n.core.LastAnswer() >= limit
 }

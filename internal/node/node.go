@@ -65,13 +65,24 @@ type Config struct {
 	Versions [6]byte // lowest, highest and current version of memberlist's protocol and of the application's; zero: memberlist's default
 }
 
-// parts returns the features that a node announces. Without a probe interval it keeps no idle connections: no member probes then, and
-// there would be no pause between two dials.
+// parts returns the features that a node announces.
 func (c *Config) parts(wire Wire) Part {
-	if p := &c.Protocol; c.NoIdleStreams || wire.Memberlist() && !p.DetectCrashes || p.Rules != swim.Nekton || p.ProbeInterval <= 0 {
-		return c.Parts | ours&^(idleStreams|farStreams)
+	if c.keepsIdleStreams(wire) {
+		return c.Parts | ours
 	}
-	return c.Parts | ours
+	return c.Parts | ours&^(idleStreams|farStreams)
+}
+
+func (c *Config) keepsIdleStreams(wire Wire) bool {
+	switch p := &c.Protocol; {
+	case c.NoIdleStreams || p.Rules != swim.Nekton:
+		return false
+	case p.ProbeInterval <= 0:
+		return false // no member probes, and there would be no pause between two dials
+	case wire.Memberlist():
+		return p.DetectCrashes
+	}
+	return true
 }
 
 // A Node is one member. Metadata, voters and statuses outlive Close, and may be changed before Open.
@@ -296,6 +307,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 // finishPackets fills the core's packets, and drops those that stay empty.
 func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 	kept, hurry := 0, false
+	ownerAddsContent := n.waiting || n.cfg.Protocol.Talks
 	for i := range r.Packets {
 		p := &r.Packets[i]
 		if !n.memberlist {
@@ -303,7 +315,7 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 		} else if p.Probe.Kind == probe.Ack {
 			p.Extension = n.announced.capabilities
 		}
-		if n.waiting || n.cfg.Protocol.Talks || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
+		if ownerAddsContent || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
 			if kept < i { // swap, because a copy would share the memory of its claims, which the core reuses
 				r.Packets[kept], *p = *p, r.Packets[kept]
 			}

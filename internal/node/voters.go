@@ -77,12 +77,17 @@ func (n *Node) followVoting(now time.Duration) {
 // statuses. pinged reports whether there is something to send.
 func (n *Node) updateQuorum(now time.Duration) (pinged bool) {
 	n.followVoting(now)
+	// The core reports no change of which members list this node, so every input recounts while some do not, and once afterwards.
 	if apart := n.open && n.core.Apart(); apart || n.wasApart || now >= n.recountAt {
 		n.wasApart = apart
 		n.countVotes(now)
 	}
 	for _, sibling := range n.Quorum.TakeSiblings() {
-		if n.pingSibling(now, sibling) || n.beside != nil && n.beside.pingSibling(now, sibling) {
+		sent := n.pingSibling(now, sibling)
+		if !sent && n.beside != nil {
+			sent = n.beside.pingSibling(now, sibling)
+		}
+		if sent {
 			pinged = true
 		} else {
 			n.Quorum.HandleSiblingAnswer(now, sibling, false)

@@ -23,7 +23,7 @@
 //
 // # Rumors
 //
-// Releases 0.1 and 0.2 know only rumors, which every member repeats a fixed number of times (gossip.go, order.go). While a member
+// Some members know only rumors, which every member repeats a fixed number of times (gossip.go, order.go). While a member
 // without sequences is listed, a sender sends each message in both ways, under one number. A member with sequences relays the rumors, and
 // delivers those of senders with sequences only through their sequence. So it has one order per sender, whichever way a message takes.
 package broadcast

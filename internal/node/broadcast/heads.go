@@ -67,13 +67,17 @@ func (b *Broadcaster) addHeads(now time.Duration, view member.View, p *swim.Pack
 func (b *Broadcaster) takeHeads(now time.Duration, view member.View, to string, isProbe bool, limit int) (pieces [][]byte) {
 	h := &b.heads
 	h.active = slices.DeleteFunc(h.active, func(s *sequence) bool {
-		s.isActive = now-s.changedAt < retentionTime || s == b.sender.sequence && s.acked < s.done
+		awaitsAck := s == b.sender.sequence && s.acked < s.done
+		s.isActive = now-s.changedAt < retentionTime || awaitsAck
 		return !s.isActive
 	})
 	isRecent := isProbe && now < h.recent[to].until
 	needsPoll := isProbe && h.recent[to].mayLack
 	hasHeads := len(h.active) > 0 || isRecent || needsPoll
-	if !hasHeads || limit <= 0 || !b.cfg.HasSequences(to) || view.Self().State == member.Left {
+	if !hasHeads || limit <= 0 {
+		return nil
+	}
+	if !b.cfg.HasSequences(to) || view.Self().State == member.Left {
 		return nil
 	}
 	if isRecent {

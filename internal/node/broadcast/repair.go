@@ -106,7 +106,8 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *sequence, 
 	p := piece{kind: kindRequest, sequence: s.id, seq: missing[0], more: missing[1:]}
 	p.age = max(now-b.owedSince(s), 0) + (rtt+2*b.repairDelay())*time.Duration(1+g.failures)
 	b.post(to, p.encode())
-	if (g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)) && b.mayCall(now, to) {
+	needsTCP := g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)
+	if needsTCP && b.mayCall(now, to) {
 		if g.failures <= 2*maxUDPFailures { // later, it is likely that no member has them
 			p.more = s.missing(s.done, maxRequestedTCP)[1:]
 		}
@@ -151,7 +152,8 @@ func (b *Broadcaster) choosePeer(view member.View, g *gap) member.Member {
 	if g.failures == 0 && g.peer != "" && !g.lacksUDP {
 		to = view.Get(g.peer)
 	}
-	if g.failures%2 == 1 && !g.lacksUDP || !to.State.Live() && to.State != member.Left { // a member that is leaving still answers
+	mayAnswer := to.State.Live() || to.State == member.Left // a member that is leaving still does
+	if !mayAnswer || g.failures%2 == 1 && !g.lacksUDP {
 		for _, m := range view.Pick(b.rng, 1, b.canRelay) {
 			to = m
 		}

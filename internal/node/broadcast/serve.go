@@ -70,6 +70,9 @@ func (s *sequence) find(seq uint64) *entry {
 //
 //	backfill   floor │ request.seq ……… head
 //	s                           ……… floor │ log ……… done
+//
+// Fetching only on demand spares each new process all that the members retain. Forwarding the request instead, like a ping-req, could not
+// use TCP for a large gap.
 func (b *Broadcaster) backfill(now time.Duration, s *sequence, request *piece) *sequence {
 	if s.backfill == nil {
 		before := max(request.seq, 1) - 1

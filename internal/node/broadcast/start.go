@@ -20,7 +20,10 @@ type sendTime struct {
 
 // predatesStart reports whether a message was sent before this process could be a member, or before the time that a backfill covers.
 func (b *Broadcaster) predatesStart(s *sequence, sent sendTime) bool {
-	return sent.at < b.owedSince(s) || !s.isBackfill() && sent.clock != 0 && sent.clock < b.clock.start
+	if sent.at < b.owedSince(s) {
+		return true
+	}
+	return !s.isBackfill() && sent.clock != 0 && sent.clock < b.clock.start
 }
 
 func (b *Broadcaster) owedSince(s *sequence) time.Duration {

@@ -9,8 +9,9 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A call is a ping over TCP that carries pieces to a member. Its ack has the response. Calls repair what UDP cannot: where it is
-// blocked, where large packets vanish, and where a gap is too large for batches of packets.
+// A call is a ping over TCP that carries pieces to a member. Its ack has the response. Calls repair what UDP cannot: where it is blocked,
+// where large packets vanish, and where a gap is too large for batches of packets. They carry the same pieces as packets do, so one rule
+// covers all three.
 type call struct {
 	to    member.Member
 	seq   uint32

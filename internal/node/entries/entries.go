@@ -5,7 +5,7 @@
 //	2      │ name │ digest  only a Want has a second field
 //
 // Readers skip kinds that they do not know, so a new kind needs no capability. The package that is named with a kind defines its
-// body. docs/internals/wire-v2.md has the layouts.
+// body. https://github.com/nekton-go/nekton/blob/main/docs/internals/wire-v2.md has the layouts.
 package entries
 
 import (

@@ -163,7 +163,9 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 		}
 		id := types.NodeId(row.Name)
 		switch order, err := r.store.Compare(id, row.Values); {
-		case err != nil || order < 0 && (row.Name == r.self || r.early.hasDelta(row.Name, row.Stamp.Life)):
+		case err != nil:
+		case order < 0 && row.Name == r.self: // only this node writes its own metadata
+		case order < 0 && r.early.hasDelta(row.Name, row.Stamp.Life): // it is here, and waits for the admission
 		case order < 0 && sizes[row.Name] > 0:
 			offers = append(offers, offer{owner: row.Name, size: sizes[row.Name]})
 		case order < 0:
@@ -210,6 +212,7 @@ func (r *Replicator) addDelta(answer *swim.Frame, id types.NodeId, digest []byte
 	if answer.Kind == swim.FrameRest && len(delta) > largeValue {
 		delta = r.store.AppendNotice(nil, id, math.MaxInt)
 	}
+	// The first delta may exceed the limit, or it could never be sent.
 	if len(delta) > 0 && (len(answer.State) == 0 || len(answer.State)+len(delta) <= maxState) {
 		answer.State = entries.Append(answer.State, entries.Delta, delta)
 	}

@@ -12,8 +12,9 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// A pull is a push-pull that has requested large values. On a low-bandwidth link, concurrent pulls would all time out and lose what
-// they had transferred. So there is one at a time, for one batch of values.
+// A pull is a push-pull that has requested large values. On a low-bandwidth link, concurrent pulls would all time out and lose what they
+// had transferred. So there is one at a time, for one batch of values. A broken connection then wastes little. The batch doubles after a
+// fast pull, and halves after a broken one.
 type pull struct {
 	dial      *swim.Dial // nil if none is under way
 	began     time.Duration
@@ -31,7 +32,8 @@ type backoff struct {
 }
 
 // An offer is large metadata of which a peer has a newer version than this node. It need not be the newest that this node has heard of:
-// notices travel faster than values, so under steady change hardly any peer has that one.
+// notices travel faster than values, so under steady change hardly any peer has that one. Waiting for it would save bytes only on a
+// saturated link.
 type offer struct {
 	owner string
 	size  int // bytes

@@ -141,8 +141,8 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	}
 	if merged.News {
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
-		r.out.Churn = r.out.Churn || forward && !isFirst
 		if forward {
+			r.out.Churn = r.out.Churn || !isFirst
 			r.unsent += len(delta)
 			r.out.Fills = r.unsent+spareChanges*len(delta) > r.cfg.Budget
 		}
@@ -162,7 +162,9 @@ const retention = time.Minute
 func (r *Replicator) Forget(now time.Duration, view member.View, keep func(types.NodeId) bool) (dropped []types.NodeId) {
 	r.early.expire(now)
 	for id := range r.store.EachID() {
-		if m := view.Get(string(id)); !m.State.Live() && now-m.Since >= retention && string(id) != r.self && !keep(id) {
+		m := view.Get(string(id))
+		isLongGone := !m.State.Live() && now-m.Since >= retention
+		if isLongGone && string(id) != r.self && !keep(id) {
 			dropped = append(dropped, id)
 		}
 	}

@@ -76,6 +76,14 @@ func (p *promise) forgetLastTerm(now time.Duration) {
 	}
 }
 
+// yieldsTo reports whether a later ballot may replace a promise: see promiseTime.
+func (p *promise) yieldsTo(now time.Duration, later ballot) bool {
+	if now >= p.until || later.by == p.by {
+		return true
+	}
+	return later.term == p.term && !p.taken // two changes have begun together, and one has to win
+}
+
 // consider answers a proposal. A member takes a list only if it has promised in an earlier round, since the step depends on its answer.
 func (v *Voting) consider(now time.Duration, view member.View, p *proposal) proposal {
 	held, answer := &v.promise, proposal{kind: kindPromise}
@@ -93,7 +101,7 @@ func (v *Voting) consider(now time.Duration, view member.View, p *proposal) prop
 		if p.kind == kindFinish {
 			held.until = now
 		}
-	case order > 0 && (now >= held.until || p.by == held.by || p.term == held.term && !held.taken):
+	case order > 0 && held.yieldsTo(now, p.ballot):
 		*held = promise{ballot: p.ballot, first: p.round, latest: p.round, until: now + promiseTime}
 	default:
 		answer.kind = kindDecline

@@ -11,6 +11,8 @@ import (
 // Voter lists that were not derived from each other by ChangeVoters can each have a quorum: stale configuration, or SetVoters, can
 // give a, b the list {a, b, c} while d, e have {c, d, e}. The other list is a loser if its nodes are sure to stop for ours (loser.go), and
 // otherwise a rival, for which this node gives up its own quorum. docs/internals/leases.md has the rules K1 to K4, and the safety argument.
+//
+// Length decides between two lists, because both sides judge it alike without a further message. Age would need agreed clocks.
 type conflict struct {
 	rival      []string      // another list that has a quorum of live members; nil if there is none
 	rivalSince time.Duration // since when there has been a rival without interruption

@@ -95,12 +95,17 @@ func (v *Voting) noteYielder(now time.Duration, name string, p peer) {
 }
 
 func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uint64) (names []string) {
-	if len(losing) == 0 && !v.listsMissing || v.rival != nil || !v.hasQuorum(view, v.version.Hash, v.list) {
+	if len(losing) == 0 && !v.listsMissing {
 		return nil
 	}
+	if v.rival != nil || !v.hasQuorum(view, v.version.Hash, v.list) {
+		return nil // only a list that goes on outranks another
+	}
 	for m := range view.All() {
-		hash := v.peerOf(&m).version.Hash
-		if m.State.Live() && now >= v.DissentsAt(&m) && (v.lists[hash] == nil || slices.Contains(losing, hash)) && v.isListCurrent(&m) {
+		if !m.State.Live() || now < v.DissentsAt(&m) || !v.isListCurrent(&m) {
+			continue
+		}
+		if hash := v.peerOf(&m).version.Hash; v.lists[hash] == nil || slices.Contains(losing, hash) {
 			names = append(names, m.Name)
 		}
 	}

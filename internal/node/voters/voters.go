@@ -10,6 +10,9 @@
 // A voter that has no list, or does not announce it, counts for every list. It is on only one side of a partition, and any two
 // quorums of L and M have a voter in common.
 //
+// A list does not spread by itself, as it would if the highest version won. That would override the configured voters, which applications
+// change by a rolling restart.
+//
 //	voters.go    this node's list, and those that members announce
 //	conflict.go  two unrelated lists that both have a quorum; loser.go has the side that goes on
 //	change.go    reconfiguration, with its promises; plan.go chooses its steps, late.go goes on without silent non-voters
@@ -191,7 +194,8 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 // has returned, or if the list has just changed.
 func (v *Voting) Joined(now time.Duration, name string, returned bool) {
 	v.noteHash(v.peers[name].version.Hash)
-	if v.version.Number > 1 && (returned || now < v.freshUntil) && v.wasVoter {
+	mayKnowEarlierList := v.version.Number > 1 && (returned || now < v.freshUntil)
+	if mayKnowEarlierList && v.wasVoter {
 		v.rounds = append(v.rounds, &round{announces: true, pending: []string{name}})
 	}
 }
