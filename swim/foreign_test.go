@@ -24,7 +24,7 @@ func process(name string, boot uint64, host byte) repair.Row {
 func coreWith(self repair.Row, others ...repair.Row) *swim.Core {
 	core := swim.New(swim.Config{
 		Self: self.Claim, Rand: rand.New(rand.NewPCG(1, 2)), Wire: wirev2.New(""), ProbeInterval: time.Second, SuspicionMult: 4,
-		MaxMembers: 300, HealInterval: time.Hour, TombstoneTTL: time.Hour, Budget: 1400,
+		HealInterval: time.Hour, TombstoneTTL: time.Hour, Budget: 1400,
 	})
 	for _, row := range others {
 		core.Frame(0, &swim.Dial{To: row.Addr}, &swim.Frame{Kind: swim.FrameAck, From: row})

@@ -15,15 +15,30 @@ import (
 // Only a member that stays can take over a leave, so an ack from one that is leaving is not enough. And a member that has taken over may
 // leave a moment later, so it passes recent leaves on with its own. The last member to leave thus hands them to one that stays.
 type leave struct {
-	remaining map[string]bool // the members that have neither left nor refused a connection, and whether each has acked
+	remaining map[string]bool // the pinged members that have neither left nor refused a connection, and whether each has acked
 	takers    int             // how many of them have acked
 	acks      int             // from all members, also those that are leaving
-	untold    []string        // the members that were not pinged yet, nearest first
+	untold    arc             // the members that were not pinged yet
 	pending   map[string]bool // the remaining members whose ack is outstanding
 	probing   int             // the probes in progress, also of members that have left since
 
 	others  []member.Claim // the leaves of other members during this one or just before it, latest first
 	hasNews bool           // some of them have arrived after the latest pings began
+}
+
+// An arc is the part of the ring from one place up to, but without, another. It stands for its members, so that a leave takes no copy
+// of the list. The zero value is empty.
+type arc struct{ from, to uint64 }
+
+// has relies on the wraparound of unsigned numbers, which is that of the ring.
+func (a arc) has(place uint64) bool { return place-a.from < a.to-a.from }
+
+func (a arc) count(ring member.Ring) int {
+	n := ring.Search(a.to) - ring.Search(a.from)
+	if a.from > a.to {
+		n += ring.Len()
+	}
+	return n
 }
 
 const (
@@ -52,10 +67,9 @@ func (c *Core) Leave(now time.Duration) {
 	c.handleChanges(now, c.members.Leave(now))
 	l.remaining = map[string]bool{}
 	l.pending = map[string]bool{}
-	for i := range c.view.Live() {
-		name := c.view.At(i - MaxIdleStreams).Name // the neighbors come first, since their idle connections are about to close
-		l.untold = append(l.untold, name)
-		l.remaining[name] = false
+	if c.view.Live() > 0 { // the neighbors come first, since their idle connections are about to close
+		first, last := c.view.At(-MaxIdleStreams), c.view.At(-MaxIdleStreams-1)
+		l.untold = arc{first.Place, last.Place + 1}
 	}
 	c.continueLeave(now)
 	for _, m := range l.others { // they may still be counting on this node
@@ -66,9 +80,12 @@ func (c *Core) Leave(now time.Duration) {
 // Departed returns how many members have acked the leave, and how many may be alive and have not. done is true when enough members
 // that stay have acked, or no ack is worth waiting for.
 func (c *Core) Departed() (heard, missed int, done bool) {
+	if !c.hasLeft() {
+		return 0, 0, false
+	}
 	l := &c.leave
-	missed = len(l.remaining) - l.takers
-	return l.acks, missed, c.hasLeft() && (l.takers >= leaveAcks || l.isAnswered())
+	missed = len(l.remaining) - l.takers + l.untold.count(c.view.Ring())
+	return l.acks, missed, l.takers >= leaveAcks || l.isAnswered()
 }
 
 // isAnswered reports whether no ack is worth waiting for. That of a leaving member is, if it would be the first: when all leave at once,
@@ -91,12 +108,11 @@ func (c *Core) continueLeave(now time.Duration) {
 	if c.cfg.ByesWait {
 		window = 2 * MaxIdleStreams
 	}
-	for len(l.untold) > 0 && len(l.pending) < window {
-		name := l.untold[0]
-		l.untold = l.untold[1:]
-		if _, remains := l.remaining[name]; remains {
-			c.announceLeave(now, c.view.Get(name))
-		}
+	for ring := c.view.Ring(); len(l.pending) < window && l.untold.count(ring) > 0; {
+		m := ring.At(ring.Search(l.untold.from))
+		l.untold.from = m.Place + 1
+		l.remaining[m.Name] = false
+		c.announceLeave(now, m)
 	}
 	if l.hasNews && len(l.pending) == 0 {
 		l.hasNews = false
@@ -156,7 +172,7 @@ func (c *Core) noteLeaveResult(v probe.Verdict) {
 // noteOtherLeave stops counting on a member that leaves while this node does.
 func (c *Core) noteOtherLeave(m *member.Member) {
 	l := &c.leave
-	if _, remains := l.remaining[m.Name]; remains && m.State == member.Left {
+	if _, remains := l.remaining[m.Name]; m.State == member.Left && (remains || l.untold.has(m.Place)) {
 		l.forget(m.Name)
 		l.addOther(m.Claim)
 		l.hasNews = true
