@@ -2,6 +2,7 @@ package lease_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -33,4 +34,28 @@ func Example() {
 	// Output:
 	// backup has a higher token: true
 	// compaction has a higher token: true
+}
+
+// A service runs its scheduler whenever it is the leader, until it shuts down.
+func ExampleLeases_Campaign() {
+	node, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", SingleProcess: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	ctx, shutDown := context.WithCancel(context.Background())
+	defer shutDown()
+	err = lease.New(node).Campaign(ctx, "scheduler", 5*time.Second, func(ctx context.Context, token int64) error {
+		fmt.Println("leading")
+		shutDown()   // a service does this on a signal
+		<-ctx.Done() // also ends if the lease is lost, and Campaign then stands again
+		fmt.Println("stepping down")
+		return ctx.Err()
+	})
+	fmt.Println("shut down:", errors.Is(err, context.Canceled))
+	// Output:
+	// leading
+	// stepping down
+	// shut down: true
 }
