@@ -88,6 +88,7 @@ func (n *Node) memberWithout(feature node.Part) (name string, found bool) {
 
 // ErrReservedKey is returned for an attempt to set or delete a key that belongs to nekton: "\x00check", which holds the result of
 // [Config.Check], and those that begin with "\x00lease " or "nekton/shard/", which hold a [LeaseHint] or the state of package shard.
+// Ignore it when you delete all keys of [Member.Values].
 var ErrReservedKey = errors.New("the key is reserved for nekton's own metadata")
 
 // validateKey rejects a key that the application may not set or delete. It may read those of package shard.
@@ -106,7 +107,7 @@ func isHiddenKey(key types.StoreKey) bool { return key == checkKey || hints.IsKe
 //
 // A holder gossips that it has acquired a lease, and that the lease has ended. The hint is the announcement with the highest fencing
 // token among the members that are [Alive]. So it lags behind a change by the gossip delay, and behind a crash, pause or partition until
-// the holder is [Suspect] or has a successor. There are no hints while any member runs 0.1 or 0.2.
+// the holder is [Suspect] or has a successor. There are no hints until all members have confirmed that they support them.
 // Announcements of members whose voter list loses a conflict are ignored: see [VoterList.Conflict].
 type LeaseHint struct {
 	Lease  string // the lease's name

@@ -2,6 +2,7 @@ package nekton_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -79,6 +80,40 @@ func ExampleNode_Ask() {
 	// Output: hello second <nil>
 }
 
+// The error of Ask says whether a request may be repeated.
+func ExampleNode_Ask_errors() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	first, second := pair(ctx)
+	defer first.Close()
+	defer second.Close()
+
+	first.Handle("reserve", func(nekton.Message) ([]byte, error) { return nil, errors.New("sold out") })
+	for _, name := range []string{"first", "third"} {
+		response, err := second.Ask(ctx, name, "reserve", nil)
+		var remote *nekton.AnswerError
+		switch {
+		case err == nil:
+			fmt.Println(name, "responded:", string(response))
+		case errors.As(err, &remote):
+			fmt.Println(name, "returned an error:", remote.Text)
+		case errors.Is(err, nekton.ErrMaybeHandled):
+			fmt.Println(name, "may have handled it: retry only an idempotent request")
+		default:
+			fmt.Println(name, "has not handled it: a retry is safe")
+		}
+	}
+	// Output:
+	// first returned an error: sold out
+	// third has not handled it: a retry is safe
+}
+
+func ExampleWAN() {
+	fmt.Printf("%+v\n", nekton.WAN())
+	// Output:
+	// {ProbeInterval:5s ProbeTimeout:3s SuspicionMult:6 ForgivenPause:0s GossipInterval:500ms PushPullInterval:1m0s NoIdleStreams:false}
+}
+
 // Watch yields the current values, then each change, and an error when a value is gone.
 func ExampleWatch() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -122,4 +157,14 @@ func ExampleNode_Broadcast() {
 	}
 	fmt.Println(<-invalid, <-invalid)
 	// Output: user/7 user/8
+}
+
+func ExampleParseKeys() {
+	keys, err := nekton.ParseKeys([]byte("MIuB0MzMzQ1vfZBWvCxCuuzbN5K5mGkyMoXpu6RrgHY= # since May\nnone\n"))
+	fmt.Println(len(keys), len(keys[0]), len(keys[1]), err)
+	_, err = nekton.ParseKeys([]byte("308b81d0cccccd0d6f7d9056bc2c42baecdb3792b99869323285e9bba46b8076"))
+	fmt.Println(err)
+	// Output:
+	// 2 32 0 <nil>
+	// nekton: keys: line 1 is written in hex; want base64, as from openssl rand -base64 32
 }

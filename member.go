@@ -29,11 +29,10 @@ type Member struct {
 	Instance uint64
 
 	// Release is the version of nekton that the member runs, such as "v0.2.0", or "0.6-dev (devel)" for a build from a local directory.
-	// It is empty for a member that runs 0.1.
+	// It is empty if the member does not announce it.
 	Release string
 
-	// Zone is the member's [Config.Zone]. It is empty if the member has none, and for a departure that this node has missed. If only
-	// relays of release 0.4 or earlier reach the member, it is empty until another path works.
+	// Zone is the member's [Config.Zone]. It is empty if the member has none, and for a departure that this node has missed.
 	Zone string
 
 	// Why is the reason why the member is Suspect or Failed, and nil in other states. Its String method gives a summary.

@@ -53,7 +53,8 @@ type Stats struct {
 	KeyUses uint64
 	// KeyFingerprint identifies that key without revealing it. It is empty without keys.
 	KeyFingerprint string
-	// Refused counts rejected traffic by reason. The reasons are listed in docs/metrics.md.
+	// Refused counts rejected traffic by reason. The reasons are listed at
+	// https://github.com/nekton-go/nekton/blob/main/docs/metrics.md#rejection-reasons.
 	Refused map[string]uint64
 
 	// Leases is the result of [Node.LeaseHints].

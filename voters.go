@@ -16,8 +16,10 @@ import (
 // list: see [VoterList.Conflict]. It is cheap enough to call for every request.
 //
 // It is not a lock. After a network partition, the minority side takes seconds to notice, and longer in a larger cluster, while the
-// majority side carries on; docs/reference/benchmarks.md has the measured times. If a split brain of that length would do lasting harm, use
+// majority side carries on; [the benchmarks] have the measured times. If a split brain of that length would do lasting harm, use
 // package lease.
+//
+// [the benchmarks]: https://github.com/nekton-go/nekton/blob/main/docs/reference/benchmarks.md#detection-and-quorum-loss-times
 func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 
 // A VoterList is a node's voter list at one moment.
@@ -32,7 +34,7 @@ type VoterList struct {
 	// [Node.ChangeVoters] or a restart gives both sides one list.
 	//
 	// If both lists have a quorum, the nodes with the longer one have no conflict, and go on. Both sides stop if the lists are equally
-	// long, or a voter of the shorter one runs 0.1 or 0.2, which do not detect conflicts.
+	// long, or a voter of the shorter one is not known to detect conflicts.
 	Conflict []string
 }
 
@@ -68,9 +70,9 @@ func (n *Node) SetVoters(names ...string) {
 // Change Config.Voters as well before a member restarts, since it starts with that list. If a member has come back with a stale list,
 // call ChangeVoters again with the same names.
 //
-// The error is [ErrVoters] if the change did not complete, and says why. That is harmless: another call continues from there. Nothing is
-// changed if a name is one that no member can have (empty, longer than 255 bytes, or not printable), or if members run
-// 0.1, which cannot follow; the error names them.
+// The error is [ErrVoters] if the change did not complete, and says why, for example that too few voters are alive or another change is in
+// progress. That is harmless: another call continues from there. Nothing is changed if a name is one that no member can have (empty, longer
+// than 255 bytes, or not printable), or if members cannot follow a change; the error names them.
 func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	var change *node.Change
 	n.engine.Do(func(now time.Duration, node *node.Node) { change = node.ChangeVoters(now, names) })

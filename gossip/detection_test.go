@@ -11,15 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
 // The table of detection times in docs/gossip.md has a range for each event and size, and every run must fall into it. The runs are
 // spread evenly over a protocol period, because the wait for the next probe is most of the difference between them.
 func TestDetectionTimesAreThoseOfTheGuide(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testkit.SkipIfShort(t)
 	const runs = 10
 	events := []struct {
 		label     string

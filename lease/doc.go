@@ -66,9 +66,11 @@
 // # Algorithm
 //
 // The algorithm derives from PaxosLease (arXiv 1209.4187). Unlike PaxosLease, it has no ballots: a vote is a grant, and a candidate that
-// misses quorum releases the grants it collected. It adds fencing tokens and voter changes. The repository's docs/internals/leases.md has
-// the safety argument and describes the exhaustive check.
+// misses quorum releases the grants it collected. It adds fencing tokens and voter changes. [The manual] has the safety argument and
+// describes the exhaustive check.
 //
 // To read the code beside it, begin with lender.go (a voter), candidate.go (an election), holder.go and restart.go (renewals). Polling,
 // wake-ups, the schedule and queues of renewals, and the limits on capacity affect only liveness.
+//
+// [The manual]: https://github.com/nekton-go/nekton/blob/main/docs/internals/leases.md
 package lease

@@ -18,7 +18,8 @@ import (
 // voter renews leases but grants no new ones.
 const MaxTerm = 10 * time.Second
 
-// ErrLost means that leadership ended before the function passed to [Leases.Hold] returned.
+// ErrLost means that leadership ended before the function passed to [Leases.Hold] returned: renewals missed quorum, the process or its
+// machine was paused, the node is unhealthy, voter lists conflict, or the node was closed.
 var ErrLost = errors.New("the lease was lost")
 
 // ErrConfig means that an argument of [Leases.Hold] or [Leases.Campaign] is invalid, or the node has no voters. Retrying does not help.

@@ -4,7 +4,7 @@
 //	replace github.com/hashicorp/memberlist => github.com/nekton-go/nekton/memberlist/replace latest
 //
 // Nodes use memberlist's wire protocol, so a running cluster can be migrated, or rolled back, one node at a time.
-// docs/memberlist.md lists the supported versions of serf, the improvements and the differences. New applications
+// [The guide] lists the supported versions of serf, the improvements and the differences. New applications
 // should use package nekton.
 //
 // # Fast crash detection
@@ -18,4 +18,6 @@
 // A single goroutine delivers membership events, name conflicts, ping results and user messages to the delegates, in
 // order and with no lock held. User messages have the lowest priority. A slow delegate does not delay the protocol. If
 // too many user messages are queued, new ones are dropped and a warning is logged.
+//
+// [The guide]: https://github.com/nekton-go/nekton/blob/main/docs/memberlist.md
 package memberlist

@@ -5,10 +5,12 @@
 //	http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 //
 // It is a separate module, so that only applications that import it depend on client_golang. The metrics correspond to the fields
-// of [nekton.Stats], and the repository's docs/metrics.md lists them. Each has the label node, so that several nodes in one process
+// of [nekton.Stats], and [the reference] lists them. Each has the label node, so that several nodes in one process
 // can share a registry. To add labels, use [prometheus.WrapRegistererWith].
 //
 // The repository's deploy/prometheus.yaml has alerting rules for them.
+//
+// [the reference]: https://github.com/nekton-go/nekton/blob/main/docs/metrics.md
 package metrics
 
 import (

@@ -19,7 +19,7 @@ type Question struct {
 	Stranger bool `json:"stranger,omitempty"`
 	// Of names a member to which the queried node forwards the query, so that a client needs to reach only one node.
 	Of string `json:"of,omitempty"`
-	// Key is a key of package shard, in UTF-8. The node reports its state in [ShardView.Key], except to a stranger. Since 0.5.
+	// Key is a key of package shard, in UTF-8. The node reports its state in [ShardView.Key], except to a stranger.
 	Key string `json:"key,omitempty"`
 	// Referred tells the [Source] that the address comes from another node's answer and not from the user. The Source then refuses
 	// addresses that it has no reason to dial, with [ErrNotDialed]. It is not sent.
@@ -43,17 +43,17 @@ type Answer struct {
 	Majority bool              `json:"majority"`         // the node has quorum
 	Keys     []string          `json:"keys,omitempty"`   // fingerprints of its encryption keys; the first key encrypts
 
-	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters. Since 0.3.
+	// MissingVoters are the Voters that do not count for this node at the moment, sorted: see nekton.Node.Voters.
 	MissingVoters []string `json:"missingVoters,omitempty"`
 	// ConflictingVoters is another voter list with a quorum, for which this node has given up its own: see nekton.VoterList.Conflict.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
-	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. Since 0.3. A summary has only the node's
+	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. A summary has only the node's
 	// own leases, and an answer to a stranger has none.
 	Leases []Lease `json:"leases,omitempty"`
-	// RefusesLeases reports that the node keeps being asked for leases, but has not called lease.New. Since 0.5.
+	// RefusesLeases reports that the node keeps being asked for leases, but has not called lease.New.
 	RefusesLeases bool `json:"refusesLeases,omitempty"`
-	// Shards has the groups of package shard that the node has joined. Since 0.5.
+	// Shards has the groups of package shard that the node has joined.
 	Shards []ShardView `json:"shards,omitempty"`
 
 	Joined  bool          `json:"joined"`            // the node has joined the cluster, or has no seeds to join
@@ -96,8 +96,7 @@ type Member struct {
 	Check   string         `json:"check,omitempty"`   // the error from its nekton.Config.Check, if any
 	Names   netip.AddrPort `json:"names,omitzero"`    // its advertised address, if that differs from Addr
 
-	// Instance identifies its process: see nekton.Member.Instance. It is 0 on memberlist's wire protocol. Nodes before 0.4 omit
-	// it, and the three fields that follow.
+	// Instance identifies its process: see nekton.Member.Instance. It is 0 on memberlist's wire protocol.
 	Instance    uint64    `json:"instance,omitempty"`
 	Failures    int       `json:"failures,omitempty"`   // within FailureWindow: see nekton.Member.Failures
 	Restarts    int       `json:"restarts,omitempty"`   // how many of those failures were followed by a new process
@@ -154,7 +153,7 @@ type Change struct {
 	Addr   netip.AddrPort `json:"addr,omitzero"`
 	Why    *Why           `json:"why,omitempty"`
 
-	// NewProcess reports that the member's instance ID has changed. It tells a restart from a reconnection if What is [Returned]. Since 0.4.
+	// NewProcess reports that the member's instance ID has changed. It tells a restart from a reconnection if What is [Returned].
 	NewProcess bool `json:"newProcess,omitempty"`
 }
 

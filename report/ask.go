@@ -22,7 +22,7 @@ type Source interface {
 // Errors of a query. Test for them with [errors.Is], and display them with [Explain]. Forwarding nodes send the texts of the first
 // six over the wire, where clients compare them, so those texts never change.
 var (
-	// ErrSilent means that the node is running, but nekton 0.1 does not support queries.
+	// ErrSilent means that the node is running, but its release of nekton does not support queries.
 	ErrSilent = errors.New("it runs, and its release of nekton cannot answer yet")
 	// ErrEnded means that the connection was refused, usually because the process has exited.
 	ErrEnded = errors.New("nothing listens there, so the process has ended")
@@ -30,12 +30,13 @@ var (
 	ErrHangs = errors.New("its host accepts a connection, and the process does not answer: it is stopped, hangs or is very busy")
 	// ErrNoHost means that connecting timed out: the host is down, or the network drops the traffic.
 	ErrNoHost = errors.New("no connection, so the host is down, or a network or firewall on the way")
-	// ErrTooLarge means that the answer exceeds the size limit described at [Answer].
+	// ErrTooLarge means that the answer exceeds the size limit described at [Answer]. Set [Question.Summary].
 	ErrTooLarge = errors.New("its answer exceeds the size limit")
 	// ErrWire means that the member runs hashicorp/memberlist, or is reachable only over that library's wire protocol.
 	ErrWire = errors.New("the node runs memberlist, which does not support queries")
 
-	// ErrOther means that whatever listens at the address does not speak nekton's wire protocol.
+	// ErrOther means that whatever listens at the address does not speak nekton's wire protocol. A node whose Config.Networks excludes the
+	// client looks the same.
 	ErrOther = errors.New("no valid response; the peer does not speak nekton's wire protocol")
 	// ErrShort means that the node responds to a small request, but its full answer does not arrive.
 	ErrShort = errors.New("the node responds, but large packets are dropped (MTU black hole)")

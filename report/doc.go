@@ -24,8 +24,9 @@
 // print on a terminal. The fields of an Answer hold that text unmodified.
 //
 // Every node that uses nekton's own wire protocol serves queries on its cluster port, including applications built on package gossip.
-// Nodes of 0.1 do not; the error is then [ErrSilent].
+// [Upgrading] says what the answers of earlier releases lack.
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config
+// [Upgrading]: https://github.com/nekton-go/nekton/blob/main/docs/upgrading.md#differences-beside-earlier-releases
 package report

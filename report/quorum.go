@@ -125,7 +125,7 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 	return groups
 }
 
-// CountVoters divides the voters into those that count for this node and those that do not. Nodes before 0.3 send no MissingVoters, so
+// CountVoters divides the voters into those that count for this node and those that do not. Not every node sends MissingVoters, so
 // the member list is consulted as well.
 func (a *Answer) CountVoters() (present, missing []string) {
 	for _, name := range a.Voters {

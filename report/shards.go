@@ -26,7 +26,7 @@ type ShardMember struct {
 	Name     string `json:"name"`
 	State    string `json:"state"`            // "owner", "unavailable", "draining", "excluded", or "standby" if it is not placed yet
 	Reason   string `json:"reason,omitempty"` // why it is excluded
-	Reported bool   `json:"reported"`         // Owned and Running are known. Releases before 0.5 do not report them
+	Reported bool   `json:"reported"`         // Owned and Running are known
 	Owned    int    `json:"owned"`
 	Running  int    `json:"running"`
 }
@@ -67,7 +67,7 @@ func (g *ShardGroup) ExplainKey(key string) string {
 	return fmt.Sprintf("In the %s, %s %s", groupTitle(g.Name), logs.Word(key), state)
 }
 
-// Shards returns the shard groups that nodes of 0.5 or later have joined, sorted by name.
+// Shards returns the shard groups that the nodes report, sorted by name.
 func (c *Cluster) Shards() []ShardGroup {
 	groups := []ShardGroup{}
 	for _, views := range c.groupViews() {

@@ -26,7 +26,7 @@
 // after the old one has returned, however long that takes. A member that is cut off from the voters cancels its calls, and they have half
 // a second to return. A paused process cannot do that, and a call that is already flushing after [ErrMoved] is not told. Only the token
 // protects against their writes. So store it before the first read, send it with every write, and have the storage system reject any token
-// lower than the highest it has seen for that key. The repository's docs/internals/shard-safety.md has the argument.
+// lower than the highest it has seen for that key. [The manual] has the argument.
 //
 // # When keys move
 //
@@ -42,4 +42,6 @@
 // Run keeps its keys for its whole Grace, whatever happens to the others.
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
+//
+// [The manual]: https://github.com/nekton-go/nekton/blob/main/docs/internals/shard-safety.md
 package shard

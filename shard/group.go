@@ -20,6 +20,7 @@ import (
 )
 
 // ErrConfig means that an argument is invalid, the node has no voters, or a call was made twice. Retrying does not help.
+// Unlike [lease.ErrConfig], it is not the same error as [nekton.ErrConfig].
 var ErrConfig = errors.New("invalid configuration")
 
 // The causes with which the context of a call ends, unless Serve or Run itself is ending: see [context.Cause]. All wrap [context.Canceled].

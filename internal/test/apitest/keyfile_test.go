@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -20,16 +19,6 @@ func inUTF16(text string, mark string) []byte {
 		b = append(b, byte(unit), byte(unit>>8))
 	}
 	return b
-}
-
-func ExampleParseKeys() {
-	keys, err := nekton.ParseKeys([]byte("MIuB0MzMzQ1vfZBWvCxCuuzbN5K5mGkyMoXpu6RrgHY= # since May\nnone\n"))
-	fmt.Println(len(keys), len(keys[0]), len(keys[1]), err)
-	_, err = nekton.ParseKeys([]byte("308b81d0cccccd0d6f7d9056bc2c42baecdb3792b99869323285e9bba46b8076"))
-	fmt.Println(err)
-	// Output:
-	// 2 32 0 <nil>
-	// nekton: keys: line 1 is written in hex; want base64, as from openssl rand -base64 32
 }
 
 func TestKeyFilesMeanWhatTheySay(t *testing.T) {
