@@ -255,3 +255,25 @@ func TestANodeKnowsItself(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterProcessOfTheSameGenerationReplacesTheWholeMap(t *testing.T) {
+	play(t, func(w *world) {
+		w.start("1", "2")
+		w.nodes["2"].UpdateSelf("role", "db")
+		w.nodes["2"].UpdateSelf("disks", 4)
+		time.Sleep(time.Minute)
+		if role := w.value("1", "2", "role"); role != "db" {
+			w.Errorf("before the restart, the role is %v", role)
+		}
+
+		w.crash("2")
+		w.make("2").UpdateSelf("disks", 5) // with a lower version than before
+		if err := w.nodes["2"].Start(w.seeds("1")); err != nil {
+			w.Error(err)
+		}
+		time.Sleep(time.Minute)
+		if role, disks := w.value("1", "2", "role"), w.value("1", "2", "disks"); role != nil || disks != 5 {
+			w.Errorf("after the restart, the role is %v, with %v disks", role, disks)
+		}
+	})
+}
