@@ -63,7 +63,8 @@ and 3 if no peer acknowledged the leave.
 func agent(ctx context.Context, c *command) error {
 	cfg := nekton.Config{Values: map[string]any{}}
 	level := slog.LevelWarn
-	c.StringVar(&cfg.Name, "name", "", "node `name`, unique in the cluster (default the host's name, with :port unless that is 7946)")
+	c.StringVar(&cfg.Name, "name", "",
+		"node `name`, unique in the cluster (default the host's name); a port other than 7946 is added to the default")
 	c.StringVar(&cfg.Zone, "zone", "", "`name` of the availability zone; once all nodes have one, less traffic crosses zones")
 	c.StringVar(&cfg.Listen, "listen", ":7946", "`host:port` to listen on, for UDP and TCP")
 	c.StringVar(&cfg.Advertise, "advertise", "", "`host:port` at which peers reach this node; set it behind NAT or a port mapping")
