@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Every guarantee in docs/reference/guarantees.md is a list item that ends with a comment. That names checks which exist, and every
+// Every guarantee in docs/reference/guarantees.md is a list item that ends with comments. They name checks which exist, and every
 // invariant is among them.
 func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
@@ -25,9 +25,11 @@ func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
 		checks = append(checks, name.guarantee())
 	}
 	for _, item := range guarantees(string(page)) {
-		guarantee, comment, _ := strings.Cut(item, "<!--")
-		comment, _, _ = strings.Cut(comment, "-->")
-		names := strings.Fields(comment)
+		guarantee, _, _ := strings.Cut(item, "<!--")
+		var names []string
+		for _, comment := range regexp.MustCompile(`<!--(.*)-->`).FindAllStringSubmatch(item, -1) {
+			names = append(names, strings.Fields(comment[1])...)
+		}
 		if len(names) == 0 {
 			t.Errorf("this guarantee names no check: %s", guarantee)
 		}
