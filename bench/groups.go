@@ -76,6 +76,7 @@ const (
 // groups lists the longest of those that need one core first, so that the cores finish together.
 func groups() []group {
 	return []group{
+		{"ten-thousand", oneCore, (*bench).tenThousandRows},
 		{"shards", oneCore, (*bench).shardRows},
 		{"convergence", oneCore, (*bench).convergenceRows},
 		{"detection", oneCore, (*bench).detectionRows},

@@ -42,7 +42,7 @@ func main() {
 	flag.StringVar(&o.growth, "sizes", "", "other numbers of `members` for the group growth, separated by commas; each runs once")
 	flag.StringVar(&o.chart, "chart", "", "write the chart to this `file`")
 	flag.StringVar(&o.rows, "rows", "", "measure only these `groups`, separated by commas: "+strings.Join(groupNames(), ", "))
-	flag.DurationVar(&o.limit, "limit", 5*time.Minute, "give up a group after this `time`")
+	flag.DurationVar(&o.limit, "limit", 10*time.Minute, "give up a group after this `time`")
 	flag.StringVar(&o.root, "write", "", "write the tables and the chart into the repository in this `directory`")
 	flag.StringVar(&o.group, "group", "", "internal: measure this group, and print its results as JSON")
 	flag.Parse()

@@ -132,6 +132,8 @@ func percent(share float64) string { return plain(100*share) + "%" }
 
 func bytes(n float64) string {
 	switch {
+	case n >= 999.5e6:
+		return plain(n/1e9) + " GB"
 	case n >= 999.5e3:
 		return plain(n/1e6) + " MB"
 	case n >= 999.5:

@@ -47,18 +47,20 @@ func (b *bench) suspicionRows() {
 	if b.quick {
 		members = "10"
 	}
-	seconds := func(text string) string {
-		d, err := time.ParseDuration(text)
-		b.check(err)
-		return duration(d.Seconds())
-	}
 	const pattern = `/(\d+)_members,_(\d+)s\n.*: ([\d.]+) false positives .* detected after (\S+), at most (\S+)`
 	b.fromTest("^TestForgivenPauseTradesLatencyForFalsePositives$/^("+members+")_members", true, pattern, func(match []string) tables.Row {
 		forgiven := match[2] + " s"
 		if match[2] == "0" {
 			forgiven = "default"
 		}
-		detection := fmt.Sprintf("%s (%s)", seconds(match[4]), seconds(match[5]))
+		detection := fmt.Sprintf("%s (%s)", b.reformat(match[4]), b.reformat(match[5]))
 		return tables.Row{fmt.Sprintf("%s, %s members", forgiven, match[1]), detection, match[3]}
 	})
+}
+
+// reformat takes a duration in Go's notation, and shows it as the other rows do.
+func (b *bench) reformat(text string) string {
+	d, err := time.ParseDuration(text)
+	b.check(err)
+	return duration(d.Seconds())
 }

@@ -67,19 +67,21 @@ func compare(runs int, only, root string) error {
 
 	log.SetFlags(0)
 	began := time.Now()
-	results := table{runs: runs}
+	var results table
 	var failures []error
+	var writeErr error
 	for run := range runs {
 		progress := func(text string) {
 			log.Printf("%6v run %d of %d: %s", time.Since(began).Round(time.Second), run+1, runs, text)
 		}
 		failures = append(failures, runOnce(chosen, &results, progress))
+		results.runs++
+		if root != "" { // after each run, so that an interruption loses only the current one
+			writeErr = results.write(root, etcdVersion)
+		}
 	}
 	results.print(os.Stdout)
-	if root != "" {
-		failures = append(failures, results.write(root, etcdVersion))
-	}
-	return errors.Join(failures...)
+	return errors.Join(append(failures, writeErr)...)
 }
 
 // runOnce starts a cluster of each system, and takes them through the scenarios. A cluster that fails in one is in an unknown state, so
