@@ -70,6 +70,13 @@ func (c *candidate) compete(ctx context.Context, voters []string) error {
 	if err != nil {
 		return err
 	}
+	if c.latency >= c.ttl/5 {
+		leave, err := c.enter(ctx, c.slowAttempts)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
 	if err := c.checkLoad(voters); err != nil { // the poll has measured the latency
 		return err
 	}

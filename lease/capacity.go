@@ -18,6 +18,9 @@ const (
 	// maxAttempts is how many candidates of a node may be in their poll or their rounds. That keeps the slots busy, and queues about one
 	// round trip of requests.
 	maxAttempts = 32
+	// maxSlowAttempts is how many of those may be in their rounds if the poll has taken a fifth of the TTL. Round 2 and the first renewal
+	// have to fit into one TTL, which then leaves no time to wait for a slot, or to open a connection.
+	maxSlowAttempts = 8
 	// maxWaitingPolls is how many may be polling one voter for a held lease. They have a limit of their own, so that those which wait for
 	// a silent voter do not delay attempts.
 	maxWaitingPolls = 16

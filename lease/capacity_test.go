@@ -17,6 +17,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A burst is many simultaneous calls of Hold with a TTL of one second, on a node that already holds another lease.
@@ -150,6 +151,19 @@ func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		c.expect(t, 30, 80)
 	})
+}
+
+// A round trip takes 0.3 TTL, so a first renewal that waits behind other attempts comes too late.
+func TestABurstOfCallsLosesNoLeaseOnASlowNetwork(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for _, name := range []string{"a", "w"} {
+		elect(t, "a b c", "a b c w", func(e *election) {
+			e.Delay(nektontest.Link{}, 135*time.Millisecond, 165*time.Millisecond)
+			c := e.crowd(e.ctx, name, "", 100, time.Second)
+			time.Sleep(15 * time.Second)
+			c.expect(t, 50, 100)
+		})
+	}
 }
 
 func TestOneVoterWithoutBatchesDoesNotLimitANode(t *testing.T) {

@@ -42,6 +42,7 @@ type shared struct {
 	// As a candidate:
 	queues       queues
 	attempts     semaphore // see capacity.go
+	slowAttempts semaphore
 	waitingPolls semaphore
 	releases     semaphore
 	totalDemand  atomic.Int64 // of all attempts and holders: see candidate.demand
@@ -73,6 +74,7 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 	l.shared = &shared{
 		queues:       queues{byLease: map[string]*queue{}},
 		attempts:     make(semaphore, maxAttempts),
+		slowAttempts: make(semaphore, maxSlowAttempts),
 		waitingPolls: make(semaphore, maxWaitingPolls),
 		releases:     make(semaphore, maxReleases),
 		holders:      newHolders(),

@@ -13,6 +13,7 @@ var leaseMutants = []mutant{
 	{"a release wakes the first name", "lease.TestContendingNodesTakeTurns", "lease/release.go", "node > holder", "node != holder"},
 	{"a release is abandoned when Hold returns", "lease.TestAReleaseReachesABusyVoter", "lease/release.go",
 		"c.handOver(ctx)", "ctx, cancel := context.WithTimeout(ctx, c.ttl/10); defer cancel(); c.handOver(ctx)"},
+	{"slow attempts crowd out renewals", "lease.TestABurstOfCalls", "lease/capacity.go", "maxSlowAttempts = 8", "maxSlowAttempts = 32"},
 	{"attempts are not limited", "lease.TestManySimultaneousHolds", "lease/capacity.go", "maxAttempts = 32", "maxAttempts = 32000"},
 	{"held leases are not limited", "lease.TestANodeAcquiresNoMoreLeases", "lease/capacity.go", "return errSaturated", "return nil"},
 	{"releases are not limited", "lease.TestNoLimitDelays/slots", "lease/capacity.go", "maxReleases = 32", "maxReleases = 32000"},
