@@ -10,10 +10,15 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Today's nodes repeat a change less often, and in slower rounds. Nodes of both releases must still get every last value.
+// Today's nodes repeat a change less often, and in slower rounds. Nodes of both releases must still get every last value. From 100
+// members on, a node may stop after a single round.
 func TestSteadyChangesArriveDespiteLoss(t *testing.T) {
+	t.Run("small", func(t *testing.T) { changeSteadily(t, 24, 12) })
+	t.Run("large", func(t *testing.T) { changeSteadily(t, 102, 4) })
+}
+
+func changeSteadily(t *testing.T, members, changes int) {
 	play(t, func(c *cluster) {
-		const members, changes = 24, 12
 		c.faulty = true
 		var all []node
 		for i := range members {
@@ -28,7 +33,7 @@ func TestSteadyChangesArriveDespiteLoss(t *testing.T) {
 				if err := n.Set("load", fmt.Sprint(change)); err != nil {
 					c.Fatal(err)
 				}
-				time.Sleep(250 * time.Millisecond / members)
+				time.Sleep(250 * time.Millisecond / time.Duration(members))
 			}
 		}
 		until(c, "all have the last values", func() string {
