@@ -99,7 +99,7 @@ func TestBroadcastsSurviveGrayFailures(t *testing.T) {
 
 // The receiver has a link to one member only, and needs TCP for the repair. Its pings to the others hang until they time out.
 func TestUnreachableMembersDoNotHoldUpRepairOverTCP(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	far := []string{"a", "b", "c", "d", "e", "f", "g"}
 	gray(t, func(n *nektontest.Network) {
 		n.LimitMTU(nektontest.Link{To: "receiver", Only: nektontest.UDP}, 600)

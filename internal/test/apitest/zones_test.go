@@ -172,7 +172,7 @@ func TestMetadataStaysMostlyInItsZone(t *testing.T) {
 // Each member changes a value once a second. A copy is late if it still lacks a change when the next one is made. From 100 members on,
 // a change is repeated least often.
 func TestSteadyChangesCrossZonesDespiteLoss(t *testing.T) {
-	skipIfShort(t)
+	testkit.SkipIfShort(t)
 	const seconds = 3
 	inZones(t, strings.Repeat("abc", 34), func(c *zonedCluster) {
 		staleCopies := func(of *nekton.Node, version int) (count int) {
