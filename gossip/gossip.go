@@ -61,7 +61,8 @@ type Gossiper interface {
 	GossipStore
 
 	// Start joins the cluster, and returns once a peer has accepted this node. If there are seeds and none accepts it,
-	// Start returns the cause, but the node keeps running and retries in the background.
+	// Start returns the cause, but the node keeps running and retries in the background. It returns nil without a peer if
+	// the seeds include this node, or if its cluster domain is inactive.
 	Start(types.GossipStartConfiguration) error
 	// GossipInterval returns the gossip interval passed to New.
 	GossipInterval() time.Duration

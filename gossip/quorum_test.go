@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -296,5 +297,29 @@ func TestAnUnknownProviderIsSaidInTheLog(t *testing.T) {
 	})
 	if !strings.Contains(log.String(), "provider=QuorumProvider(7)") {
 		t.Errorf("the log is %q", &log)
+	}
+}
+
+func TestAnActiveMapWithoutTheOwnDomainIsLogged(t *testing.T) {
+	var log testkit.Log
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	only := func(domain string) types.ClusterDomainsActiveMap {
+		return types.ClusterDomainsActiveMap{domain: types.CLUSTER_DOMAIN_STATE_ACTIVE}
+	}
+	play(t, func(w *world) {
+		w.domains = map[string]string{"1": "east"}
+		w.config = types.GossipStartConfiguration{QuorumProviderType: types.QUORUM_PROVIDER_FAILURE_DOMAINS, ActiveMap: only("East")}
+		w.start("1")
+		for _, domain := range []string{"east", "eats"} {
+			if err := w.nodes["1"].UpdateClusterDomainsActiveMap(only(domain)); err != nil {
+				w.Error(err)
+			}
+		}
+	})
+	for domain, want := range map[string]int{"East": 1, "east": 0, "eats": 1} {
+		if got := log.Count("domain=east map=map[" + domain); got != want {
+			t.Errorf("%d warnings for %q, want %d, in:\n%s", got, domain, want, &log)
+		}
 	}
 }

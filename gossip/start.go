@@ -26,6 +26,7 @@ var (
 func (g *gossiper) Start(c types.GossipStartConfiguration) error {
 	err := g.begin(c)
 	if err == nil {
+		g.warnIfInactive(c.ActiveMap)
 		err = g.join()
 	}
 	if err != nil {
@@ -71,6 +72,18 @@ func (g *gossiper) begin(c types.GossipStartConfiguration) error {
 		g.mu.Unlock()
 	}
 	return err
+}
+
+// warnIfInactive logs an active map that leaves out this node's domain. A mistyped name would otherwise go unnoticed.
+func (g *gossiper) warnIfInactive(active types.ClusterDomainsActiveMap) {
+	g.mu.Lock()
+	domain := g.node.Quorum.SelfDomain()
+	isActive := g.node.Quorum.DomainActive(domain)
+	g.mu.Unlock()
+	if !isActive {
+		g.logger.Warn("gossip: this node has no quorum until its cluster domain is active",
+			"node", g.meta.Id, "domain", domain, "map", fmt.Sprint(active))
+	}
 }
 
 // running reports whether the node is between Start and Stop.
@@ -192,6 +205,7 @@ func (g *gossiper) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActi
 	err := error(errNotRunning)
 	if g.running() {
 		g.do(func(now time.Duration, n *node.Node) { n.Quorum.UpdateActiveMap(now, active) })
+		g.warnIfInactive(active)
 		var opened bool
 		if opened, err = g.activate(); opened {
 			err = g.join()
