@@ -78,6 +78,9 @@ func (g *Group) route(ctx context.Context, key string, send sendFunc) error {
 			backoff = minRouteBackoff
 		}
 	}
+	if g.ctx.Err() == nil && !g.node.InMajority() {
+		obstacle = fmt.Errorf("%w; this node has no quorum", obstacle)
+	}
 	// The obstacle is not wrapped: if this request is nested in another, that one must not seem unhandled.
 	return fmt.Errorf("%w (%v)", cmp.Or(ctx.Err(), net.ErrClosed), obstacle)
 }

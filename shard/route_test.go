@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -157,6 +158,19 @@ func TestRouteRepeatsOnlyWhatWasNotHandled(t *testing.T) {
 		time.AfterFunc(time.Second, g.Close)
 		if err := g.Route(t.Context(), "key", func(context.Context, string) error { return ErrNotRunning }); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("during Close: %v", err)
+		}
+	})
+}
+
+func TestRouteNamesALostQuorum(t *testing.T) {
+	play(t, setup{members: 3, serves: true}, func(w *world) {
+		w.Crash("b")
+		w.Crash("c")
+		ctx, cancel := context.WithTimeout(w.t.Context(), 2*ttl)
+		defer cancel()
+		err := routeRequest(ctx, w.Running()["a"], w.keys[0])
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
+			w.t.Errorf("got %v, want a timeout that names the lost quorum", err)
 		}
 	})
 }

@@ -14,7 +14,7 @@
 //  1. Direct probe (SWIM §3.1). Tick at a chooses b as the target (probeRoundRobin), and Ready returns a ping for it (startProbe).
 //  2. Ack. Receive at b handles the ping (handlePing), and Ready returns an ack. Receive at a then ends the probe (handleAck).
 //  3. Indirect probe. If no ack has arrived after ProbeTimeout, Tick sends a ping-req to k other members (probeIndirectly). Each pings b
-//     (handlePingReq), and passes its ack on to a (forwardAck).
+//     (handlePingReq), and passes its ack on to a (forwardAck). Nekton's rules ask them sooner: see the timeline in probe/probe.go.
 //  4. Suspicion (§4.2). If the period ends without any ack, Tick fails the probe, and a marks b as suspect (Core.suspect).
 //  5. Dissemination (§4.1). The change is queued (disseminate), and added to a's next pings, ping-reqs and acks (piggyback). Receive
 //     applies it at each receiver (receiveUpdate), which queues it too if it overrides the entry there (supersedes).

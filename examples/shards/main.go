@@ -5,7 +5,7 @@
 //	go run ./examples/shards -name b -listen localhost:7002 localhost:7001
 //	go run ./examples/shards -name c -listen localhost:7003 localhost:7001
 //
-// The shards start after ten seconds. Stop a process with Ctrl-C, which costs no request, or with kill -9.
+// The shards start after ten seconds. Stop a process with Ctrl-C, which costs no request, or with kill -9. Two of the three must run.
 //
 // In deploy/ this program is the worker: its replicas have random names, and three agents are the voters.
 package main
