@@ -3,6 +3,7 @@ package swim_test
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -49,6 +50,24 @@ func coreAmong(count int) *swim.Core {
 		others = append(others, process(fmt.Sprint("n", i), 1, 2))
 	}
 	return coreWith(process("a", 1, 1), others...)
+}
+
+// The witness may have failed too.
+func TestAMemberConnectsItselfIfItsWitnessDoesNotAnswer(t *testing.T) {
+	core := coreAmong(200)
+	accuser, target := core.View().At(1), core.View().At(100)
+	target.State, target.From, target.Refused = member.Dead, accuser.Name, true
+	now := time.Millisecond
+	mark := swim.Mark("a", core.View().Self().Stamp.Life)
+	core.Receive(now, accuser.Addr, &swim.Packet{From: accuser.Name, For: mark, Claims: []member.Claim{target.Claim}})
+	for r := new(swim.Ready); now < 300*time.Millisecond; now = r.Next {
+		core.Tick(now, now)
+		core.Ready(now, false, r)
+		if slices.ContainsFunc(r.Dials, func(d swim.Dial) bool { return d.Name == target.Name }) {
+			return
+		}
+	}
+	t.Error("it has not connected to the suspect")
 }
 
 func TestALeaveDoesNotCopyTheList(t *testing.T) {

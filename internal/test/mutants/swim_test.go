@@ -115,7 +115,7 @@ var swimMutants = []mutant{
 		"c.cfg.Rand.IntN(n) < spreadAbove", "n > 0"},
 	{"spread: a witness connects for each question", "perftest.TestNoEventSends", "swim/probe/spread.go",
 		"p.spread.window() == 0 ||", "true ||"},
-	{"spread: a member asks only witnesses", "perftest.TestWitnessesCost", "swim/spread.go",
+	{"spread: a member asks only witnesses", "swim.TestAMemberConnectsItself", "swim/spread.go",
 		" || w.asked[m.Name].about == m.Stamp", ""},
 	{"spread: any nack counts as a witness's", "swim.TestOnlyTheAnswerOfAWitness", "swim/spread.go", "q.seq == answer.Seq && ", ""},
 	{"fingerprint: it ignores versions and metadata", "sim.TestStoriesMeetExpectations/serf-216", "swim/member/fingerprint.go",
