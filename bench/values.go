@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -98,13 +100,38 @@ func (f *freshness) sampleOldest() {
 // delivered returns the share of the versions that the members have seen.
 func (f *freshness) delivered() float64 { return 1 - float64(f.skipped)/float64(len(f.delays)) }
 
-func (f *freshness) isComplete() bool {
+// isP99Final reports whether over 99% of all deliveries were quicker than any pending one can be.
+func (f *freshness) isP99Final() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.pending == 0
+	waited := time.Since(f.to).Seconds()
+	quicker := 0
+	for _, delay := range f.delays {
+		if delay <= waited {
+			quicker++
+		}
+	}
+	return quicker > (len(f.delays)+f.pending)*99/100
 }
 
-// changeValues measures a load for its span, after a warm-up, and keeps it up until those changes have arrived everywhere. The usage is
+// finish waits until the percentiles are known. The last deliveries can take minutes, and count as skipped: their versions are
+// outdated by then.
+func (f *freshness) finish(t *testing.T) {
+	for isFinal := false; !isFinal; isFinal = f.isP99Final() {
+		if time.Since(f.to) > 5*time.Minute {
+			t.Error("1% of the changes have not arrived within five minutes")
+			break
+		}
+		time.Sleep(time.Second)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.delays = append(f.delays, slices.Repeat([]float64{math.Inf(1)}, f.pending)...)
+	f.skipped += f.pending
+	f.to = f.from // no further delivery counts
+}
+
+// changeValues measures a load for its span, after a warm-up, and keeps it up while those changes arrive. The usage is
 // per node and second.
 func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) {
 	warmUp := load.period // so that every member has a value
@@ -138,7 +165,7 @@ func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) 
 			f.sampleOldest()
 		}
 	})
-	until(t, time.Now(), c.all, func(peer) bool { return f.isComplete() })
+	f.finish(t)
 	close(done)
 	writers.Wait()
 	return f, u
