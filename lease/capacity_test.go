@@ -153,15 +153,18 @@ func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 	})
 }
 
-// A round trip takes 0.3 TTL, so a first renewal that waits behind other attempts comes too late.
-func TestABurstOfCallsLosesNoLeaseOnASlowNetwork(t *testing.T) {
+// A round trip takes 0.3 TTL, so a round or a first renewal that waits behind other attempts comes too late. The margin is so thin
+// that a single lease can still be lost, as docs/internals/leases.md says.
+func TestABurstOfCallsLosesHardlyAnyLeaseOnASlowNetwork(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for _, name := range []string{"a", "w"} {
+	for _, name := range []string{"a", "w", "w", "w"} { // the non-voter has the most requests, and its outcome varies most
 		elect(t, "a b c", "a b c w", func(e *election) {
 			e.Delay(nektontest.Link{}, 135*time.Millisecond, 165*time.Millisecond)
 			c := e.crowd(e.ctx, name, "", 100, time.Second)
 			time.Sleep(15 * time.Second)
-			c.expect(t, 50, 100)
+			if held, lost := c.held.Load(), c.lost.Load(); held < 90 || lost > 2 {
+				t.Errorf("%s holds %d of 100 leases, and has lost %d", name, held, lost)
+			}
 		})
 	}
 }
