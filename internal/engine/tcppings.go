@@ -8,8 +8,8 @@ import (
 )
 
 // tcpPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots. The pings to
-// such a member pile up until they time out. So half of the limit is reserved for addresses without an open ping, or a few unreachable
-// members would keep this node from the reachable ones. It is safe for concurrent use.
+// such a member pile up until they time out. So once half of the places are taken, an address may hold only a quarter of as many as are
+// still free. That leaves a few for each reachable member, whose pings overlap too. It is safe for concurrent use.
 type tcpPings struct {
 	mu   sync.Mutex       // guards open
 	open []netip.AddrPort // one for each connection
@@ -23,11 +23,13 @@ var errTooManyPings = errors.New("too many pings over TCP are unanswered")
 func (p *tcpPings) admit(to netip.AddrPort) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	limit := maxTCPPings
-	if slices.Contains(p.open, to) {
-		limit /= 2
+	held, free := 0, maxTCPPings-len(p.open)
+	for _, addr := range p.open {
+		if addr == to {
+			held++
+		}
 	}
-	if len(p.open) >= limit {
+	if free <= maxTCPPings/2 && 4*held >= free {
 		return false
 	}
 	p.open = append(p.open, to)

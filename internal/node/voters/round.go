@@ -37,7 +37,7 @@ type call struct {
 }
 
 const (
-	maxCalls    = 8 // of one round at a time; the engine drops pings if there are many
+	maxCalls    = 8 // of one round at a time; the engine fails pings if there are many
 	callTimeout = 3 * time.Second
 	retryDelay  = time.Second
 )
