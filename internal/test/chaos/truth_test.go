@@ -114,7 +114,8 @@ func (w *world) noteDisturbances() {
 	if slices.ContainsFunc(w.faults, func(f *fault) bool { return f.quality != perfect }) {
 		w.lastFault = now
 	}
-	if w.lastFault == now && w.conflict {
+	isRivalClosing := slices.ContainsFunc(w.rivals, func(p *process) bool { return p.machine.isClosing }) // Serve still runs its keys
+	if w.lastFault == now && (w.conflict || isRivalClosing) {
 		w.lastExposure = now
 	}
 	w.notePaths()
@@ -251,7 +252,7 @@ func (w *world) observe() {
 		}
 	}
 	w.rivals = slices.DeleteFunc(w.rivals, func(rival *process) bool {
-		return !slices.ContainsFunc(running, func(p *process) bool {
+		return !rival.machine.isClosing && !slices.ContainsFunc(running, func(p *process) bool {
 			_, listed := p.Member(rival.machine.name)
 			return listed && (rival.machine.process == nil || !p.lists(rival.machine.process))
 		})
