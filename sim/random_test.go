@@ -34,3 +34,21 @@ func TestInvariantsHoldOnMemberlistsWire(t *testing.T) {
 		t.Errorf("go run ./cmd/nekton sim -set Memberlist=on -seed %d: %v", seed, err)
 	}
 }
+
+// Two nodes end an isolation with the worst health score, and search for a member that has failed meanwhile.
+func TestASearchEndsBeforeTheClusterIsAtRest(t *testing.T) {
+	var script Script
+	for _, line := range []string{
+		"set ProbeTimeout 900ms", "start d0/n0..d0/n2,d0/n4,d1/n5", "wait 1.1s",
+		"reject d0/n0,d0/n2 for 9s", "poweroff d0/n4", "wait 7.2s", "calm",
+	} {
+		action, err := Parse(line)
+		if err != nil {
+			t.Fatal(err)
+		}
+		script = append(script, action)
+	}
+	if err := script.Run(); err != nil {
+		t.Error(err)
+	}
+}

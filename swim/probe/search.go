@@ -42,7 +42,10 @@ func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
 	if i >= 0 {
 		s.missing[i].target = q.target
 	} else if len(s.missing) < maxMissing {
-		s.missing = append(s.missing, missing{target: q.target})
+		// A poor health score stretches the probe. Its time counts toward the rounds, or the search for a member that has crashed would go
+		// on long after the cluster has converged.
+		missed := int((now - q.start) / max(searchTimeouts*p.cfg.ProbeTimeout, 1))
+		s.missing = append(s.missing, missing{target: q.target, rounds: min(missed, searchRounds-1)})
 	}
 }
 
