@@ -176,10 +176,22 @@ func (w *world) watch(ctx context.Context) {
 		if p.ctx.Err() == nil {
 			for _, text := range texts {
 				w.note("%s diagnoses: %s", p, text)
-				w.noteDiagnosis(text)
+				if !w.followsMassCrash(text) {
+					w.noteDiagnosis(text)
+				}
 			}
 		}
 	}
+}
+
+// followsMassCrash reports whether a finding is one of the two that docs/troubleshooting.md allows just after most nodes have crashed.
+func (w *world) followsMassCrash(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.lastMassCrash == 0 || w.since(w.lastMassCrash) > time.Minute {
+		return false
+	}
+	return strings.HasPrefix(text, "Member replaced") || strings.HasPrefix(text, "Network partition")
 }
 
 // readDashboard returns the findings that the dashboard shows after two rounds, and its headline if that names a cause of its own.
