@@ -35,20 +35,28 @@ func TestInvariantsHoldOnMemberlistsWire(t *testing.T) {
 	}
 }
 
-// Two nodes end an isolation with the worst health score, and search for a member that has failed meanwhile.
-func TestASearchEndsBeforeTheClusterIsAtRest(t *testing.T) {
-	var script Script
-	for _, line := range []string{
-		"set ProbeTimeout 900ms", "start d0/n0..d0/n2,d0/n4,d1/n5", "wait 1.1s",
-		"reject d0/n0,d0/n2 for 9s", "poweroff d0/n4", "wait 7.2s", "calm",
+func TestInvariantsHoldInMinimizedRuns(t *testing.T) {
+	for name, lines := range map[string][]string{
+		"a search after an isolation ends before the cluster is at rest": {
+			"set ProbeTimeout 900ms", "start d0/n0..d0/n2,d0/n4,d1/n5", "wait 1.1s",
+			"reject d0/n0,d0/n2 for 9s", "poweroff d0/n4", "wait 7.2s", "calm",
+		},
+		"a node that cannot receive does not suspend the anti-entropy of its peers": {
+			"seed 194451001", "set ProbeTimeout 900ms", "start n0..n4", "voters all", "wait 3s",
+			"proxy n3 restarts for 20s", "wait 2.996s", "cut n0 to n2 for 600ms", "wait 2.3s",
+			"twin n1", "wait 1.666s", "restart n0,n4,n1", "wait 11s",
+		},
 	} {
-		action, err := Parse(line)
-		if err != nil {
-			t.Fatal(err)
+		var script Script
+		for _, line := range lines {
+			action, err := Parse(line)
+			if err != nil {
+				t.Fatal(err)
+			}
+			script = append(script, action)
 		}
-		script = append(script, action)
-	}
-	if err := script.Run(); err != nil {
-		t.Error(err)
+		if err := script.Run(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
