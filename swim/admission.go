@@ -9,6 +9,9 @@ import (
 )
 
 // Extension: admission, which member/admission.go and probe/admission.go explain. This part decides what candidates are sent.
+type admission struct {
+	failed member.Life // the candidate whose probe has failed last, until another one is announced
+}
 
 const (
 	// greetingRoom is how many bytes the caller may add to a packet for a candidate: enough to say that this node has metadata.
@@ -70,6 +73,12 @@ func (c *Core) introduceJoiners(f *Frame) {
 
 // Meeting reports whether any announced member has yet to respond to its admission probe.
 func (c *Core) Meeting() bool { return c.probes.Meeting() }
+
+// expectsAdmissions reports whether the admissions in progress are likely to succeed. Anti-entropy waits for those, but not for a
+// candidate that has just failed: one that can send but not receive announces itself again and again, and would suspend it indefinitely.
+func (c *Core) expectsAdmissions() bool {
+	return c.admission.failed == member.Life{} || c.probes.IsCrowded()
+}
 
 // Renew gives this node a new instance ID, so that updates about the current one no longer apply to it.
 func (c *Core) Renew(now time.Duration) { c.handleChanges(now, c.members.Renew()) }

@@ -20,6 +20,7 @@ type extensions struct {
 	selection *dialect.Selection // nil: all members get gossip (memberlist.go)
 	rounds    *gossip.Rounds     // the schedule of dedicated gossip (rounds.go)
 	repairs   *repair.Repairer   // the schedule of push-pulls (repair.go)
+	admission admission
 	foreign   foreign
 	isolation isolation
 	leave     leave
@@ -201,7 +202,7 @@ func (c *Core) beforePiggyback(p *Packet) (included string, takesUpdates bool) {
 // addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members. One to an
 // unlisted peer may not, so that this node amplifies no forged packets.
 func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
-	if c.dialect == nil && (p.Probe.Greets || c.probes.Meeting()) {
+	if c.dialect == nil && (p.Probe.Greets || c.probes.Meeting() && c.expectsAdmissions()) {
 		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
 	}
 	greeted := p.Probe.Greets && c.maybeGreetCandidate(p, peer.Stamp.Life) // admission.go

@@ -27,6 +27,9 @@ func (c *Core) verifyChange(now time.Duration, change member.Change) {
 }
 
 func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
+	if why.IsStranger() && m.Stamp.Life != c.admission.failed {
+		c.admission.failed = member.Life{}
+	}
 	c.handleOutcome(now, c.probes.Ask(now, m, why))
 }
 
@@ -35,6 +38,9 @@ func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool 
 	c.AlsoAt(v.Member.Name, v.OtherAddrs)
 	switch {
 	case v.Why.IsStranger():
+		if !v.Alive {
+			c.admission.failed = v.Member.Stamp.Life
+		}
 		c.reportAdmission(now, v.Member.Claim, v.Alive)
 		c.handleAdmission(now, c.members.Met(now, v.Member.Claim, v.Alive), v.Why)
 	case v.Why == probe.Farewell:

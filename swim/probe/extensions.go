@@ -59,13 +59,8 @@ func (r Reason) IsStranger() bool { return r == Meet || r == Learn || r == Join 
 // affectsMembership reports whether the result can change the list, so that the probe always has an indirect stage.
 func (r Reason) affectsMembership() bool { return r.detectsFailure() || r.IsStranger() }
 
-// Meeting reports whether any candidate is queued or being probed. A search for it does not count, and neither do the probes during one.
-func (p *Prober) Meeting() bool {
-	if len(p.admission.queue) > 0 {
-		return true
-	}
-	return p.admission.probing > 0 && slices.ContainsFunc(p.probes, p.searches.isFirstAttempt)
-}
+// Meeting reports whether any candidate is queued or being probed.
+func (p *Prober) Meeting() bool { return p.admission.probing+len(p.admission.queue) > 0 }
 
 // hasQueued reports whether candidates or disputed members wait for their probe.
 func (p *Prober) hasQueued() bool { return len(p.admission.queue)+len(p.admission.disputed) > 0 }

@@ -38,7 +38,7 @@ func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
 	if len(s.missing) == 0 {
 		s.next = now + p.cfg.ProbeTimeout
 	}
-	i := s.find(q)
+	i := slices.IndexFunc(s.missing, func(m missing) bool { return m.target.Name == q.target.Name && m.target.Stamp.Life == q.life })
 	if i >= 0 {
 		s.missing[i].target = q.target
 	} else if len(s.missing) < maxMissing {
@@ -47,17 +47,6 @@ func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
 		missed := int((now - q.start) / max(searchTimeouts*p.cfg.ProbeTimeout, 1))
 		s.missing = append(s.missing, missing{target: q.target, rounds: min(missed, searchRounds-1)})
 	}
-}
-
-// find returns the index of a probe's target among the missing candidates, or -1.
-func (s *searches) find(q *probe) int {
-	return slices.IndexFunc(s.missing, func(m missing) bool { return m.target.Name == q.target.Name && m.target.Stamp.Life == q.life })
-}
-
-// isFirstAttempt reports whether q is an admission probe of a candidate that is not missing. Anti-entropy waits only for those. A node that
-// can send but not receive announces itself again and again, and would suspend it for as long as that lasts.
-func (s *searches) isFirstAttempt(q *probe) bool {
-	return q.why.IsStranger() && !q.isSearch && s.find(q) < 0
 }
 
 func (s *searches) nextRound() time.Duration {
