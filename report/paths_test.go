@@ -3,6 +3,7 @@
 package report_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -55,4 +56,41 @@ func TestOneWayAndTwoWayBlocksAreToldApart(t *testing.T) {
 			})
 		})
 	}
+}
+
+// untested is a source whose nodes report their last path tests, as most rounds of the dashboard ask them to.
+type untested struct{ report.Source }
+
+func (s untested) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	q.Try = false
+	return s.Source.Inspect(ctx, address, q)
+}
+
+func TestABlockThatHasEndedIsNotReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t, nodes: map[string]*nekton.Node{}}
+		for _, name := range []string{"a", "b", "c"} {
+			w.start(name, func(c *nekton.Config) { c.Voters = nil })
+			defer w.nodes[name].Kill()
+		}
+		findings := func(from report.Source) []report.Finding {
+			cluster, err := report.AskAll(t.Context(), from)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return cluster.Findings(nil)
+		}
+		laptop := nekton.Config{Network: w.Host("laptop"), Join: []string{"a"}}
+		time.Sleep(10 * time.Second)
+		heal := w.Cut(nektontest.Link{From: "b", To: "c", OneWay: true})
+		time.Sleep(10 * time.Second)
+		if found := findings(laptop); len(found) != 1 || !strings.HasPrefix(found[0].What, "One-way block") {
+			t.Fatalf("during the block: %+v", found)
+		}
+		heal()
+		time.Sleep(5 * time.Second) // b and c have probed each other
+		if found := findings(untested{laptop}); len(found) > 0 {
+			t.Errorf("after the block: %+v", found)
+		}
+	})
 }

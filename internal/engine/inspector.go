@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -20,7 +21,7 @@ type Inspector interface {
 	Attach(*Engine)
 	// NoteEvent and NoteAck observe each event and each ack over UDP. They are called with the lock held.
 	NoteEvent(*node.Node, *node.Event)
-	NoteAck(seq uint32)
+	NoteAck(from netip.AddrPort, seq uint32)
 	// IsQuery reports whether a frame is a diagnostic query, and ServeQuery writes its answer. They are called without any lock.
 	IsQuery(*swim.Frame) bool
 	ServeQuery(*transport.Stream, seal.Framing, *swim.Frame) error

@@ -70,7 +70,7 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 			return
 		}
 		if e.cfg.Inspector != nil && p.Probe.Kind == probe.Ack {
-			e.cfg.Inspector.NoteAck(p.Probe.Seq)
+			e.cfg.Inspector.NoteAck(from, p.Probe.Seq)
 		}
 		n.Receive(now, from, p)
 		e.noteFingerprint(p.From, p.Print)

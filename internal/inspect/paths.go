@@ -3,7 +3,9 @@ package inspect
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -48,6 +50,7 @@ type process struct {
 
 // A result is what the last test has found out about a member.
 type result struct {
+	addr        netip.AddrPort
 	path        report.Path
 	namesSilent bool // see report.Member
 }
@@ -85,6 +88,7 @@ func (in *Inspector) testPaths(query context.Context) {
 	defer context.AfterFunc(query, cancel)()
 	results, all := make([]result, len(members)), sync.WaitGroup{}
 	for i, m := range members {
+		results[i].addr = m.Addr
 		all.Add(1)
 		go func() { defer all.Done(); results[i].path, _ = in.TestPath(ctx, &m) }()
 		if m.Named != nil {
@@ -267,8 +271,10 @@ func noise(size int) []byte {
 	return b
 }
 
-// NoteAck is part of [engine.Inspector].
-func (in *Inspector) NoteAck(seq uint32) {
+// NoteAck is part of [engine.Inspector]. Any ack shows that a block has ended. The result must not outlast it, because package report
+// infers the blocked direction from what each end has received lately.
+func (in *Inspector) NoteAck(from netip.AddrPort, seq uint32) {
+	maps.DeleteFunc(in.paths.results, func(_ process, r result) bool { return r.addr == from && r.path == report.Nothing })
 	if acked := in.paths.acks[seq]; acked != nil {
 		delete(in.paths.acks, seq)
 		acked <- struct{}{}
