@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // awaitHint waits until the nodes name the holder, or none if that is empty.
@@ -142,5 +144,19 @@ func TestCampaignStandsAgainOnlyAfterALoss(t *testing.T) {
 		if err := a.Campaign(e.ctx, "job", time.Second, lead); !errors.Is(err, ErrConfig) {
 			t.Errorf("without voters, Campaign returns %v", err)
 		}
+	})
+}
+
+// The voter c and the non-voter d never hear that a has followed the change, and its earlier list would be a loser.
+func TestAHintCrossesABrokenLinkAfterAChangeOfVoters(t *testing.T) {
+	elect(t, "a", "a b c d", func(e *election) {
+		e.Cut(nektontest.Link{From: "a", To: "c"})
+		e.Cut(nektontest.Link{From: "a", To: "d"})
+		if err := e.Running()["b"].ChangeVoters(e.ctx, "a", "b", "c"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * MaxTerm)
+		e.stand(5*time.Second, "a")
+		e.awaitHint(MaxTerm, "a", "a", "b", "c", "d")
 	})
 }

@@ -105,12 +105,22 @@ func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uin
 		if !m.State.Live() || now < v.DissentsAt(&m) || !v.isListCurrent(&m) {
 			continue
 		}
-		if hash := v.peerOf(&m).version.Hash; v.lists[hash] == nil || slices.Contains(losing, hash) {
+		p := v.peerOf(&m)
+		if v.predatesChange(p) {
+			continue
+		}
+		if hash := p.version.Hash; v.lists[hash] == nil || slices.Contains(losing, hash) {
 			names = append(names, m.Name)
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// predatesChange reports whether a member has last announced its list before ours changed. Announcements are not relayed, so behind a
+// broken link it may have followed the same change. Quorum has to assume that it has not, but its lease hints must stay visible.
+func (v *Voting) predatesChange(p peer) bool {
+	return v.version.Number > 1 && p.announcedAt < v.changedAt
 }
 
 func (v *Voting) setOutranked(names []string) {

@@ -35,7 +35,8 @@ type Voting struct {
 	list        []string // sorted
 	version     Version
 	wasVoter    bool          // this node has been on its own list, so other members may count on it
-	stableSince time.Duration // when the list last changed, or a conflict ended
+	changedAt   time.Duration // when the list last changed
+	stableSince time.Duration // the same, or when a conflict ended
 	out         Outcome
 	run
 }
@@ -129,6 +130,7 @@ func (v *Voting) Set(now time.Duration, view member.View, names []string) {
 	v.storeList(v.list)
 	previous := v.version.Hash
 	v.list, v.version = list, Version{v.version.Number + 1, Hash(list)}
+	v.changedAt = now
 	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
 	v.out.Lists = append(v.out.Lists, list)
 	clear(v.yielders)
@@ -168,6 +170,7 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 	}
 	p.supports = supports
 	if announced != nil {
+		v.out.Recount = v.out.Recount || v.predatesChange(p)
 		p.announcedAt = now
 	}
 	switch {
