@@ -162,7 +162,8 @@ func (s *survey) checkNode(r *Reply, note noter) {
 			continue // the same process has failed for another node, and this one had never met it
 		}
 		addr := logs.Word(u.Addr.String())
-		d := diagnosis{kind: wrongAdvertise, after: " cannot join", detail: "No response at the advertised address " + addr, do: fixAdvertise}
+		d := diagnosis{kind: wrongAdvertise, after: " cannot join", detail: "No response at the advertised address " + addr,
+			do: fixAdvertise + "; if the address is right, check that host's inbound firewall"}
 		if r.Alive <= 1 { // nothing shows that the node's own probes get out
 			d = diagnosis{kind: "not joined", after: d.after, do: "check Config.Advertise of that node, and the firewalls of both hosts",
 				detail: logs.Word(r.Name) + " gets no response from " + addr + ", and has no other peer"}

@@ -97,7 +97,7 @@ func symptoms() []cause {
 		"quorum lost", "one more failure loses quorum", "flapping:", "not joined", "query failed", "cannot reach any other member",
 		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time", "requests time out",
 		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
-		"key owner unavailable", "keys without owner", "key starts blocked",
+		"key owner unavailable", "keys without owner", "key starts blocked", "handler queue is full",
 	}
 }
 
@@ -176,7 +176,7 @@ func (w *world) watch(ctx context.Context) {
 		if p.ctx.Err() == nil {
 			for _, text := range texts {
 				w.note("%s diagnoses: %s", p, text)
-				if !w.followsMassCrash(text) {
+				if !w.isStatedLimit(text) {
 					w.noteDiagnosis(text)
 				}
 			}
@@ -184,14 +184,33 @@ func (w *world) watch(ctx context.Context) {
 	}
 }
 
-// followsMassCrash reports whether a finding is one of the two that docs/troubleshooting.md allows just after most nodes have crashed.
-func (w *world) followsMassCrash(text string) bool {
+// isStatedLimit reports whether docs/troubleshooting.md says that the nodes cannot tell a finding from what has really happened.
+func (w *world) isStatedLimit(text string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.lastMassCrash == 0 || w.since(w.lastMassCrash) > time.Minute {
-		return false
+	switch {
+	case strings.HasPrefix(text, "Member replaced"):
+		return w.lastMassCrash != 0 && w.since(w.lastMassCrash) <= time.Minute
+	case strings.HasPrefix(text, "Network partition"):
+		return w.haveSeedsJustRestarted()
+	case strings.HasPrefix(text, "Wrong advertise address"):
+		return strings.Contains(text, "cannot join") && w.has(oneWayCuts)
 	}
-	return strings.HasPrefix(text, "Member replaced") || strings.HasPrefix(text, "Network partition")
+	return false
+}
+
+// haveSeedsJustRestarted reports whether a seed has restarted within the last minute, and none has run for longer.
+func (w *world) haveSeedsJustRestarted() (restarted bool) {
+	for i, p := range w.processes {
+		switch {
+		case !slices.Contains(w.machines[:seeds], p.machine):
+		case w.since(p.began) <= time.Minute:
+			restarted = restarted || i >= len(w.machines)
+		case p.ended == never:
+			return false
+		}
+	}
+	return restarted
 }
 
 // readDashboard returns the findings that the dashboard shows after two rounds, and its headline if that names a cause of its own.
