@@ -55,7 +55,7 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## benchmark nekton against its peers, and update docs/reference/benchmarks.md and the README; about 15 minutes
+bench: ## benchmark nekton against its peers, and update docs/reference/benchmarks.md and the README; about 12 minutes and 6 GB
 	@cd bench && go run . -write ..
 
 bench-large: ## print the rows of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
@@ -64,7 +64,7 @@ bench-large: ## print the rows of growth for 300 and 1,000 members; about 8 minu
 bench-quick: ## run the benchmarks at the smallest sizes, and update a temporary copy of the pages, as a smoke test
 	@cd bench && go run . -quick -write ..
 
-bench-election: ## compare leader election with etcd and hashicorp/raft, and update that table; needs etcd, and about 10 minutes
+bench-election: ## compare leader election with etcd and hashicorp/raft, and update that table; needs etcd, and about 9 minutes
 	@go -C bench/election run . -write ../..
 
 papers: ## repeat the experiments of SWIM, Lifeguard and Rapid, and update docs/internals/papers.md; about 5 minutes of CPU
