@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
@@ -19,8 +20,11 @@ import (
 //	       ◀─ a digest ──────────────────────────────
 //	       ── the rest ─────────────────────────────▶ the first of them, so that a slow link carries it once
 //	       ◀─ a digest ──────────────────────────────
+//
+// That member may leave a moment later, before the others have fetched from it. So it hands over what it has just inherited with its own.
 type handover struct {
-	isDone    bool
+	isDone    bool          // for this node's own metadata
+	inherited []string      // the members whose final metadata was offered to this node
 	deadline  time.Duration // when the members stop waiting; zero until the first offer
 	offerAt   time.Duration
 	isSending bool        // the rest is on its way
@@ -32,9 +36,9 @@ type handover struct {
 // offersAtOnce is how many members get an offer at a time. Some may be unreachable, or leave too.
 const offersAtOnce = 3
 
-// IsHandedOver reports whether a member that stays has this node's final metadata, or there is nothing to wait for.
+// IsHandedOver reports whether a member that stays has all final metadata that depends on this node, or there is none to take it.
 func (r *Replicator) IsHandedOver(view member.View) bool {
-	if r.handover.isDone || len(r.finalNotice(r.self)) == 0 {
+	if !r.owesOwn() && len(r.handover.inherited) == 0 {
 		return true
 	}
 	for m := range view.All() {
@@ -43,6 +47,16 @@ func (r *Replicator) IsHandedOver(view member.View) bool {
 		}
 	}
 	return true
+}
+
+func (r *Replicator) owesOwn() bool { return !r.handover.isDone && len(r.finalNotice(r.self)) > 0 }
+
+// expireInherited keeps only the members for whose metadata others may still be waiting.
+func (h *handover) expireInherited(now time.Duration, view member.View) {
+	h.inherited = slices.DeleteFunc(h.inherited, func(name string) bool {
+		m := view.Get(name)
+		return m.State != member.Left || now-m.Since >= departureTimeout
+	})
 }
 
 func (h *handover) mayTake(m member.Member) bool {
@@ -57,13 +71,17 @@ func (r *Replicator) Refused(name string) {
 }
 
 // GiveUpHandover ends the wait for a member that has this node's metadata.
-func (r *Replicator) GiveUpHandover() { r.handover.isDone = true }
+func (r *Replicator) GiveUpHandover() {
+	r.handover.isDone = true
+	r.handover.inherited = nil
+}
 
 // HandOver returns the pings that are due once a member has acked this node's leave, and when to call it again.
 func (r *Replicator) HandOver(now time.Duration, view member.View) (dials []swim.Dial, next time.Duration) {
 	h := &r.handover
 	if h.deadline == 0 {
 		h.deadline = now + departureTimeout
+		h.expireInherited(now, view)
 	}
 	if now >= h.deadline {
 		r.GiveUpHandover()
@@ -77,43 +95,91 @@ func (r *Replicator) HandOver(now time.Duration, view member.View) (dials []swim
 	}
 	if now >= h.offerAt {
 		h.offerAt = now + r.cfg.ProbeTimeout/5
-		offer := r.store.AppendNews(nil, types.NodeId(r.self), math.MaxInt, maxJoinDelta)
-		if len(offer) == 0 {
-			offer = r.finalNotice(r.self)
-		}
 		for _, m := range view.Pick(r.rng, offersAtOnce, h.mayTake) {
-			dials = append(dials, entries.Ping(view, &m, r.rng.Uint32(), entries.Append(nil, entries.Delta, offer)))
+			dials = append(dials, entries.Ping(view, &m, r.rng.Uint32(), r.offer()))
 		}
 	}
 	return dials, min(h.offerAt, h.deadline)
 }
 
-// checkEcho ends the handover if a piece from a member that stays is the notice that this node would send itself.
+// offer returns the entries of a handover's first ping.
+func (r *Replicator) offer() (state []byte) {
+	if r.owesOwn() {
+		own := r.store.AppendNews(nil, types.NodeId(r.self), math.MaxInt, maxJoinDelta)
+		if len(own) == 0 {
+			own = r.finalNotice(r.self)
+		}
+		state = entries.Append(state, entries.Delta, own)
+	}
+	for _, name := range r.handover.inherited {
+		state = entries.Append(state, entries.Delta, r.finalNotice(name))
+	}
+	return state
+}
+
+// answerOffer says how much of the offered metadata is here, and takes the responsibility for what is complete.
+func (r *Replicator) answerOffer(view member.View, ping, ack *swim.Frame) {
+	h := &r.handover
+	answered := map[string]bool{}
+	for e := range entries.All(ping.State) {
+		id, life, ok := store.About(e.Body)
+		m := view.Get(string(id))
+		if e.Kind != entries.Delta || !ok || life != m.Stamp.Life || answered[m.Name] {
+			continue
+		}
+		answered[m.Name] = true
+		if m.Name == ping.From.Name || r.isReplicated(&m) {
+			r.request(ack, m.Name)
+		}
+		if view.Self().State.Live() && !r.store.Lacks(types.NodeId(m.Name)) && !slices.Contains(h.inherited, m.Name) {
+			h.inherited = append(h.inherited, m.Name)
+		}
+	}
+}
+
+// checkEcho ends this node's own part if a piece from a member that stays is the notice that this node would send itself.
 func (r *Replicator) checkEcho(view member.View, from string, piece []byte) {
 	if view.Self().State == member.Left && isAlive(view.Get(from)) && bytes.Equal(piece, r.finalNotice(r.self)) {
 		r.handover.isDone = true
 	}
 }
 
-// continueHandover handles the ack of a ping that has carried this node's metadata.
+// continueHandover handles the ack of a ping that has carried final metadata. Whatever the peer does not ask for is done, also if its
+// release takes no metadata of a member that has left.
 func (r *Replicator) continueHandover(view member.View, ack *swim.Frame) {
 	h := &r.handover
 	peer := view.Get(ack.From.Name)
 	if !isAlive(peer) {
 		return
 	}
+	lacking := map[string][]byte{} // the peer's digests
 	for e := range entries.All(ack.State) {
 		if e.Kind != entries.Want {
 			continue
 		}
-		if order, err := r.store.Compare(types.NodeId(r.self), e.Digest); err == nil && order <= 0 {
-			h.isDone = true
-		} else if !h.isSending {
-			h.isSending, h.seq = true, r.rng.Uint32()
-			rest := r.store.AppendDelta(nil, types.NodeId(r.self), e.Digest)
-			h.dials = append(h.dials, entries.Ping(view, &peer, h.seq, entries.Append(nil, entries.Delta, rest)))
+		if order, err := r.store.Compare(types.NodeId(e.Body), e.Digest); err != nil || order > 0 {
+			lacking[string(e.Body)] = e.Digest
 		}
+	}
+	isTaken := func(name string) bool { _, lacks := lacking[name]; return !lacks }
+	h.isDone = h.isDone || isTaken(r.self)
+	h.inherited = slices.DeleteFunc(h.inherited, isTaken)
+
+	owners := h.inherited
+	if !h.isDone {
+		owners = append([]string{r.self}, owners...)
+	}
+	if h.isSending || len(owners) == 0 {
 		return
 	}
-	r.GiveUpHandover() // releases up to 0.5 take no metadata of a member that has left
+	var state []byte
+	for _, name := range owners {
+		rest := r.store.AppendDelta(nil, types.NodeId(name), lacking[name])
+		if len(state) > 0 && len(state)+len(rest) > maxState {
+			rest = r.finalNotice(name) // the peer will ask again
+		}
+		state = entries.Append(state, entries.Delta, rest)
+	}
+	h.isSending, h.seq = true, r.rng.Uint32()
+	h.dials = append(h.dials, entries.Ping(view, &peer, h.seq, state))
 }

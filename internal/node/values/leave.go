@@ -37,9 +37,12 @@ func (r *Replicator) BeginDeparture(now time.Duration, name string) {
 	r.departures[name] = &departure{since: now, deadline: now + departureTimeout}
 }
 
+// IsDeparting reports whether the leave of a member is still to be reported.
+func (r *Replicator) IsDeparting(name string) bool { return r.departures[name] != nil }
+
 // isReplicated reports whether this node takes changes of a member's listed process.
 func (r *Replicator) isReplicated(m *member.Member) bool {
-	return m.State.Live() || r.departures[m.Name] != nil
+	return m.State.Live() || r.IsDeparting(m.Name)
 }
 
 // EndDepartures returns the members whose leave can be reported, sorted by name. For the others it returns the fetches that are due,
@@ -105,12 +108,11 @@ func (r *Replicator) CallEnded(now time.Duration, seq uint32) {
 	}
 }
 
-// ServePing handles the metadata in a ping over TCP from a listed process. To one that has left and sends its own, the ack says how
-// much of it is here.
+// ServePing handles the metadata in a ping over TCP from a listed process. That of one that has left is a handover.
 func (r *Replicator) ServePing(now time.Duration, view member.View, ping, ack *swim.Frame) Outcome {
 	r.mergeState(now, view, ping, ack, true)
-	if _, offers := entries.Find(ping.State, entries.Delta); offers && ping.From.State == member.Left {
-		r.request(ack, ping.From.Name)
+	if ping.From.State == member.Left {
+		r.answerOffer(view, ping, ack)
 	}
 	return r.flush()
 }

@@ -161,6 +161,7 @@ const retention = time.Minute
 // is true for them. It returns the names of those members. It looks at all members, so call it only every few seconds.
 func (r *Replicator) Forget(now time.Duration, view member.View, keep func(types.NodeId) bool) (dropped []types.NodeId) {
 	r.early.expire(now)
+	r.handover.expireInherited(now, view)
 	for id := range r.store.EachID() {
 		m := view.Get(string(id))
 		isLongGone := !m.State.Live() && now-m.Since >= retention

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -114,6 +115,52 @@ func TestMembersThatCloseTogetherKeepTheirLastChanges(t *testing.T) {
 			group.Wait()
 		})
 	}
+}
+
+// Each member hands its value to one that is about to close too.
+func TestMembersThatCloseInQuickSuccessionKeepTheirLastChanges(t *testing.T) {
+	for _, gap := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond} {
+		virtual(t, 12, withPosition, func(c *cluster) {
+			c.Delay(nektontest.Link{}, 100*time.Microsecond, time.Millisecond)
+			c.Cut(nektontest.Link{From: "n0", To: "n1", Only: nektontest.TCP})
+			time.Sleep(3 * time.Second)
+			final := strings.Repeat("9", 20_000)
+			var group sync.WaitGroup
+			for i, n := range c.nodes[1:] {
+				group.Go(func() {
+					gone := lastSeen(c, c.nodes[:1], n.Name())
+					if i > 0 {
+						time.Sleep(20*time.Millisecond + time.Duration(i)*gap) // n1 needs another member than n0
+					}
+					c.setFinal(n, final)
+					_ = n.Close()
+					c.expectFinal(gone(), final)
+				})
+			}
+			group.Wait()
+		})
+	}
+}
+
+func TestALastBroadcastDoesNotWaitForMetadata(t *testing.T) {
+	virtual(t, 3, withPosition, func(c *cluster) {
+		var handled atomic.Int32
+		c.nodes[0].Handle("news", func(nekton.Message) ([]byte, error) { handled.Add(1); return nil, nil })
+		c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+		time.Sleep(3 * time.Second)
+		c.Cut(nektontest.Link{From: "n2", Only: nektontest.TCP})
+		c.setFinal(c.nodes[2], strings.Repeat("9", 5000))
+		const count = 200 // the leave overtakes some
+		for range count {
+			if err := c.nodes[2].Broadcast("news", make([]byte, 1000)); err != nil {
+				c.Fatal(err)
+			}
+		}
+		_ = c.nodes[2].Close()
+		if got := handled.Load(); got != count {
+			c.Errorf("%d of %d broadcasts are handled", got, count)
+		}
+	})
 }
 
 func TestASetDuringCloseArrivesOrFails(t *testing.T) {
