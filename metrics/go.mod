@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/metrics
 go 1.23
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261228123910-89228e5672a8
+	github.com/nekton-go/nekton v0.0.0-20261228124525-febf260af900
 	github.com/prometheus/client_golang v1.20.5
 	github.com/prometheus/common v0.55.0
 )
