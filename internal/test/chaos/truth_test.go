@@ -142,7 +142,9 @@ func (w *world) notePaths() {
 		if p.udp == dead && p.tcp != dead {
 			w.lastOnlyTCP = now
 		}
-		isRelay := func(m *machine) bool { return m.process != nil && m.process.joined && w.hasUDP(from, m) && w.hasUDP(m, to) }
+		isRelay := func(m *machine) bool {
+			return m.process != nil && m.process.joined && w.hasUDP(from, m) && w.hasUDP(m, to)
+		}
 		if !linked && !slices.ContainsFunc(w.machines, isRelay) {
 			w.lastSplit = now
 		}
