@@ -160,3 +160,17 @@ func TestAHintCrossesABrokenLinkAfterAChangeOfVoters(t *testing.T) {
 		e.awaitHint(MaxTerm, "a", "a", "b", "c", "d")
 	})
 }
+
+// Unlike ChangeVoters, SetVoters does not reach a, whose list is thus a true loser. Without TCP, a goes on holding the lease.
+func TestALosersHintIsIgnoredAfterSetVoters(t *testing.T) {
+	elect(t, "a", "a b c d", func(e *election) {
+		e.stand(5*time.Second, "a")
+		e.awaitHint(time.Second, "a", "a", "b", "c", "d")
+		e.Cut(nektontest.Link{To: "a", Only: nektontest.TCP})
+		for _, name := range []string{"b", "c", "d"} {
+			e.Running()[name].SetVoters("a", "b", "c")
+		}
+		e.awaitHint(5*time.Second, "", "b", "c", "d")
+		e.awaitHint(0, "a", "a")
+	})
+}

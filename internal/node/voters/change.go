@@ -97,6 +97,7 @@ func (v *Voting) consider(now time.Duration, view member.View, p *proposal) prop
 		if p.kind != kindPromise && p.round > held.first {
 			held.taken = true
 			v.Set(now, view, p.names)
+			v.followedAt = now
 		}
 		if p.kind == kindFinish {
 			held.until = now

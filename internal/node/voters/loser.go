@@ -105,11 +105,10 @@ func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uin
 		if !m.State.Live() || now < v.DissentsAt(&m) || !v.isListCurrent(&m) {
 			continue
 		}
-		p := v.peerOf(&m)
-		if v.predatesChange(p) {
+		if v.mayHaveFollowed(&m) {
 			continue
 		}
-		if hash := p.version.Hash; v.lists[hash] == nil || slices.Contains(losing, hash) {
+		if hash := v.peerOf(&m).version.Hash; v.lists[hash] == nil || slices.Contains(losing, hash) {
 			names = append(names, m.Name)
 		}
 	}
@@ -117,10 +116,10 @@ func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uin
 	return names
 }
 
-// predatesChange reports whether a member has last announced its list before ours changed. Announcements are not relayed, so behind a
-// broken link it may have followed the same change. Quorum has to assume that it has not, but its lease hints must stay visible.
-func (v *Voting) predatesChange(p peer) bool {
-	return v.version.Number > 1 && p.announcedAt < v.changedAt
+// mayHaveFollowed reports whether a member was live during the Change that gave this node its list, and has announced no list since.
+// A Change calls all live members, but their announcements do not cross a broken link. So the list that this node knows is out of date.
+func (v *Voting) mayHaveFollowed(m *member.Member) bool {
+	return max(m.Came, v.peerOf(m).announcedAt) < v.followedAt
 }
 
 func (v *Voting) setOutranked(names []string) {

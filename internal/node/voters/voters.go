@@ -35,8 +35,8 @@ type Voting struct {
 	list        []string // sorted
 	version     Version
 	wasVoter    bool          // this node has been on its own list, so other members may count on it
-	changedAt   time.Duration // when the list last changed
-	stableSince time.Duration // the same, or when a conflict ended
+	stableSince time.Duration // when the list last changed, or a conflict ended
+	followedAt  time.Duration // when a Change gave this node its list; zero if the application has set it
 	out         Outcome
 	run
 }
@@ -130,7 +130,7 @@ func (v *Voting) Set(now time.Duration, view member.View, names []string) {
 	v.storeList(v.list)
 	previous := v.version.Hash
 	v.list, v.version = list, Version{v.version.Number + 1, Hash(list)}
-	v.changedAt = now
+	v.followedAt = 0
 	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
 	v.out.Lists = append(v.out.Lists, list)
 	clear(v.yielders)
@@ -170,7 +170,7 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 	}
 	p.supports = supports
 	if announced != nil {
-		v.out.Recount = v.out.Recount || v.predatesChange(p)
+		v.out.Recount = v.out.Recount || v.mayHaveFollowed(m)
 		p.announcedAt = now
 	}
 	switch {
