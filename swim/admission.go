@@ -43,6 +43,19 @@ func (c *Core) maybeGreetCandidate(p *Packet, listed member.Life) bool {
 	return true
 }
 
+// relayGreeting adds the prober's alive update to the ping that this node has just relayed for an admission probe, as a direct ping has
+// it too. A target with few working links may have missed that update in gossip.
+func (c *Core) relayGreeting(prober probe.Peer, request *probe.Message) {
+	m := c.view.Get(prober.Name)
+	if c.cfg.Rules != Nekton || !isAlive(m) || len(c.ready.Packets) == 0 {
+		return
+	}
+	ping := &c.ready.Packets[len(c.ready.Packets)-1]
+	if ping.To.Name == request.Name && !hasUpdate(ping, m.Name) { // otherwise the request has got a nack, or the update is there
+		c.addUpdate(ping, &m.Claim, 0)
+	}
+}
+
 // answerPingInAck acks the ping that a candidate has combined with its ack. The candidate is listed by now.
 func (c *Core) answerPingInAck(now time.Duration, sender probe.Peer, p *Packet) {
 	ping := probe.Message{Kind: probe.Ping, Seq: p.Probe.Ask, Life: p.Probe.Life}

@@ -95,6 +95,8 @@ func (c *Core) afterReceive(now time.Duration, sender probe.Peer, p *Packet) {
 		c.notePing(now, sender, msg)
 	case msg.Kind == probe.Nack && msg.Refused:
 		c.noteWitness(now, msg) // spread.go
+	case msg.Kind == probe.PingReq && msg.Life != (member.Life{}):
+		c.relayGreeting(sender, msg) // admission.go
 	case msg.Ask != 0:
 		c.answerPingInAck(now, sender, p) // admission.go
 	}

@@ -72,3 +72,15 @@ func TestAMemberIsListedAcrossAOneWayCutOfAZone(t *testing.T) {
 		c.restartAndMeet(1, span(0, 3+large))
 	})
 }
+
+// n7 has no TCP and a single peer, so no push-pull makes up for a join that gossip has not brought.
+func TestAMemberWithOneRelayAndNoTCPListsARestartedOne(t *testing.T) {
+	inZones(t, "abcabcab", func(c *zonedCluster) {
+		c.Cut(nektontest.Link{To: "n7", Only: nektontest.TCP})
+		c.cutBetween([]int{7}, span(0, 6), false)
+		for i := 1; i < 6; i++ {
+			time.Sleep(10 * time.Second)
+			c.restartAndMeet(i, []int{6, 7})
+		}
+	})
+}
