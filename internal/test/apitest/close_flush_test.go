@@ -119,9 +119,12 @@ func TestMembersThatCloseTogetherKeepTheirLastChanges(t *testing.T) {
 
 // Each member hands its value to one that is about to close too.
 func TestMembersThatCloseInQuickSuccessionKeepTheirLastChanges(t *testing.T) {
-	for _, gap := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond} {
+	const ms = time.Millisecond
+	for _, test := range []struct{ oneWay, gap time.Duration }{
+		{ms, ms}, {ms, 5 * ms}, {ms, 20 * ms}, {50 * ms, 20 * ms}, {50 * ms, 100 * ms},
+	} {
 		virtual(t, 12, withPosition, func(c *cluster) {
-			c.Delay(nektontest.Link{}, 100*time.Microsecond, time.Millisecond)
+			c.Delay(nektontest.Link{}, test.oneWay/10, test.oneWay)
 			c.Cut(nektontest.Link{From: "n0", To: "n1", Only: nektontest.TCP})
 			time.Sleep(3 * time.Second)
 			final := strings.Repeat("9", 20_000)
@@ -130,7 +133,7 @@ func TestMembersThatCloseInQuickSuccessionKeepTheirLastChanges(t *testing.T) {
 				group.Go(func() {
 					gone := lastSeen(c, c.nodes[:1], n.Name())
 					if i > 0 {
-						time.Sleep(20*time.Millisecond + time.Duration(i)*gap) // n1 needs another member than n0
+						time.Sleep(20*test.oneWay + time.Duration(i)*test.gap) // n1 needs another member than n0
 					}
 					c.setFinal(n, final)
 					_ = n.Close()
