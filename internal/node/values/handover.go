@@ -21,7 +21,7 @@ import (
 //	       ── the rest ─────────────────────────────▶ the first of them, so that a slow link carries it once
 //	       ◀─ a digest ──────────────────────────────
 //
-// That member may leave a moment later, before the others have fetched from it. So it hands over what it has just inherited with its own.
+// That member may leave a moment later, before the others have fetched from it. It then hands over that metadata too.
 type handover struct {
 	isDone    bool          // for this node's own metadata
 	inherited []string      // the members whose final metadata was offered to this node

@@ -108,7 +108,7 @@ func (r *Replicator) CallEnded(now time.Duration, seq uint32) {
 	}
 }
 
-// ServePing handles the metadata in a ping over TCP from a listed process. That of one that has left is a handover.
+// ServePing handles the metadata in a ping over TCP from a listed process. If that process has left, the ping is part of its handover.
 func (r *Replicator) ServePing(now time.Duration, view member.View, ping, ack *swim.Frame) Outcome {
 	r.mergeState(now, view, ping, ack, true)
 	if ping.From.State == member.Left {
