@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/lab/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261228124525-febf260af900
+	github.com/nekton-go/nekton v0.0.0-20261228143328-3e98fcba6eb7
 	gonum.org/v1/plot v0.17.0
 )
 
