@@ -18,9 +18,15 @@ import (
 type scheduler struct {
 	*nekton.Node
 	stop context.CancelFunc
+	done chan struct{} // closed when schedule has returned
 }
 
-func (s scheduler) Close() error { s.stop(); return s.Node.Close() }
+func (s scheduler) Close() error {
+	s.stop()
+	err := s.Node.Close()
+	<-s.done
+	return err
+}
 
 // No job runs twice in a second, whatever fails.
 func TestTheJobRunsOnce(t *testing.T) {
@@ -32,8 +38,12 @@ func TestTheJobRunsOnce(t *testing.T) {
 				return scheduler{}, err
 			}
 			ctx, stop := context.WithCancel(context.Background())
-			go func() { _ = schedule(ctx, lease.New(node), func(int64) { ran <- c.Name }) }()
-			return scheduler{node, stop}, nil
+			done := make(chan struct{})
+			go func() {
+				defer close(done)
+				_ = schedule(ctx, lease.New(node), func(int64) { ran <- c.Name })
+			}()
+			return scheduler{node, stop, done}, nil
 		}
 		c := nektontest.NewCluster(t, start, "a", "b", "c")
 		last, by := time.Now(), ""
