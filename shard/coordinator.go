@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
 )
 
@@ -22,13 +23,35 @@ func (g *Group) serveAsVoter() {
 		newVoters := attach.NewVoters(g.node.AttachPoint())
 		if g.isVoter(g.node.Name()) {
 			g.judgeMembers()
-			_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
+			g.withdrawRoster()
 		}
 		select {
 		case <-newVoters:
 		case <-g.ctx.Done():
 		}
 	}
+}
+
+// maxWithdrawal limits the wait of withdrawRoster, in case a voter is unreachable.
+const maxWithdrawal = time.Second
+
+// withdrawRoster deletes this voter's copy of the roster once the others publish it. Gossip carries only a key's latest version, so an
+// earlier deletion could lose a new roster, and the remaining voters cannot issue another during a quiet period.
+func (g *Group) withdrawRoster() {
+	ctx, cancel := context.WithTimeout(context.Background(), maxWithdrawal)
+	defer cancel()
+	for range g.node.Events(ctx) {
+		if !g.isVoter(g.node.Name()) || !slices.ContainsFunc(g.node.VoterList().Names, g.hasOlderRoster) {
+			break
+		}
+	}
+	_ = attach.Delete(g.node.AttachPoint(), g.config.key("roster")) // fails only if the node is closed
+}
+
+func (g *Group) hasOlderRoster(voter string) bool {
+	m, _ := g.node.Member(voter)
+	r, err := nekton.Get[roster](m, g.config.key("roster"))
+	return err == nil && r.Number < g.view.Load().Number
 }
 
 // judgeMembers keeps a verdict ready for the coordinator, for as long as this node is a voter.
