@@ -63,6 +63,7 @@ func FuzzLines(f *testing.F) {
 	for _, text := range []string{
 		"attack c with lies for 10s", "restart a every 1ns\nwait 1s", "delay 0", "start c through d\nattack all with strangers for 1m",
 		"set SuspicionMult -1\nstart a,b,c,d\nwait 1m\nkill c\nwait 2m\npoweroff d\nwait 2m", "wait 2562047h\nwait 2562047h",
+		"start a\x00\nsettle all", "settle a\x00\nsettle all",
 	} {
 		f.Add(text, uint64(0))
 	}

@@ -12,7 +12,7 @@ import (
 func (c *Cluster) doSettle(a *Action) error {
 	names := c.resolve(a.Who, nil)
 	switch {
-	case len(c.processes) > 0:
+	case len(c.processes) > 0 || len(c.declared) > 0: // a start that has failed counts too
 		return fmt.Errorf("%v: must come before any other start", a)
 	case len(names) == 0 || len(names) > node.MaxMembers:
 		return fmt.Errorf("%v: want 1 to %d nodes", a, node.MaxMembers)
