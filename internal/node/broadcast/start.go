@@ -44,7 +44,9 @@ func (b *Broadcaster) passOver(now time.Duration, s *sequence, f floor) {
 	}
 }
 
-// mayPredate reports whether the missing messages of a sequence may have been sent before this process started.
+// mayPredate reports whether the missing messages of a sequence may have been sent before this process started. A sender that is
+// older by up to a second counts as younger, so that members that start together count their first gap in full. If that sender has
+// broadcast before this process started, and all its first messages are lost, the count includes those.
 func (b *Broadcaster) mayPredate(view member.View, s *sequence) bool {
 	_, isYounger := b.replaced[s.id]
 	if m := view.Get(s.sender); sequenceID(&m) == s.id {
