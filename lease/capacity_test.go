@@ -157,15 +157,20 @@ func TestANodeAcquiresNoMoreLeasesThanItCanRenew(t *testing.T) {
 // that a single lease can still be lost, as docs/internals/leases.md says.
 func TestABurstOfCallsLosesHardlyAnyLeaseOnASlowNetwork(t *testing.T) {
 	testkit.SkipIfShort(t)
+	lost := 0
 	for _, name := range []string{"a", "w", "w", "w"} { // the non-voter has the most requests, and its outcome varies most
 		elect(t, "a b c", "a b c w", func(e *election) {
 			e.Delay(nektontest.Link{}, 135*time.Millisecond, 165*time.Millisecond)
 			c := e.crowd(e.ctx, name, "", 100, time.Second)
 			time.Sleep(15 * time.Second)
-			if held, lost := c.held.Load(), c.lost.Load(); held < 90 || lost > 2 {
-				t.Errorf("%s holds %d of 100 leases, and has lost %d", name, held, lost)
+			if held := c.held.Load(); held < 90 {
+				t.Errorf("%s holds %d of 100 leases", name, held)
 			}
+			lost += int(c.lost.Load())
 		})
+	}
+	if lost > 4 {
+		t.Errorf("%d of 400 leases were lost, want at most 1 %%", lost)
 	}
 }
 
