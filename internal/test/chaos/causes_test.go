@@ -145,7 +145,7 @@ func TestOnlyTrueCausesAreNamed(t *testing.T) {
 				t.Parallel()
 				w := simulate(t, selection{seed: seed, with: with, without: without, watched: true})
 				for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
-					if !isAllowed(w.features, text) {
+					if !isAllowed(w.features, text) && !w.isSeedlessRestart(text, w.diagnoses[text]) {
 						t.Errorf("at %v: %s", w.diagnoses[text], text)
 					}
 				}
@@ -211,6 +211,25 @@ func (w *world) haveSeedsJustRestarted() (restarted bool) {
 		}
 	}
 	return restarted
+}
+
+// isSeedlessRestart reports whether a warning calls the node without seeds foreign, when within a minute it has restarted and a new
+// member has started. "Reused addresses" in docs/protocol.md states that limit.
+func (w *world) isSeedlessRestart(text string, at time.Duration) bool {
+	first := w.machines[0]
+	if !w.has(seedless) || !strings.Contains(text, string(foreignHost)) || !strings.HasSuffix(text, "name="+first.name) {
+		return false
+	}
+	var restarted, hasNewMember bool
+	hasRun := map[*machine]bool{}
+	for _, p := range w.processes {
+		if p.began <= at && at-p.began <= time.Minute {
+			restarted = restarted || p.machine == first && hasRun[first]
+			hasNewMember = hasNewMember || p.machine != first && !hasRun[p.machine]
+		}
+		hasRun[p.machine] = true
+	}
+	return restarted && hasNewMember
 }
 
 // readDashboard returns the findings that the dashboard shows after two rounds, and its headline if that names a cause of its own.
