@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/lab/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261228182351-a69bd3dea5bb
+	github.com/nekton-go/nekton v0.0.0-20261229005707-aa943774397f
 	gonum.org/v1/plot v0.17.0
 )
 
