@@ -169,6 +169,39 @@ func TestOnlyMessagesThatWereDueAreCounted(t *testing.T) {
 	}
 }
 
+// A sender broadcasts 3 messages before a process starts, and 10 while that is cut off. Their send times expire with them.
+func TestTheFirstGapFromASlightlyOlderSender(t *testing.T) {
+	for name, test := range map[string]struct {
+		older  time.Duration
+		settle time.Duration // before the partition
+		want   uint64
+	}{
+		"the process has found its place": {500 * time.Millisecond, 10 * time.Second, 10},
+		"it is cut off at once":           {500 * time.Millisecond, 0, 13},
+		"and the sender is clearly older": {1100 * time.Millisecond, 0, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3)
+			sender := c.nodes[0]
+			for range 3 {
+				c.send(sender, 10)
+			}
+			c.run(test.older)
+			n := c.start("new")
+			c.run(test.settle)
+			c.blocked = func(from, to *testNode) bool { return from == n || to == n }
+			c.sendAtRate(sender, 1, 10*time.Second)
+			c.run(2 * retentionTime)
+			c.blocked = func(_, _ *testNode) bool { return false }
+			c.sendAtRate(sender, 1, time.Second)
+			c.run(2 * retentionTime)
+			if n.skipped != test.want || len(n.got["n0"]) != 1 {
+				t.Errorf("%d messages were delivered and %d counted, want 1 and %d", len(n.got["n0"]), n.skipped, test.want)
+			}
+		})
+	}
+}
+
 // The sender is gone, and the only other member lacks its first messages too. There is no TCP to ask for the whole gap.
 func TestMessagesThatNoMemberHasCostNoOthers(t *testing.T) {
 	c := newCluster(t, 3)

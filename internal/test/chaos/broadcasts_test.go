@@ -238,5 +238,22 @@ func (w *world) countGaps(p, from *process) (visible, missed int) {
 	if w.isRunning(from, 0) {
 		closeGap()
 	}
-	return visible, missed
+	return visible, missed + countUndated(p, from)
+}
+
+// countUndated returns how many broadcasts from before its start p may count, as docs/reference/guarantees.md states: those of a sender
+// that is older by up to a second, if p has handled nothing of it while they were retained.
+func countUndated(p, from *process) (count int) {
+	if p.began-from.began > time.Second+time.Millisecond {
+		return 0
+	}
+	for _, b := range from.sent {
+		if p.hasHandled(b) && p.handled[b] < from.sent[0].at+retention {
+			return 0
+		}
+		if b.at < p.began-time.Millisecond {
+			count++
+		}
+	}
+	return count
 }
