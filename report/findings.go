@@ -87,11 +87,11 @@ func (s *survey) memberFindings(earlier *survey) (list []Finding) {
 	}
 	seen := map[identity]bool{}
 	if earlier != nil {
-		for _, sign := range earlier.signs() {
+		for _, sign := range earlier.signs(nil) {
 			seen[identity{sign.class, sign.who, sign.other}] = true
 		}
 	}
-	signs := s.signs()
+	signs := s.signs(earlier)
 	slices.SortStableFunc(signs, func(a, b sign) int { return cmp.Compare(a.class, b.class) })
 	var order []diagnosis
 	groups := map[diagnosis][]sign{}
@@ -142,8 +142,8 @@ func (s *survey) finding(signs []sign) Finding {
 // A noter records a sign.
 type noter func(c class, who, other string, d diagnosis)
 
-// signs returns everything that looks wrong.
-func (s *survey) signs() (all []sign) {
+// signs returns everything that looks wrong. earlier may be nil.
+func (s *survey) signs(earlier *survey) (all []sign) {
 	note := func(c class, who, other string, d diagnosis) { all = append(all, sign{c, who, other, d, 0}) }
 	lifetimes := s.lifetimes()
 	down := map[string]bool{} // or isolated, which explains all of its broken paths
@@ -167,7 +167,7 @@ func (s *survey) signs() (all []sign) {
 			s.checkNode(r, note)
 		}
 	}
-	s.checkPaths(down, note)
+	s.checkPaths(earlier, down, note)
 	s.checkViews(note)
 	s.checkSettings(note)
 	s.checkClocks(note)

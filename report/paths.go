@@ -27,7 +27,7 @@ func pathDiagnoses() map[Path]diagnosis {
 }
 
 // checkPaths reports broken paths. Those that share a node are reported together, because that node's network is the likely cause.
-func (s *survey) checkPaths(down map[string]bool, note noter) {
+func (s *survey) checkPaths(earlier *survey, down map[string]bool, note noter) {
 	diagnoses := pathDiagnoses()
 	for _, path := range slices.Sorted(maps.Keys(diagnoses)) {
 		broken := brokenPaths{}
@@ -46,7 +46,7 @@ func (s *survey) checkPaths(down map[string]bool, note noter) {
 			for _, peer := range peers {
 				blocked := unknownDirection
 				if path == Nothing {
-					blocked = s.blockedDirection(name, peer)
+					blocked = s.blockedDirection(earlier, name, peer)
 				}
 				byDirection[blocked] = append(byDirection[blocked], peer)
 			}
@@ -90,20 +90,30 @@ func (blocked direction) describe(d diagnosis, peers string) diagnosis {
 // the ack is lost. But in a one-way block, one end keeps receiving the other's pings.
 //
 // So a direction counts as the only blocked one if it has been silent for more than twice as long as the other, plus a second. In a
-// two-way block both silences grow at the same rate, and their ratio approaches 1.
-func (s *survey) blockedDirection(name, peer string) direction {
+// two-way block both silences grow at the same rate, and their ratio approaches 1. When it ends, one end receives a packet first,
+// so the direction that works must not have been silent in the earlier survey either.
+func (s *survey) blockedDirection(earlier *survey, name, peer string) direction {
 	fromSilence, outbound := s.silence(name, peer)
 	toSilence, inbound := s.silence(peer, name)
+	var fromBefore, toBefore time.Duration
+	if earlier != nil && earlier.blockedDirection(nil, name, peer) == bothDirections {
+		fromBefore, _ = earlier.silence(name, peer)
+		toBefore, _ = earlier.silence(peer, name)
+	}
 	switch {
 	case outbound != Nothing || inbound != Nothing: // an end that has not probed has sent nothing to be received
 		return unknownDirection
-	case toSilence > 2*fromSilence+time.Second:
+	case isMuchLonger(toSilence, max(fromSilence, fromBefore)):
 		return toPeer
-	case fromSilence > 2*toSilence+time.Second:
+	case isMuchLonger(fromSilence, max(toSilence, toBefore)):
 		return fromPeer
+	case isMuchLonger(toSilence, fromSilence) || isMuchLonger(fromSilence, toSilence): // the surveys disagree
+		return unknownDirection
 	}
 	return bothDirections
 }
+
+func isMuchLonger(silence, other time.Duration) bool { return silence > 2*other+time.Second }
 
 // silence returns how long a node has received nothing from a peer, and the result of its probe of that peer.
 func (s *survey) silence(name, peer string) (time.Duration, Path) {

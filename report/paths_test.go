@@ -94,3 +94,38 @@ func TestABlockThatHasEndedIsNotReported(t *testing.T) {
 		}
 	})
 }
+
+// A two-way block ends during the second look: both tests of the path have failed, and then one end has received a packet.
+func TestTheEndOfATwoWayBlockIsNoOneWayBlock(t *testing.T) {
+	for receiver, sender := range map[string]string{"b": "c", "c": "b"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{t: t, nodes: map[string]*nekton.Node{}}
+			for _, name := range []string{"a", "b", "c"} {
+				w.start(name, func(c *nekton.Config) { c.Voters = nil })
+				defer w.nodes[name].Kill()
+			}
+			lookAfter := func(pause time.Duration) *report.Cluster {
+				time.Sleep(pause)
+				cluster, err := report.AskAll(t.Context(), nekton.Config{Network: w.Host("laptop"), Join: []string{"a"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				return cluster
+			}
+			time.Sleep(10 * time.Second)
+			w.Cut(nektontest.Link{From: "b", To: "c"})
+			before := lookAfter(30 * time.Second)
+			after := lookAfter(4 * time.Second)
+			for _, r := range after.Nodes {
+				for i := range r.Members {
+					if r.Name == receiver && r.Members[i].Name == sender {
+						r.Members[i].Heard = r.Time
+					}
+				}
+			}
+			if found := after.Findings(before); len(found) != 1 || found[0].Kind != "path blocked" {
+				t.Errorf("%s has just heard from %s: %+v", receiver, sender, found)
+			}
+		})
+	}
+}
