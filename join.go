@@ -80,7 +80,7 @@ func (n *Node) whyAlone(now time.Duration, us *node.Node) error {
 	case found.Err != nil || !found.Others:
 		return found.Err
 	case len(unmet) > 0 && unmet[len(unmet)-1].At > aloneSince:
-		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise")
+		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise, and firewalls on the way")
 	}
 	return errors.New("a peer responded but is not a member yet")
 }

@@ -29,6 +29,7 @@ const (
 	twoWay        cause = "two-way block"
 	pathBlocked   cause = "path blocked"
 	inboundBlock  cause = "inbound firewall"
+	onTheWay      cause = "firewalls on the way"
 	noUDP         cause = "UDP blocked"
 	onlyTCP       cause = "over TCP but not UDP"
 	noTCP         cause = "TCP blocked"
@@ -84,7 +85,7 @@ func causes() map[feature][]cause {
 		brokenConnections: {noTCP},
 		firewallFlushes:   {},
 		brokenLinks:       {twoWay, pathBlocked},
-		oneWayCuts:        append(silence, oneWay, pathBlocked, inboundBlock, noUDP, onlyTCP), // a stateful firewall spares TCP one way
+		oneWayCuts:        append(silence, oneWay, pathBlocked, inboundBlock, onTheWay, noUDP, onlyTCP), // a stateful firewall spares TCP
 		blockedUDP:        {noUDP, onlyTCP},
 		blockedTCP:        {noTCP, onlyUDP},
 		mtuHoles:          {mtu},
@@ -103,6 +104,9 @@ func symptoms() []cause {
 
 // isAllowed reports whether a text names a symptom or a cause of one of the features, and no other cause beside it.
 func isAllowed(features featureList, text string) bool {
+	if strings.Contains(text, string(onTheWay)) { // it also names the peer's advertised address, since a node alone cannot tell them apart
+		text = string(onTheWay)
+	}
 	isNamed := func(c cause) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(string(c))) }
 	var allowed []cause
 	others := []cause{"advertise", stuckCall, failingKey, otherList, idleVoter} // no fault of a host or the network leads to these
