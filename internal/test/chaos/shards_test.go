@@ -52,13 +52,14 @@ type keyCall struct {
 
 func (c *keyCall) String() string { return fmt.Sprintf("%s with token %d", c.process, c.token) }
 
-// A few seeds have both the workload and the faults that move keys, whatever the others draw.
+// These seeds have both the workload and the faults that move keys, whatever the others draw. There are ten, because only about one run
+// in three notices a tenure that never expires, and the runs of one seed differ.
 func TestShardGuarantees(t *testing.T) {
 	testkit.SkipIfShort(t)
 	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
 	with, without := featureList{sharding, latency, partitions, crashes}, slices.Concat(workloads(), togetherFeatures())
 	without = append(without, staleConfigs, together, zoneFaults)
-	for seed := range uint64(3) {
+	for seed := range uint64(10) {
 		total.add(t, simulate(t, selection{seed: seed + 1, with: with, without: without}))
 	}
 	for _, name := range []invariant{oneOwner, keyTokensGrow, everyKeyIsOwned} {
