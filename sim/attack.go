@@ -20,8 +20,6 @@ type attacker struct {
 	kept [256]rawPacket // a random sample of the observed packets
 
 	replayed time.Duration // time of the last replay
-
-	invented map[netip.AddrPort]time.Duration // when each nonexistent member was announced, until it is pinged
 }
 
 type rawPacket struct {
@@ -94,7 +92,6 @@ func (c *Cluster) forgeMember(to string) rawPacket {
 	rng := c.attacker.rand
 	at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 66, byte(rng.Uint32()), byte(rng.Uint32())}), 7946)
 	name := fmt.Sprint("x", rng.IntN(1000))
-	c.attacker.invented[at] = c.Now()
 	return c.forgePacket(to, member.Claim{Name: name, Addr: at, State: member.Alive, Stamp: member.Stamp{Incarnation: 1}})
 }
 

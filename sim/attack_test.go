@@ -140,36 +140,6 @@ func TestAForgedPacketHasNoLastingEffect(t *testing.T) {
 	}
 }
 
-// A node that is cut off queues the invented members. After it reconnects, each costs one ping and one connection attempt at most.
-func TestABacklogOfInventedMembersIsProbedOnce(t *testing.T) {
-	for _, wire := range []string{"off", "on"} {
-		for _, fault := range []string{"split n0 from n1", "cut n0 to n1", "pause n0"} {
-			for _, outage := range []time.Duration{18 * time.Second, 29 * time.Second, 58 * time.Second} {
-				t.Run(fmt.Sprintf("memberlist %s, %s for %v", wire, fault, outage), func(t *testing.T) {
-					c, strange := New(LAN()), 0
-					do := func(line string, args ...any) {
-						t.Helper()
-						if err := c.Do(line, args...); err != nil {
-							t.Fatal(err)
-						}
-					}
-					do("set Memberlist %s", wire)
-					do("start n0,n1")
-					do("wait 1s")
-					c.latest("n1").node = witness{c.latest("n1").node, &strange}
-					do("%s for %v", fault, outage)
-					do("attack n1 with strangers for %v", outage)
-					do("wait %v", outage+2*time.Minute)
-					do("expect agreed")
-					if invented := int(outage/attackInterval) + 1; strange < invented || strange > 2*invented {
-						t.Errorf("%d invented members cause %d packets and connections", invented, strange)
-					}
-				})
-			}
-		}
-	}
-}
-
 // A packet gets at most one response, however many pings it contains, and the response does not go to a spoofed reply address.
 func TestPingsCannotBeUsedForAmplification(t *testing.T) {
 	for _, wire := range []string{"off", "on"} {

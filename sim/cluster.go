@@ -66,7 +66,6 @@ func New(s Settings) *Cluster {
 	}
 	c.scratch.names = map[string]string{}
 	c.attacker.rand = rand.New(new(rand.PCG))
-	c.attacker.invented = map[netip.AddrPort]time.Duration{}
 	c.checker = newChecker(c)
 	c.rand = rand.New(&c.source)
 	c.net = network.New(&c.Virtual, c.rand)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -19,8 +18,7 @@ import (
 // can give them.
 
 // Laws returns the name and description of each invariant. The invariants hold in every run, under any fault. A node's time limits
-// restart when it resumes from a pause, when its wall clock is changed, and when it stops being isolated. A packet that invents a
-// member can wait in a node's queue of candidates, so "traffic" also counts it as received when the node first pings that member.
+// restart when it resumes from a pause, when its wall clock is changed, and when it stops being isolated.
 //
 // Five invariants depend on nekton's extensions, and are not checked if [Settings].Rules selects plain SWIM or Lifeguard: "brief
 // disturbance", "majority", "one majority", "values come along" and "rest".
@@ -440,17 +438,6 @@ func (l *checker) checkTraffic(p *process) {
 	l.holds(p.sent <= bound || p.impairedSince(p.countedAt), "traffic",
 		"%s has sent %d packets since %v, and received %d; the limit is %d", p.name, p.sent, p.countedAt, p.got, bound)
 	p.sent, p.got, p.countedAt = 0, 0, l.c.Now()
-}
-
-// noteSent carries a forged announcement over to the ten periods in which p pings the invented member. Acks pace these pings, so a node
-// that is cut off sends them much later. TrafficBound covers those to real members.
-func (l *checker) noteSent(p *process, to netip.AddrPort) {
-	if announced, ok := l.c.attacker.invented[to]; ok {
-		delete(l.c.attacker.invented, to)
-		if announced <= p.countedAt {
-			p.got++
-		}
-	}
 }
 
 // checkLeave checks the duration of a graceful leave that was acknowledged or has timed out.

@@ -149,7 +149,6 @@ func (p *process) handleReady() {
 	c.Traffic.Streams += len(ready.Dials)
 	for _, packet := range ready.Packets {
 		c.Traffic.PacketBytes += len(packet.Data)
-		c.checker.noteSent(p, packet.To)
 		if len(packet.Data) > 1400 {
 			c.checker.fails("packet size", "%s sends %d bytes", p.name, len(packet.Data))
 		}
