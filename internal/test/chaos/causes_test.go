@@ -104,9 +104,8 @@ func symptoms() []cause {
 
 // isAllowed reports whether a text names a symptom or a cause of one of the features, and no other cause beside it.
 func isAllowed(features featureList, text string) bool {
-	if strings.Contains(text, string(onTheWay)) { // it also names the peer's advertised address, since a node alone cannot tell them apart
-		text = string(onTheWay)
-	}
+	// A node that is alone cannot tell a firewall from a peer's wrong address, so one message names both.
+	text = strings.Replace(text, "advertised address; check its Config.Advertise, and "+string(onTheWay), string(onTheWay), 1)
 	isNamed := func(c cause) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(string(c))) }
 	var allowed []cause
 	others := []cause{"advertise", stuckCall, failingKey, otherList, idleVoter} // no fault of a host or the network leads to these
