@@ -5,7 +5,7 @@ go 1.25.0
 require (
 	github.com/chromedp/cdproto v0.161.4
 	github.com/chromedp/chromedp v0.24.8
-	github.com/nekton-go/nekton v0.0.0-20261229020424-2ec33e2b42ed
+	github.com/nekton-go/nekton v0.0.0-20261229033751-c8dd513e4dcc
 )
 
 require (
