@@ -21,6 +21,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -83,7 +84,7 @@ func create(conf *Config, open opener) (*Memberlist, error) {
 			m.log.Warn("messages were dropped because NotifyMsg is too slow", "dropped", dropped)
 		})
 	}
-	for _, f := range []func(){tell, m.emitGauges, m.emitTraffic, m.selectNodes, m.talk, m.warn} {
+	for _, f := range []func(){tell, m.emitGauges, m.emitTraffic, m.pollSelection, m.talk, m.warn} {
 		m.group.Add(1)
 		go func() { defer m.group.Done(); f() }()
 	}
@@ -157,6 +158,9 @@ func (m *Memberlist) start(open opener) error {
 	m.engine = engine.New(n, cfg)
 	m.mu.Lock()
 	m.core = n.Core()
+	if c.selectionInterval() > 0 {
+		n.Select(new(swim.Selection)) // nobody, until the delegate has chosen
+	}
 	m.mu.Unlock()
 	m.engine.Run()
 	if own {

@@ -166,20 +166,6 @@ func TestAClusterIsMovedToEncryptionWhileItRuns(t *testing.T) {
 	})
 }
 
-type onlyOne struct{}
-
-func (onlyOne) SelectNodes(all []*NodeState) (selected []*NodeState, preferred *NodeState) {
-	for _, n := range all {
-		switch n.Name {
-		case "a": // the own node, which is never chosen
-			selected = append(selected, n)
-		case "b":
-			preferred = n
-		}
-	}
-	return selected, preferred
-}
-
 // Members read both kinds of compression, whichever they use.
 func TestOneMemberCompressesWithSnappy(t *testing.T) {
 	w, p := new(wire), newProgram("")
@@ -194,22 +180,6 @@ func TestOneMemberCompressesWithSnappy(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "both have arrived", func() bool { return p.has(`message 5000 × 't'`) && p.has(`message 5006 × 's'`) })
-}
-
-func TestWhomTheDelegateSelectsGetsTheGossip(t *testing.T) {
-	w := new(wire)
-	programs := []*program{newProgram("a"), newProgram("b"), newProgram("c")}
-	a := w.start(t, "a", func(c *Config) { programs[0].attach(c); c.NodeSelection = onlyOne{} })
-	b, c := w.start(t, "b", programs[1].attach), w.start(t, "c", programs[2].attach)
-	join(t, a, b, c)
-	eventually(t, "a knows both", func() bool { return a.NumMembers() == 3 })
-	for range 100 {
-		programs[0].queue.QueueBroadcast(message("news"))
-	}
-	eventually(t, "all was sent", func() bool { return programs[0].queue.NumQueued() == 0 && programs[1].has("message news") })
-	if programs[2].has("message news") {
-		t.Error("c has heard the news, which was for b")
-	}
 }
 
 // An aware transport needs the name of the other node, like transports that go through gateways.

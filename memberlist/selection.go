@@ -7,34 +7,37 @@ import (
 	"github.com/nekton-go/nekton/swim"
 )
 
-// selectNodes polls the NodeSelectionDelegate at the gossip or push-pull interval, whichever is shorter, until
-// Shutdown.
-func (m *Memberlist) selectNodes() {
-	interval := m.config.GossipInterval
-	if p := m.config.PushPullInterval; p > 0 && (p < interval || interval <= 0) {
+// selectionInterval returns how often to poll the NodeSelectionDelegate: at the gossip or push-pull interval, whichever
+// is shorter. Zero means never.
+func (c *Config) selectionInterval() time.Duration {
+	if c.NodeSelection == nil {
+		return 0
+	}
+	interval := max(c.GossipInterval, 0)
+	if p := c.PushPullInterval; p > 0 && (p < interval || interval == 0) {
 		interval = p
 	}
-	if m.config.NodeSelection == nil || interval <= 0 {
-		return
+	return interval
+}
+
+// pollSelection follows the NodeSelectionDelegate until Shutdown.
+func (m *Memberlist) pollSelection() {
+	if interval := m.config.selectionInterval(); interval > 0 {
+		m.selectNodes()
+		m.every(interval, m.selectNodes)
 	}
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		selected, preferred := m.config.NodeSelection.SelectNodes(m.everybody())
-		s := &swim.Selection{Names: map[string]bool{}}
-		for _, n := range selected {
-			s.Names[n.Name] = true
-		}
-		if preferred != nil && preferred.Name != m.config.Name {
-			s.Always = preferred.Name
-		}
-		m.engine.Do(func(_ time.Duration, n *node.Node) { n.Select(s) })
-		select {
-		case <-ticker.C:
-		case <-m.ended:
-			return
-		}
+}
+
+func (m *Memberlist) selectNodes() {
+	selected, preferred := m.config.NodeSelection.SelectNodes(m.everybody())
+	s := &swim.Selection{Names: map[string]bool{}}
+	for _, n := range selected {
+		s.Names[n.Name] = true
 	}
+	if preferred != nil && preferred.Name != m.config.Name {
+		s.Always = preferred.Name
+	}
+	m.engine.Do(func(_ time.Duration, n *node.Node) { n.Select(s) })
 }
 
 // everybody returns all members, including this node and those that have failed or left.

@@ -20,9 +20,13 @@ func (m *Memberlist) every(interval time.Duration, f func()) {
 	for {
 		select {
 		case <-ticker.C:
-			f()
 		case <-m.ended:
+		}
+		select {
+		case <-m.ended: // takes precedence, since a tick is always ready after a slow call
 			return
+		default:
+			f()
 		}
 	}
 }

@@ -43,8 +43,8 @@ func (c *Core) expedite(now time.Duration, change member.Change) {
 	}
 	if m.State == member.Suspect && m.From == c.cfg.Self.Name && c.cfg.Rules == Nekton {
 		// The round may go to newcomers, which do not list the suspect and would not forward the suspicion.
-		listsSuspect := func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard }
-		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, listsSuspect) {
+		mayForward := func(o member.Member) bool { return isAlive(o) && o.Came < m.Heard && c.selection.Allows(o.Name) }
+		for _, o := range c.view.Pick(c.cfg.Rand, c.cfg.GossipNodes, mayForward) {
 			c.send(peerOf(o), probe.Message{})
 		}
 	}
