@@ -140,6 +140,38 @@ func TestAForgedPacketHasNoLastingEffect(t *testing.T) {
 	}
 }
 
+// The invariant "traffic" judges this: a backlog of pings would go out after the attack, when the node reconnects.
+func TestAnIsolatedNodeCollectsNoInventedMembers(t *testing.T) {
+	for _, wire := range []string{"off", "on"} {
+		for _, fault := range []string{"split n0 from n1", "cut n0 to n1", "pause n0"} {
+			for _, outage := range []string{"18s", "29s", "57s"} {
+				t.Run(fmt.Sprintf("memberlist %s, %s for %s", wire, fault, outage), func(t *testing.T) {
+					doAll(t, "set Memberlist "+wire, "start n0,n1", "wait 1s",
+						fault+" for "+outage, "attack n1 with strangers for "+outage, "wait 2m", "expect agreed")
+				})
+			}
+		}
+	}
+}
+
+// Such a node drops real candidates too, and finds them again.
+func TestAMassStartRecoversFromAnOutage(t *testing.T) {
+	for _, wire := range []string{"off", "on"} {
+		doAll(t, "set Memberlist "+wire, "delay 40ms", "start n0..n59", "wait 200ms",
+			"lose 100% for 20s", "wait 20s", "expect agreed within 5s")
+	}
+}
+
+func doAll(t *testing.T, lines ...string) {
+	t.Helper()
+	c := New(LAN())
+	for _, line := range lines {
+		if err := c.Do("%s", line); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // A packet gets at most one response, however many pings it contains, and the response does not go to a spoofed reply address.
 func TestPingsCannotBeUsedForAmplification(t *testing.T) {
 	for _, wire := range []string{"off", "on"} {

@@ -6,6 +6,7 @@ import "time"
 func (p *Prober) Forgive(now, stall time.Duration) {
 	p.timing.timed = timedPing{}
 	p.admission.window.resize(-maxProbing) // this node is short of CPU, and the acks that follow would look timely
+	p.admission.window.giveUpAt = 0
 	for _, q := range p.probes {
 		if q.start+stall <= now {
 			q.start += stall

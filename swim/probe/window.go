@@ -25,6 +25,7 @@ type window struct {
 	fastest    time.Duration // the shortest round trip; zero: no ack yet
 	lastAcked  time.Duration // when the latest ping was sent that has been acked, over UDP or TCP
 	lastTimely time.Duration // the same for timely acks
+	giveUpAt   time.Duration // when to drop the announced candidates, unless an ack arrives; zero: no ack is overdue
 }
 
 const (
@@ -90,6 +91,7 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 		w.resize(-0.5)
 	}
 	w.lastAcked = max(w.lastAcked, sent)
+	w.giveUpAt = 0
 	if timely {
 		w.lastTimely = max(w.lastTimely, sent)
 	}
@@ -131,6 +133,7 @@ func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
 		if now >= q.start+timeout && !slices.ContainsFunc(p.probes, func(o *probe) bool { return o.retry.dialed }) {
 			p.dial(now, q) // one connection shows whether only UDP is blocked
 		}
+		p.maybeDropAnnounced(now, q)
 		q.next = now + timeout/3
 		return true
 	}
@@ -139,6 +142,20 @@ func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
 	}
 	q.inWindow = false
 	return false
+}
+
+// maybeDropAnnounced ends the wait of the announced candidates if no ack at all has arrived for as long as a probe waits for one. Their
+// probes would have failed too, and a push-pull repeats those that exist. Otherwise a node that is cut off would collect forged
+// candidates, and ping all of them when it reconnects.
+func (p *Prober) maybeDropAnnounced(now time.Duration, overdue *probe) {
+	a := &p.admission
+	if a.window.giveUpAt == 0 {
+		// Two periods include a probe of a listed member, in case just the candidates in the window are gone.
+		a.window.giveUpAt = overdue.start + max(crowdTimeouts*p.cfg.ProbeTimeout, 2*p.cfg.ProbeInterval)
+	} else if now >= a.window.giveUpAt {
+		a.queue = slices.DeleteFunc(a.queue, func(c *candidate) bool { return c.why == Meet })
+		a.window.giveUpAt = 0
+	}
 }
 
 // A burst counts the queued probes that were started in the last moments. On a fast network the window opens fully within

@@ -9,6 +9,33 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
+// Acks that are merely slow drop no candidate, and neither does a stall of this node.
+func TestAnnouncedCandidatesWaitWhileAcksArrive(t *testing.T) {
+	const candidates, step, roundTrip = 100, 100 * time.Millisecond, 4 * time.Second
+	for _, stall := range []time.Duration{0, time.Minute} {
+		view, p := views(1)[0], newProber(0)
+		for i := range candidates {
+			p.Ask(0, member.Member{Claim: member.Claim{Name: fmt.Sprint("x", i), Addr: view.Self().Addr}}, Meet)
+		}
+		sent, pings := map[time.Duration][]Send{}, 0
+		for running, now := step, step; p.Meeting(); running, now = running+step, now+step {
+			if running == roundTrip/2 && stall > 0 {
+				now += stall
+				p.Forgive(now, stall)
+			}
+			for _, s := range sent[running-roundTrip] {
+				p.Receive(now, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
+			}
+			p.Tick(now, now, view)
+			sent[running] = slices.Clone(p.Meet(now, view).Sends)
+			pings += len(sent[running])
+		}
+		if pings != candidates {
+			t.Errorf("with a stall of %v, %d of %d candidates were pinged", stall, pings, candidates)
+		}
+	}
+}
+
 // A joining prober learns of 1,000 candidates at once. Each row says when the ack to the i-th ping arrives.
 func TestTheProbeWindowAdaptsToAckLatency(t *testing.T) {
 	const ms, candidates = time.Millisecond, 1000
