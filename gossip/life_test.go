@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -398,24 +399,18 @@ func TestAllMethodsMayBeCalledAtOnce(t *testing.T) {
 }
 
 func TestOnSockets(t *testing.T) {
-	var ports []string
-	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports = append(ports, l.Addr().String())
-		_ = l.Close()
-	}
 	c := types.GossipStartConfiguration{Nodes: map[types.NodeId]types.GossipNodeConfiguration{}}
 	peers := map[types.NodeId]types.NodeUpdate{}
 	var nodes []gossip.Gossiper
-	for i, addr := range ports {
+	for attempt := 0; len(nodes) < 3; attempt++ {
+		i, addr := len(nodes), freeAddress()
 		id := types.NodeId(fmt.Sprint(i))
 		c.Nodes[id] = types.GossipNodeConfiguration{KnownUrl: addr}
 		peers[id] = types.NodeUpdate{Addr: addr, QuorumMember: true}
 		g := gossip.New(addr, id, 1, usual(), "v1", "sockets", "")
-		if err := g.Start(c); err != nil {
+		if err := g.Start(c); errors.Is(err, syscall.EADDRINUSE) && attempt < 10 {
+			continue // another socket has taken the port in the meantime
+		} else if err != nil {
 			t.Fatal(err)
 		}
 		defer g.Stop(0)
