@@ -31,6 +31,11 @@ type sign struct {
 	failed time.Duration // how long ago the member was declared failed, or 0
 }
 
+// isOutage reports whether no traffic has passed in either direction. Until a member is declared failed, it is too early to tell.
+func (s *sign) isOutage() bool {
+	return s.kind == nodeIsolated || s.kind == hostUnreachable && s.failed > 0
+}
+
 // A diagnosis is the text of a finding without its members: "Kind: <before>members<after>. <detail>". Text from peers is already quoted.
 type diagnosis struct {
 	kind          string
@@ -85,10 +90,10 @@ func (s *survey) memberFindings(earlier *survey) (list []Finding) {
 		class      class
 		who, other string
 	}
-	seen := map[identity]bool{}
+	seen := map[identity]sign{}
 	if earlier != nil {
 		for _, sign := range earlier.signs(nil) {
-			seen[identity{sign.class, sign.who, sign.other}] = true
+			seen[identity{sign.class, sign.who, sign.other}] = sign
 		}
 	}
 	signs := s.signs(earlier)
@@ -96,9 +101,12 @@ func (s *survey) memberFindings(earlier *survey) (list []Finding) {
 	var order []diagnosis
 	groups := map[diagnosis][]sign{}
 	for _, sign := range signs {
-		isConfirmed := earlier == nil || seen[identity{sign.class, sign.who, sign.other}]
-		if !isConfirmed && sign.class != isReplaced {
+		before, isConfirmed := seen[identity{sign.class, sign.who, sign.other}]
+		if earlier != nil && !isConfirmed && sign.class != isReplaced {
 			continue
+		}
+		if sign.kind == oneWayBlock && before.isOutage() { // when an outage ends, one side receives a packet first
+			sign.diagnosis = before.diagnosis
 		}
 		if groups[sign.diagnosis] == nil {
 			order = append(order, sign.diagnosis)

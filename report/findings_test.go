@@ -122,7 +122,7 @@ func TestGeneratedKindsOfFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
-		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused}
+		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused, hostUnreachable, nodeIsolated}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

@@ -19,10 +19,12 @@ const (
 )
 
 const (
-	unresponsive = "process unresponsive"
-	oneWayBlock  = "one-way block"
-	restart      = "check the process's log for the cause, and restart it"
-	hostFirewall = "check the host's firewall and routes; UDP and TCP must be open in both directions"
+	unresponsive    = "process unresponsive"
+	hostUnreachable = "host unreachable"
+	nodeIsolated    = "node isolated"
+	oneWayBlock     = "one-way block"
+	restart         = "check the process's log for the cause, and restart it"
+	hostFirewall    = "check the host's firewall and routes; UDP and TCP must be open in both directions"
 )
 
 func inboundBlocked() diagnosis {
@@ -71,7 +73,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	case paths[Nothing] > 0 && heard:
 		d = inboundBlocked()
 	case paths[Good] == 0 && (paths[Nothing] > 0 || failed > 0 && errors.Is(r.Err, ErrNoHost)):
-		d.kind, d.detail = "host unreachable", "No response over UDP or TCP"
+		d.kind, d.detail = hostUnreachable, "No response over UDP or TCP"
 		d.do = "check that the host is up, then check its network and firewall"
 		d.isGone = true
 		if s.hasExited(r) {
@@ -138,10 +140,10 @@ func (s *survey) checkReachability(r *Reply, note noter) {
 		note(isCutOff, r.Name, "", diagnosis{kind: oneWayBlock, before: "traffic from ", after: " reaches no peer",
 			detail: "Inbound traffic still arrives", do: hostFirewall})
 	case isolated && s.answered == 1:
-		note(isCutOff, r.Name, "", diagnosis{kind: "node isolated", after: " responded to this query but cannot reach any peer",
+		note(isCutOff, r.Name, "", diagnosis{kind: nodeIsolated, after: " responded to this query but cannot reach any peer",
 			detail: "Either its network has failed, or all of their hosts have", do: "if the other hosts are up, " + hostFirewall})
 	case isolated:
-		note(isCutOff, r.Name, "", diagnosis{kind: "node isolated", after: " responded to this query but cannot reach any peer",
+		note(isCutOff, r.Name, "", diagnosis{kind: nodeIsolated, after: " responded to this query but cannot reach any peer",
 			do: hostFirewall})
 	case len(failed) > 0:
 		note(isMisjudged, r.Name, "", diagnosis{kind: "false positive", after: " responded to this query",

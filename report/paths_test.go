@@ -99,33 +99,61 @@ func TestABlockThatHasEndedIsNotReported(t *testing.T) {
 func TestTheEndOfATwoWayBlockIsNoOneWayBlock(t *testing.T) {
 	for receiver, sender := range map[string]string{"b": "c", "c": "b"} {
 		synctest.Test(t, func(t *testing.T) {
-			w := &world{t: t, nodes: map[string]*nekton.Node{}}
-			for _, name := range []string{"a", "b", "c"} {
-				w.start(name, func(c *nekton.Config) { c.Voters = nil })
-				defer w.nodes[name].Kill()
-			}
-			lookAfter := func(pause time.Duration) *report.Cluster {
-				time.Sleep(pause)
-				cluster, err := report.AskAll(t.Context(), nekton.Config{Network: w.Host("laptop"), Join: []string{"a"}})
-				if err != nil {
-					t.Fatal(err)
-				}
-				return cluster
-			}
-			time.Sleep(10 * time.Second)
-			w.Cut(nektontest.Link{From: "b", To: "c"})
-			before := lookAfter(30 * time.Second)
-			after := lookAfter(4 * time.Second)
-			for _, r := range after.Nodes {
-				for i := range r.Members {
-					if r.Name == receiver && r.Members[i].Name == sender {
-						r.Members[i].Heard = r.Time
-					}
-				}
-			}
-			if found := after.Findings(before); len(found) != 1 || found[0].Kind != "path blocked" {
+			if found := findingsAsACutEnds(t, []string{"b"}, receiver, sender); len(found) != 1 || found[0].Kind != "path blocked" {
 				t.Errorf("%s has just heard from %s: %+v", receiver, sender, found)
 			}
 		})
 	}
+}
+
+// An outage of c's network ends during the second look, and one packet has arrived so far.
+func TestTheEndOfAnOutageIsNoOneWayBlock(t *testing.T) {
+	for _, tt := range []struct {
+		cutFrom          []string
+		receiver, sender string
+		want             string
+	}{
+		{[]string{"a", "b", "laptop"}, "b", "c", "host unreachable"},
+		{[]string{"a", "b"}, "b", "c", "node isolated"},
+		{[]string{"a", "b"}, "c", "b", "node isolated"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			found := findingsAsACutEnds(t, tt.cutFrom, tt.receiver, tt.sender)
+			found = slices.DeleteFunc(found, func(f report.Finding) bool { return f.Kind == report.Partition }) // which is true too
+			if len(found) != 1 || found[0].Kind != tt.want {
+				t.Errorf("%+v: %+v", tt, found)
+			}
+		})
+	}
+}
+
+// findingsAsACutEnds cuts node c off from some hosts, and looks twice. The second time, receiver has just heard from sender.
+func findingsAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string) []report.Finding {
+	w := &world{t: t, nodes: map[string]*nekton.Node{}}
+	for _, name := range []string{"a", "b", "c"} {
+		w.start(name, func(c *nekton.Config) { c.Voters = nil })
+		defer w.nodes[name].Kill()
+	}
+	lookAfter := func(pause time.Duration) *report.Cluster {
+		time.Sleep(pause)
+		cluster, err := report.AskAll(t.Context(), nekton.Config{Network: w.Host("laptop"), Join: []string{"a"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return cluster
+	}
+	time.Sleep(10 * time.Second)
+	for _, host := range cutFrom {
+		w.Cut(nektontest.Link{From: host, To: "c"})
+	}
+	before := lookAfter(30 * time.Second)
+	after := lookAfter(4 * time.Second)
+	for _, r := range after.Nodes {
+		for i := range r.Members {
+			if r.Name == receiver && r.Members[i].Name == sender {
+				r.Members[i].Heard = r.Time
+			}
+		}
+	}
+	return after.Findings(before)
 }
