@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/lab/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261229044904-4ef0d6861544
+	github.com/nekton-go/nekton v0.0.0-20261229050240-0ad015eeb913
 	gonum.org/v1/plot v0.17.0
 )
 
