@@ -12,7 +12,7 @@ import (
 	released "released.invalid/nekton"
 )
 
-func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, oldRelease()) }
+func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, selection{old: oldRelease()}) }
 
 // lackedByAll returns more, and the features that are off for every release: an oldNode cannot change voters or report a conflict, and all
 // releases have known faults under the rest.

@@ -127,36 +127,46 @@ func TestOnlyTrueCausesAreNamed(t *testing.T) {
 			t.Errorf("the table has no causes for %s", fault)
 		}
 	}
+	if *onlySeed != 0 {
+		t.Skip("it takes -from")
+	}
 	played, count := faults, *causeSeeds
 	if testing.Short() {
 		played, count = []feature{crashes, pauses}, 1
 	}
 	for _, fault := range played {
-		// These workloads have findings of their own, or cost much and add no kind of traffic.
-		without := append(slices.Clone(faults), voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts, overloads)
-		without = slices.Concat(without, togetherFeatures(), featureList{together, largeZones, zoneChanges, carrierFaults, zoneFaults})
-		with := featureList{latency, fault}
-		switch fault {
-		case holderOutages:
-			with = append(with, campaigns)
-		case staleConfigs:
-			with = append(with, shutdowns)
-		}
-		without = slices.DeleteFunc(without, func(f feature) bool { return slices.Contains(with, f) })
 		for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 			t.Run(fmt.Sprint(fault, "/seed=", seed), func(t *testing.T) {
 				t.Parallel()
-				w := simulate(t, selection{seed: seed, with: with, without: without, watched: true})
-				for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
-					if !isAllowed(w.features, text) && !w.isSeedlessRestart(text, w.diagnoses[text]) {
-						t.Errorf("at %v: %s", w.diagnoses[text], text)
-					}
-				}
-				if t.Failed() && testing.Verbose() {
-					t.Log(w.history.text(len(w.lines)))
-				}
+				newTally().add(t, simulate(t, singleFault(fault, seed)))
 			})
 		}
+	}
+}
+
+// singleFault selects a watched run with latency and one kind of fault.
+func singleFault(fault feature, seed uint64) selection {
+	// These workloads have findings of their own, or cost much and add no kind of traffic.
+	without := featureList{voterChanges, healthChecks, stalls, doctor, steadyBroadcasts, bursts, overloads}
+	without = slices.Concat(without, hostFaults(), networkFaults(), togetherFeatures())
+	without = append(without, together, largeZones, zoneChanges, carrierFaults, zoneFaults)
+	with := featureList{latency, fault}
+	switch fault {
+	case holderOutages:
+		with = append(with, campaigns)
+	case staleConfigs:
+		with = append(with, shutdowns)
+	}
+	without = slices.DeleteFunc(without, func(f feature) bool { return slices.Contains(with, f) })
+	return selection{seed: seed, with: with, without: without, watched: true}
+}
+
+const trueCauses invariant = "true-causes"
+
+func (w *world) checkCauses() {
+	for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
+		at := w.diagnoses[text]
+		w.check(trueCauses, isAllowed(w.features, text) || w.isSeedlessRestart(text, at), "at %v: %s", at, text)
 	}
 }
 

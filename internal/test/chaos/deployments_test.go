@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -37,22 +36,7 @@ const (
 
 func TestAServiceLivesThroughItsDeployments(t *testing.T) {
 	testkit.SkipIfShort(t)
-	first, count := *firstSeed, *seedCount
-	if *onlySeed != 0 {
-		first, count = *onlySeed, 1
-	}
-	began := time.Now()
-	for seed := first; *budget == 0 && seed < first+count || time.Since(began) < *budget; seed++ {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := &service{random: rand.New(rand.NewPCG(seed, 0)), history: history{began: time.Now(), checked: map[invariant]int{}}}
-				s.live(seed)
-				for _, v := range s.violations {
-					t.Errorf("seed %d violates %q: %s\n%s", seed, v.invariant, v.what, s.text(v.lines))
-				}
-			})
-		})
-	}
+	runSeeds(t, selection{deployments: true})
 }
 
 // A service is one run. Only the goroutine of the test draws random numbers, and changes the list of workers.
@@ -72,6 +56,10 @@ type service struct {
 	keys       [serviceKeys]serviceKey
 	faulty     int  // how many members the current event crashes
 	isSeamless bool // the current event must cost no request
+}
+
+func newService(seed uint64) *service {
+	return &service{random: rand.New(rand.NewPCG(seed, 0)), history: history{began: time.Now(), checked: map[invariant]int{}}}
 }
 
 type serviceKey struct {
@@ -216,6 +204,7 @@ func (s *service) checkStart(p *pod, name string, key *serviceKey, token int64) 
 	if p.killed {
 		return
 	}
+	s.note("key %s starts on %s with token %d", name, p.name, token)
 	s.check(oneOwner, key.runsOn == nil, "key %s starts on %s while it runs elsewhere", name, p.name)
 	isRestart := s.serves && key.ranOn == p && token == key.token
 	s.check(keyTokensGrow, token > key.token || isRestart, "key %s starts on %s with token %d after %d", name, p.name, token, key.token)

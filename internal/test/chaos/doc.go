@@ -5,18 +5,19 @@
 // Each invariant is checked while the assumptions that docs/reference/guarantees.md states for it hold, for each pair of members and for
 // UDP and TCP apart. It counts as checked only if its case has occurred.
 //
-//	go test ./internal/test/chaos                      a few seeds
-//	go test ./internal/test/chaos -for 3m -from 5000   as many as fit into three minutes
-//	go test ./internal/test/chaos -seed 17 -count 50   one seed, many times; with -v, its history
-//	go test ./internal/test/chaos -seed 17 -shrink 5   the features that its violation needs
-//	go test ./internal/test/chaos -run Causes -cause-seeds 20
-//	                                                    more seeds for each single fault
+//	.ci/replay                                         a few seeds, and those that have failed before
+//	.ci/replay -for 3m -from 5000                      as many as fit into three minutes, for each simulation
+//	.ci/replay -run GuaranteesHold -seed 17 -v         one seed, with its history
+//	.ci/replay -run GuaranteesHold -seed 17 -shrink 1  the features that its violation needs
+//	.ci/replay -run Deployments -seed 17 -v            one seed of the deployments
+//	.ci/replay -run Causes -cause-seeds 20             more seeds for each single fault
 //
-// A seed fixes the workload and the faults, but not the order of goroutines or the random choices of the nodes. A violation may
-// therefore need several runs of its seed to recur, so each one prints its history.
+// That script fixes the order of goroutines and the random choices of the nodes, so a seed repeats line for line with the same code, Go
+// version and architecture. A run takes up to about 1 GB, because it collects no garbage. go test takes the same flags. There, and under
+// the race detector, a seed fixes only the workload and the faults, and a violation may need -count to recur.
 //
-// In a history, + begins a fault and - ends it, and n2#7 is process 7, which runs on machine n2. It ends with the commands that replay and
-// shrink the seed. Then compare the history with the assumption in the guarantees. If that held, the library is wrong: write a short test
+// In a history, + begins a fault and - ends it, and n2#7 is process 7, which runs on machine n2. It ends with the command that replays
+// the seed. Compare the history with the assumption in the guarantees. If that held, the library is wrong: write a short test
 // with the same faults of nektontest. Narrow an invariant only to an assumption that the page states. A new feature has random numbers of
 // its own, so adding one leaves the plans of all seeds otherwise unchanged.
 //
@@ -28,6 +29,7 @@
 //
 //	features_test.go, plan*_test.go      what can happen
 //	world_test.go, network_test.go       the operator and the network, which carry it out
+//	replay_test.go                       how a run gets a process of its own, and the seeds that have failed
 //	process_test.go                      the application
 //	truth_test.go                        what has really happened, from which the assumptions follow
 //	invariants_test.go                   what must hold, with the checks of membership and metadata

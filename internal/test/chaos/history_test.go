@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -24,9 +23,9 @@ type history struct {
 }
 
 type violation struct {
-	invariant invariant
-	what      string
-	lines     int // of the history, up to the violation
+	Invariant invariant
+	What      string
+	Lines     int // of the history, up to the violation
 }
 
 func (h *history) now() time.Duration { return time.Since(h.began) }
@@ -69,22 +68,21 @@ func (h *history) verify(name invariant, holds bool, format string, args ...any)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.violates(name) {
+	if !isViolated(h.violations, name) {
 		what := fmt.Sprintf(format, args...)
 		h.noteLocked(fmt.Sprintf("VIOLATION of %s: %s", name, what))
 		h.violations = append(h.violations, violation{name, what, len(h.lines)})
 	}
 }
 
-// violates needs the lock while the run is under way.
-func (h *history) violates(name invariant) bool {
-	return slices.ContainsFunc(h.violations, func(v violation) bool { return v.invariant == name })
+func isViolated(violations []violation, name invariant) bool {
+	return slices.ContainsFunc(violations, func(v violation) bool { return v.Invariant == name })
 }
 
-func (h *history) text(lines int) string {
+func (h *history) outcome(s selection) outcome {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return strings.Join(h.lines[:lines], "\n") + "\n"
+	return outcome{selection: s, Lines: h.lines, Checked: h.checked, Violations: h.violations}
 }
 
 // A nodeLog writes the log of a node into the history.

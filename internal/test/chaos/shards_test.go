@@ -53,10 +53,11 @@ type keyCall struct {
 func (c *keyCall) String() string { return fmt.Sprintf("%s with token %d", c.process, c.token) }
 
 // These seeds have both the workload and the faults that move keys, whatever the others draw. There are ten, because only about one run
-// in three notices a tenure that never expires, and the runs of one seed differ.
+// in three notices a tenure that never expires.
 func TestShardGuarantees(t *testing.T) {
 	testkit.SkipIfShort(t)
-	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
+	skipIfSeedsAreChosen(t)
+	total := newTally()
 	with, without := featureList{sharding, latency, partitions, crashes}, slices.Concat(workloads(), togetherFeatures())
 	without = append(without, staleConfigs, together, zoneFaults)
 	for seed := range uint64(10) {

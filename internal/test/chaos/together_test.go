@@ -49,9 +49,10 @@ func togetherFeatures() featureList {
 // With the faults of these features alone, one seed judges every episode.
 func TestFeaturesWorkTogether(t *testing.T) {
 	testkit.SkipIfShort(t)
+	skipIfSeedsAreChosen(t)
 	without := slices.Concat(hostFaults(), networkFaults(), workloads(), featureList{largeZones, zoneChanges, carrierFaults})
 	without = slices.DeleteFunc(without, func(f feature) bool { return f == overloads })
-	total := &tally{checked: map[invariant]int{}, violated: map[invariant][]uint64{}}
+	total := newTally()
 	total.add(t, simulate(t, selection{seed: 1, with: featureList{together, calmEpisodes}, without: without}))
 	for _, name := range []invariant{keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange, moveEnds, closeAnswers, closeFlushes} {
 		if total.checked[name] == 0 {

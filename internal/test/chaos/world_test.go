@@ -102,6 +102,9 @@ func (w *world) run() {
 		_ = p.Close()
 	}
 	w.checkRequests()
+	if w.watched {
+		w.checkCauses()
+	}
 }
 
 func (w *world) addLatency() {
