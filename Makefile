@@ -27,7 +27,8 @@ picture: ## update the screenshot docs/internals/lab.png, with Chromium
 	go -C internal/lab/browser run . -out ../../../docs/internals/lab.png
 
 test: ## run all tests, also those that the README's short command leaves out
-	go test -tags examples ./cmd/... ./... ./memberlist/... ./metrics/...
+	go test -tags examples $$(go list -tags examples ./cmd/... ./... ./memberlist/... ./metrics/... | grep -v /chaos$$)
+	.ci/replay
 
 # One thread, because the race detector crashes when two threads fire timers of one synctest bubble (golang/go#78156).
 # It finds races from the order that synchronization imposes, so it needs no parallel execution.
@@ -38,13 +39,13 @@ random: ## check the protocol invariants in SEEDS random simulations, starting a
 	GOGC=1000 go run ./cmd/nekton sim -random $(SEEDS) -from $(FROM)
 
 chaos: ## run the whole-library simulations for DURATION each, starting at seed FROM
-	go test ./internal/test/chaos -timeout 0 -for $(DURATION) -from $(FROM)
+	.ci/replay -for $(DURATION) -from $(FROM)
 
 mutants: ## run the mutation tests: each injected bug must fail the test named with it
 	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 -v ./internal/test/mutants
 
 safety-mutants: ## inject only the bugs in the safety rules of lease and shard
-	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 ./internal/test/mutants -run 'Noticed/^(candidate|rule_..):'
+	NEKTON_MUTANTS=1 go test -count=1 -timeout 0 ./internal/test/mutants -run SafetyBug
 
 fuzz: ## run every fuzz target for FUZZTIME
 	@git grep --untracked -o '^func Fuzz\w*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \

@@ -295,6 +295,7 @@ func TestAnySequenceOfStartAndStopIsFine(t *testing.T) {
 			rapid.SampledFrom([]time.Duration{time.Millisecond, time.Second, time.Minute}).Draw(t, "wait"),
 		}
 	}), 1, 12)
+	testkit.SeedRapid(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		story := steps.Draw(rt, "story")
 		var problem string

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/types"
 	"pgregory.net/rapid"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/types"
 )
 
 // A walk is a random run of the node "a" among a few others. It also keeps what the outputs of the
@@ -155,4 +157,7 @@ func hasMajority(cfg StartConfig, nodes map[types.NodeId]Node, counted map[types
 	return isActive(nodes["a"].Domain) && balance > 0 // more than half, and not zero of zero
 }
 
-func TestWhateverHappensStatusesFollowAndVotesCount(t *testing.T) { rapid.Check(t, randomLife) }
+func TestWhateverHappensStatusesFollowAndVotesCount(t *testing.T) {
+	testkit.SeedRapid(t)
+	rapid.Check(t, randomLife)
+}

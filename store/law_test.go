@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nekton-go/nekton/types"
 	"pgregory.net/rapid"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/types"
 )
 
 // An observer remembers at which version each key of the owner was last seen to be gone.
@@ -62,6 +64,7 @@ func TestReplicasReachTheOwnersMap(t *testing.T) {
 		return types.StoreKey(rapid.StringMatching(`[a-z]`).Draw(t, "key") + strings.Repeat("-", 250))
 	})
 	forgotten := false
+	testkit.SeedRapid(t)
 	rapid.Check(t, func(t *rapid.T) {
 		owner := newStore(t, "o")
 		owner.Begin("o", Life{Generation: 1, Boot: 1})

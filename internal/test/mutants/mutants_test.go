@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,9 +21,26 @@ var mutants = slices.Concat(
 	swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants, shardMutants, zoneMutants,
 )
 
-// With NEKTON_MUTANTS=1 each bug is planted, and its test has to notice. Otherwise the test only checks that
-// the old code of each bug is there.
-func TestEveryBugIsNoticed(t *testing.T) {
+// breaksSafety reports whether a bug is in a safety rule of lease or shard.
+func (m mutant) breaksSafety() bool {
+	return regexp.MustCompile(`^(candidate|rule ..):`).MatchString(m.does)
+}
+
+// With NEKTON_MUTANTS=1 each bug is planted, and its test has to notice. Otherwise the test only checks that its old code is there.
+func TestEverySafetyBugIsNoticed(t *testing.T) {
+	check(t, slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool { return !m.breaksSafety() }))
+}
+
+// The gate does not look at these, so that a refactoring need not keep their text up to date. With NEKTON_MUTANTS=text, only that is
+// checked.
+func TestEveryOtherBugIsNoticed(t *testing.T) {
+	if os.Getenv("NEKTON_MUTANTS") == "" {
+		t.Skip("it needs NEKTON_MUTANTS")
+	}
+	check(t, slices.DeleteFunc(slices.Clone(mutants), mutant.breaksSafety))
+}
+
+func check(t *testing.T, mutants []mutant) {
 	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +55,7 @@ func TestEveryBugIsNoticed(t *testing.T) {
 			if n := strings.Count(string(code), m.old); n != 1 {
 				t.Fatalf("its text occurs %d times in %s: write it anew", n, m.file)
 			}
-			if os.Getenv("NEKTON_MUTANTS") != "" {
+			if os.Getenv("NEKTON_MUTANTS") == "1" {
 				plant(t, root, path, strings.Replace(string(code), m.old, m.bug, 1), m.by)
 			}
 		})

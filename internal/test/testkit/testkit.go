@@ -4,6 +4,7 @@
 package testkit
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,17 @@ func SkipIfShort(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("slow")
+	}
+}
+
+// SeedRapid gives the property tests of a package a fixed seed, unless the flag -rapid.seed sets another. Call it before rapid.Check.
+func SeedRapid(t testing.TB) {
+	t.Helper()
+	if flag.Lookup("rapid.seed").Value.String() != "0" {
+		return
+	}
+	if err := flag.Set("rapid.seed", "1"); err != nil {
+		t.Fatal(err)
 	}
 }
 
