@@ -16,6 +16,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton/types"
@@ -38,6 +39,10 @@ var ErrNoPeer = errors.New("transport: cannot send or receive on a listening cha
 // NewMessageChannel returns a channel to the application that listens at addr, given as "host:port". It connects on
 // first use, and reconnects on the next use after a connection error. Messages are neither retried nor queued. Each
 // send and receive times out after ten seconds.
+//
+// A nil from SendData means that the operating system has accepted the whole message, on a connection that was not
+// known to be closed. It does not mean that the peer has received it: the message is lost if the peer's handler returns
+// before reading it, or if the peer or the network fails. To be sure, have the handler reply, and wait for the reply.
 func NewMessageChannel(addr string) types.MessageChannel {
 	c := &channel{addr: addr, timeout: callTimeout}
 	c.life, c.end = context.WithCancel(context.Background())
@@ -47,6 +52,9 @@ func NewMessageChannel(addr string) types.MessageChannel {
 // NewRunnableMessageChannel returns a channel that listens at addr, given as "host:port", once RunOnRcvData is called.
 // RunOnRcvData runs handler in a new goroutine for each connection, and returns when the channel is closed and all
 // handlers have returned. If it cannot listen, it logs the error to [slog.Default] and returns.
+//
+// A client sends all of its messages on one connection, which is closed when handler returns. So handler should call
+// RcvData until that fails. Close frees the port before it returns, and does not wait for handlers.
 //
 // There is no authentication or encryption: any host that reaches the port can send messages of up to 16 MiB. Decode
 // into a concrete type, because JSON decoded into an interface value can take 20 times its size in memory.
@@ -175,7 +183,7 @@ func (c *channel) connection() (*messages, error) {
 // error.
 func (c *channel) renew() {
 	c.mu.Lock()
-	m, idle := c.conn, time.Since(c.used) > silence
+	m, idle := c.conn, time.Since(c.used) >= checkEndAfter
 	c.mu.Unlock()
 	if c.addr != "" && m != nil && idle && m.ended() {
 		c.drop(m)
@@ -188,9 +196,16 @@ func (m *messages) ended() bool {
 		return false // the receiver in progress will notice
 	}
 	defer m.receiving.Unlock()
-	_ = m.SetReadDeadline(time.Now().Add(time.Millisecond))
-	_, err := m.in.Peek(1)
-	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+	return m.in.Buffered() == 0 && m.isAtEnd()
+}
+
+// hasUnread reports whether data has been buffered that no call is receiving.
+func (m *messages) hasUnread() bool {
+	if !m.receiving.TryLock() {
+		return false
+	}
+	defer m.receiving.Unlock()
+	return m.in.Buffered() > 0
 }
 
 // use adopts a new connection, which is closed with the channel.
@@ -224,7 +239,10 @@ type listening struct {
 	life    context.Context // ends with Close
 	end     context.CancelFunc
 
-	complained time.Time // when an accept error was last logged; used only by serve
+	complained     time.Time // when an accept error was last logged; used only by serve
+	warnedOfUnread atomic.Bool
+
+	port sync.RWMutex // read-locked while a listener is being opened or is open
 
 	mu    sync.Mutex // guards what follows
 	peers map[*streamConn]struct{}
@@ -232,11 +250,41 @@ type listening struct {
 
 func (l *listening) SendData(any) error { return ErrNoPeer }
 func (l *listening) RcvData(any) error  { return ErrNoPeer }
-func (l *listening) Close()             { l.end() }
+
+func (l *listening) Close() {
+	l.end()
+	l.port.Lock() // waits until the listener is closed
+	defer l.port.Unlock()
+}
+
+// listen opens the listener, unless the channel is closed.
+func (l *listening) listen() (net.Listener, error) {
+	l.port.RLock()
+	if l.life.Err() != nil {
+		l.port.RUnlock()
+		return nil, net.ErrClosed
+	}
+	listener, err := new(net.ListenConfig).Listen(l.life, "tcp", l.addr)
+	if err != nil {
+		l.port.RUnlock()
+		return nil, err
+	}
+	return &lockedListener{listener, &l.port}, nil
+}
+
+// A lockedListener holds a read lock until it is closed, which must happen once.
+type lockedListener struct {
+	net.Listener
+	port *sync.RWMutex
+}
+
+func (l *lockedListener) Close() error {
+	defer l.port.RUnlock()
+	return l.Listener.Close()
+}
 
 func (l *listening) RunOnRcvData(ioDeadline time.Duration) {
-	var config net.ListenConfig
-	listener, err := config.Listen(l.life, "tcp", l.addr)
+	listener, err := l.listen()
 	if err != nil {
 		if l.life.Err() == nil {
 			slog.Error("transport: message channel cannot listen", "addr", l.addr, "error", err)
@@ -272,8 +320,17 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 			c.life, c.end = context.WithCancel(l.life)
 			defer c.Close()
 			c.use(peer)
-			l.handler(conn.RemoteAddr().String(), c)
+			l.handle(c)
 		}()
+	}
+}
+
+// handle runs the handler for one connection, and logs once if it leaves messages unread.
+func (l *listening) handle(c *channel) {
+	m := c.conn
+	l.handler(m.RemoteAddr().String(), c)
+	if c.life.Err() == nil && m.hasUnread() && !l.warnedOfUnread.Swap(true) {
+		slog.Warn("transport: a handler has returned with messages unread, which are lost; call RcvData until it fails", "addr", l.addr)
 	}
 }
 

@@ -3,8 +3,10 @@
 package transport
 
 import (
+	"bytes"
 	"errors"
 	"io"
+	"log"
 	"net"
 	"os"
 	"runtime"
@@ -115,7 +117,7 @@ func TestNoMessageGoesToAPeerThatHasHungUp(t *testing.T) {
 		}
 		receives(t, "a message", got)
 		testkit.Eventually(t, "the peer has hung up", c.conn.ended)
-		c.used = time.Time{} // long ago
+		<-time.After(checkEndAfter)
 	}
 }
 
@@ -311,4 +313,42 @@ func (l *slowListener) Close() error {
 	err := l.Listener.Close()
 	<-time.After(10 * time.Millisecond)
 	return err
+}
+
+func TestCloseFreesThePortAlsoInAHandler(t *testing.T) {
+	free := listen(t, "127.0.0.1:0")
+	addr := free.LocalAddr().String()
+	free.Close()
+	result := make(chan error, 1)
+	var server types.MessageChannel
+	server = NewRunnableMessageChannel(addr, func(string, types.MessageChannel) {
+		server.Close()
+		again, err := net.Listen("tcp", addr)
+		if err == nil {
+			again.Close()
+		}
+		result <- err
+	})
+	go server.RunOnRcvData(0)
+	c := dial(t, addr)
+	testkit.Eventually(t, "the server listens", func() bool { return !IsRefused(c.SendData(0)) })
+	if err := receives(t, "the handler", result); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestUnreadMessagesAreLoggedOnce(t *testing.T) {
+	var logged testkit.Log
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	readOne := func(_ string, c types.MessageChannel) { _ = c.RcvData(new(int)) }
+	serveVirtually(t, 0, readOne, func(t *testing.T, call func() net.Conn) {
+		for _, step := range []struct{ messages, warnings int }{{1, 0}, {2, 1}, {2, 1}} {
+			_, _ = call().Write(bytes.Repeat([]byte("\x00\x00\x00\x017"), step.messages))
+			time.Sleep(time.Second)
+			if logged.Count("messages unread") != step.warnings {
+				t.Errorf("%+v: logged %q", step, logged.String())
+			}
+		}
+	})
 }

@@ -42,7 +42,7 @@ func ExampleNewMessageChannel() {
 	received := make(chan string)
 	server := transport.NewRunnableMessageChannel(addr, func(_ string, peer types.MessageChannel) {
 		var text string
-		if err := peer.RcvData(&text); err == nil {
+		for peer.RcvData(&text) == nil { // returning would close the connection, and lose the messages that follow
 			received <- text
 		}
 	})
@@ -54,6 +54,9 @@ func ExampleNewMessageChannel() {
 	for transport.IsRefused(client.SendData("hello")) {
 		<-time.After(10 * time.Millisecond)
 	}
-	fmt.Println(<-received)
-	// Output: hello
+	if err := client.SendData("again"); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(<-received, <-received)
+	// Output: hello again
 }
