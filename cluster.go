@@ -35,7 +35,6 @@ type cluster struct {
 	maxGone    int                // the limit of departed; the protocol remembers as many
 	loops      map[*loop]struct{}
 	ended      bool
-	stats      Stats // only Joined, Failed and Left
 }
 
 // A snapshot is an immutable list of the live members.
@@ -75,20 +74,7 @@ func (c *cluster) set(m Member) {
 		return
 	}
 	c.replace(was, &m)
-	c.announce(was, &m)
-}
-
-// announce counts a change of a member, and notifies the event loops. It is called with the lock held.
-func (c *cluster) announce(was, m *Member) {
-	switch wasLive := living(*was); {
-	case !wasLive && living(*m):
-		c.stats.Joined++
-	case wasLive && m.State == Failed:
-		c.stats.Failed++
-	case wasLive && m.State == Left:
-		c.stats.Left++
-	}
-	c.tell(was, m)
+	c.tell(was, &m)
 }
 
 // setMissed records a departure that this node did not see itself. It causes no event and is not counted.
@@ -139,8 +125,8 @@ func (c *cluster) restarted(name string, left bool, failures *inspect.Failures) 
 			last.State = Left
 		}
 		c.replace(was, &now)
-		c.announce(was, &last)
-		c.announce(&last, &now)
+		c.tell(was, &last)
+		c.tell(&last, &now)
 	}
 }
 
@@ -256,9 +242,9 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
 				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
 			}
-			if e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
+			if _, listed := n.Member(m.Name); listed && e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
 				n.cluster.restarted(m.Name, e.Left, n.inspector.Failures(m.Name))
-				n.logRestart(e)
+				n.membership.NoteRestart(m.Claim, e.Left)
 			}
 			n.show(us, m.Name)
 		case node.Published:
@@ -309,7 +295,7 @@ func (n *Node) show(us *node.Node, name string) {
 	}
 	n.hints.Update(name, shown.values, shown.State == Alive && !us.Voting.IsOutranked(name))
 	n.cluster.set(shown)
-	n.logMember(listed, shown)
+	n.membership.NoteState(listed, m.Claim, shown.Why)
 }
 
 // missedMember describes a member whose departure this node has learned from a peer.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/codec"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
@@ -36,7 +37,7 @@ func FuzzAddresses(f *testing.F) {
 		f.Add(addr)
 	}
 	f.Fuzz(func(t *testing.T, addr string) {
-		places, err := transport.Resolve(context.Background(), phoneBook{}, withPort(addr, defaultPort))
+		places, err := transport.Resolve(context.Background(), phoneBook{}, carrier.WithPort(addr, carrier.DefaultPort))
 		config := Config{Join: []string{addr}}
 		refused := config.check()
 		if err == nil && addr != "" && refused != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/encoding/codec"
 	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
@@ -64,7 +65,7 @@ func (n *Node) queryTarget(ctx context.Context, address string, referred bool) (
 		}
 		return addrs[0].String(), nil
 	}
-	return withPort(address, defaultPort), nil
+	return carrier.WithPort(address, carrier.DefaultPort), nil
 }
 
 // Inspect queries a running node for its view of the cluster, without joining. The address is "host:port" or "host"; if it is
@@ -74,13 +75,13 @@ func (n *Node) queryTarget(ctx context.Context, address string, referred bool) (
 // If q.Referred is set, Networks applies too, and a loopback or link-local address is dialed only if Join has one.
 func (c Config) Inspect(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
 	var keys seal.Keyring
-	if err := setKeys(&keys, c.Keys); err != nil {
+	if err := keys.SetList(c.Keys); err != nil {
 		return a, fmt.Errorf("nekton: inspect: %w", err)
 	}
 	ask := func(ctx context.Context, address string) (report.Answer, error) {
 		client := c.queryClient(seal.ForOneQuery(&keys))
 		return query(address, q, func(q report.Question) (report.Answer, error) {
-			return client.Query(ctx, withPort(address, defaultPort), q)
+			return client.Query(ctx, carrier.WithPort(address, carrier.DefaultPort), q)
 		})
 	}
 	if address != "" && q.Referred && !inspect.FollowsReferral(address, c.Networks, c.Join) {

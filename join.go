@@ -9,31 +9,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/node"
 )
 
-const (
-	soon  = time.Second      // between join attempts while the node is alone
-	later = 30 * time.Second // between join attempts once it has peers
-)
-
-// look resolves the seeds and passes them to the protocol. It repeats until the node closes, because DNS records may change.
-func (n *Node) look() {
-	defer n.seeds.Wait()
-	for {
+// keepJoining passes the addresses of the seeds to the protocol, until the node closes.
+func (n *Node) keepJoining() {
+	state := func() (netip.AddrPort, bool) {
 		self, _ := n.Member(n.name)
-		addrs := n.seeds.Find(n.ctx, self.Addr, n.alone())
-		n.engine.Do(func(now time.Duration, node *node.Node) { node.Join(now, addrs) })
-		pause := soon
-		if !n.alone() {
-			pause = later
-		}
-		select {
-		case <-time.After(pause):
-		case <-n.ctx.Done():
-			return
-		}
+		return self.Addr, n.alone()
 	}
+	n.seeds.Watch(n.ctx, seeds.RefreshInterval, state, func(addrs []netip.AddrPort) {
+		n.engine.Do(func(now time.Duration, us *node.Node) { us.Join(now, addrs) })
+	})
 }
 
 func (n *Node) alone() bool { return n.cluster.snapshot().count <= 1 }
@@ -54,13 +42,7 @@ func (n *Node) haveTried(addr netip.AddrPort, err error) {
 // joined reports whether the node has caught up with another member at some time, or has no member to join. It is called with the
 // engine's lock held.
 func (n *Node) joined(*node.Node) bool {
-	return n.engine.HasJoinedLocked() || n.alone() && !n.expectsOthers()
-}
-
-// expectsOthers reports whether Config.Join or Config.Discover names another node, or may do so once its names are resolved.
-func (n *Node) expectsOthers() bool {
-	found := n.seeds.Outcome()
-	return found.Open || found.Err != nil || found.Others
+	return n.engine.HasJoinedLocked() || n.alone() && !n.seeds.ExpectsOthers()
 }
 
 // whyAlone explains why the node has no peer. It is called with the engine's lock held.

@@ -1,11 +1,9 @@
 package nekton
 
 import (
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -17,63 +15,11 @@ import (
 // before the next: (old, new), (new, old) and (new). To enable encryption, do the same with an empty old key, which stands for
 // plaintext. The node logs a warning if the new list makes it accept or send unencrypted traffic.
 func (n *Node) SetKeys(keys ...[]byte) error {
-	if err := setKeys(&n.keys, keys); err != nil {
+	if err := n.keys.SetList(keys); err != nil {
 		return fmt.Errorf("nekton: set keys: %w", err)
 	}
-	n.warnOfKeys(keys)
+	n.keyLog.Check(n.config.Logger, keys)
 	return nil
-}
-
-// setKeys replaces the keys of a keyring. An empty key stands for plaintext.
-func setKeys(ring *seal.Keyring, keys [][]byte) error {
-	secrets := slices.DeleteFunc(slices.Clone(keys), func(k []byte) bool { return len(k) == 0 })
-	switch {
-	case len(secrets) == len(keys):
-		return ring.Replace(seal.Required, secrets...)
-	case len(secrets) == 0: // probably from an unset variable
-		return errors.New("the only key is empty; check for an unset variable, or pass no keys to disable encryption")
-	case len(keys[0]) == 0:
-		return ring.Replace(seal.Accepted, secrets...)
-	}
-	return ring.Replace(seal.Preferred, secrets...)
-}
-
-// warnOfKeys logs the weaknesses of a key list, unless it equals the previous one.
-func (n *Node) warnOfKeys(keys [][]byte) {
-	hash := sha256.Sum256(fmt.Appendf(nil, "%q", keys))
-	n.mu.Lock()
-	same := n.given == hash
-	n.given = hash
-	n.mu.Unlock()
-	if same {
-		return
-	}
-	for _, w := range oddKeys(keys) {
-		n.log(slog.LevelWarn, w.message, w.facts...)
-	}
-}
-
-// oddKeys returns warnings about keys that are valid but unsafe.
-func oddKeys(keys [][]byte) (list []warning) {
-	if len(keys) == 0 {
-		return []warning{{"encryption is disabled: the key list is empty or contains only none", nil}}
-	}
-	for i, key := range keys {
-		add := func(message string) { list = append(list, warning{message, []any{"key", i + 1}}) }
-		switch {
-		case len(key) == 0 && i == 0:
-			add("sending and accepting unencrypted traffic: the first key is empty or none")
-		case len(key) == 0:
-			add("accepting unencrypted traffic from any host: a key is empty or none")
-		case seal.IsUnfilled(key):
-			add("weak key: all bytes are equal, as in an uninitialized buffer")
-		case !strings.ContainsFunc(string(key), isStrange):
-			add("weak key: text instead of random bytes; decode base64 with nekton.ParseKeys")
-		case len(key) == 24 && strings.Trim(base64.StdEncoding.EncodeToString(key), hexDigits) == "":
-			add("ambiguous key: 32 hex digits were decoded as base64; other tools may decode them as hex")
-		}
-	}
-	return list
 }
 
 // ParseKeys parses a key file for [Config.Keys] and [Node.SetKeys]. The file has one key per line, in standard or URL-safe base64,
@@ -106,9 +52,6 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// hexDigits are the characters of a key written in hex, including prefixes and separators.
-const hexDigits = "0123456789abcdefABCDEFx: "
-
 // parseKey parses one key. The error text continues a sentence that starts with "line N".
 func parseKey(line string) ([]byte, error) {
 	if strings.EqualFold(line, "none") {
@@ -119,7 +62,7 @@ func parseKey(line string) ([]byte, error) {
 		standard := strings.NewReplacer("-", "+", "_", "/").Replace(line)
 		key, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(standard, "="))
 	}
-	switch isHex := len(line) >= 32 && strings.Trim(line, hexDigits) == ""; {
+	switch isHex := len(line) >= 32 && strings.Trim(line, seal.HexDigits) == ""; {
 	case err == nil && validLength(key):
 		return key, nil
 	case isHex:
@@ -135,7 +78,7 @@ func parseKey(line string) ([]byte, error) {
 	case !isText(line):
 		return nil, errors.New("is binary data; encode the key in base64")
 	}
-	if at := strings.IndexFunc(line, isStrange); at >= 0 {
+	if at := strings.IndexFunc(line, seal.IsNotBase64); at >= 0 {
 		return nil, fmt.Errorf("is not base64 at character %d; want one key per line and nothing else", utf8.RuneCountInString(line[:at])+1)
 	}
 	return nil, errors.New("is not base64; the key may be truncated")
@@ -153,9 +96,4 @@ func isUTF16(s string) bool {
 // isText reports whether s has no control characters and is valid UTF-8.
 func isText(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' })
-}
-
-// isStrange reports whether a character does not occur in base64.
-func isStrange(r rune) bool {
-	return !(r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || strings.ContainsRune("+/-_=", r))
 }

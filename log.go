@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
@@ -26,29 +26,8 @@ func (n *Node) log(level slog.Level, message string, facts ...any) {
 // copied, and a value that contains a pointer is formatted at once.
 func (n *Node) Logger() *slog.Logger { return logs.Snapshots(n.config.Logger) }
 
-// The next three functions run under the engine's lock. They only count a change or queue its record: the goroutine of the log queue
-// formats and writes it.
-
-// logMember logs that a peer has joined, left or failed, if it has.
-func (n *Node) logMember(wasLive bool, m Member) {
-	switch {
-	case m.Name == n.name || wasLive == living(m):
-	case living(m):
-		n.changes.Info("nekton: member joined", m.Name, "member", m.Name, "addr", m.Addr)
-	case m.State == Left:
-		n.changes.Info("nekton: member left", m.Name, "member", m.Name, "addr", m.Addr)
-	default:
-		n.changes.Info("nekton: member failed", m.Name, "member", m.Name, "addr", m.Addr, "reason", failureReason{m.Why, n.name})
-	}
-}
-
-// logRestart logs that a new process has replaced a member that this node still listed.
-func (n *Node) logRestart(e node.Event) {
-	m := e.Change.Member
-	n.changes.Info("nekton: member restarted", m.Name, "member", m.Name, "addr", m.Addr, "graceful", e.Left)
-}
-
-// logQuorum logs a change of quorum. It is called before the change is recorded. A node that shuts down does not log the loss.
+// logQuorum logs a change of quorum. It is called with the engine's lock held, before the change is recorded. A node that shuts down
+// does not log the loss.
 func (n *Node) logQuorum(us *node.Node) {
 	has := us.Quorum.InQuorum()
 	if has == n.InMajority() || !us.IsOpen() {
@@ -61,15 +40,6 @@ func (n *Node) logQuorum(us *node.Node) {
 		n.changes.Info("nekton: quorum lost", n.name, "alive", alive, "missing", missing)
 	}
 }
-
-// A failureReason is the text of a Why, formatted only when it is written.
-type failureReason struct {
-	why      *report.Why
-	observer string
-}
-
-func (r failureReason) String() string       { return r.why.Describe(r.observer) }
-func (r failureReason) LogValue() slog.Value { return slog.StringValue(r.String()) }
 
 // votersOf returns the sorted names of the voters that count for a node, and of the others.
 func votersOf(us *node.Node) (alive, missing []string) {
@@ -150,7 +120,7 @@ func (n *Node) warnings() (list []warning) {
 		if !node.IsOpen() {
 			return
 		}
-		if n.alone() && n.expectsOthers() {
+		if n.alone() && n.seeds.ExpectsOthers() {
 			add("cannot reach any other member; retrying", "error", n.whyAlone(now, node))
 		}
 		if rival := node.Voting.Conflict(); rival != nil {
@@ -193,11 +163,11 @@ func (n *Node) warnings() (list []warning) {
 
 // looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.
 func (n *Node) looksLikeAddress(voter string) bool {
-	host, _, _ := net.SplitHostPort(withPort(voter, defaultPort))
-	if isIP(host) {
+	host, _, _ := net.SplitHostPort(carrier.WithPort(voter, carrier.DefaultPort))
+	if carrier.IsIP(host) {
 		return true
 	}
-	return strings.Contains(voter, ":") && isPeerAddress(voter) && !strings.Contains(n.name, ":")
+	return strings.Contains(voter, ":") && carrier.IsPeerAddress(voter) && !strings.Contains(n.name, ":")
 }
 
 // unseen returns the voters that are unknown to this node's membership list.

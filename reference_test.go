@@ -117,7 +117,7 @@ var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pa
 func TestGeneratedLogMessages(t *testing.T) {
 	want := map[string]string{}
 	dirs := []string{".", "lease", "shard", "internal/attach/hints", "internal/engine", "internal/logs", "internal/engine/carrier",
-		"internal/seal", "internal/requests"}
+		"internal/seal", "internal/requests", "internal/monitor"}
 	for _, dir := range dirs {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {
@@ -151,10 +151,6 @@ func TestGeneratedLogMessages(t *testing.T) {
 // by the message, or, in the root package, a warning value or the function add that collects them.
 func logStatement(dir string, n ast.Node) (level string, message ast.Expr) {
 	if list, ok := n.(*ast.CompositeLit); ok && dir == "." && len(list.Elts) > 0 {
-		if slice, ok := list.Type.(*ast.ArrayType); ok && fmt.Sprint(slice.Elt) == "warning" {
-			list = list.Elts[0].(*ast.CompositeLit)
-			return "Warn", list.Elts[0]
-		}
 		if fmt.Sprint(list.Type) == "warning" {
 			return "Warn", list.Elts[0]
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/monitor"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/internal/seal"
@@ -33,9 +34,9 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		c.Logger = slog.Default()
 	}
 	if c.Listen == "" {
-		c.Listen = ":" + defaultPort
+		c.Listen = ":" + carrier.DefaultPort
 	}
-	t, err := listen(c.Network, withPort(c.Listen, defaultPort))
+	t, err := carrier.Listen(c.Network, carrier.WithPort(c.Listen, carrier.DefaultPort))
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +45,8 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	n.changes = logs.NewSummarizer(n.config.Logger)
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
 	n.seeds = seeds.New(n.names, n.lookUpSeed)
-	_ = setKeys(&n.keys, c.Keys) // already validated by check
-	n.config.Keys = nil          // so that they are never printed
+	_ = n.keys.SetList(c.Keys) // already validated by check
+	n.config.Keys = nil        // so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
 	n.server = requests.NewServer(n.ctx, n.spawnIfRunning, n.config.Logger)
 	n.initAttachments()
@@ -54,17 +55,9 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		return nil, errors.Join(err, t.Close())
 	}
 	if c.Keys != nil {
-		n.warnOfKeys(c.Keys)
+		n.keyLog.Check(n.config.Logger, c.Keys)
 	}
 	return n, nil
-}
-
-// listen binds addr for UDP and TCP.
-func listen(network Network, addr string) (transport.Transport, error) {
-	if network == nil {
-		return transport.Listen(context.Background(), nil, addr)
-	}
-	return carrier.Listen(network, addr)
 }
 
 // run starts the engine and the node's background goroutines.
@@ -75,7 +68,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 		if err != nil {
 			return fmt.Errorf("Config.Name is empty and the hostname is unavailable: %w", err)
 		}
-		if n.name = host; fmt.Sprint(at.Port()) != defaultPort {
+		if n.name = host; fmt.Sprint(at.Port()) != carrier.DefaultPort {
 			n.name = fmt.Sprint(host, ":", at.Port())
 		}
 	}
@@ -83,7 +76,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	if err != nil {
 		return fmt.Errorf("advertise: %w", err)
 	}
-	n.likely = likely(n.config.Network, at)
+	n.likely = carrier.Likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
 		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints, Protocol: protocol,
@@ -105,6 +98,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 			return err
 		}
 	}
+	n.membership = monitor.NewMembership(n.name, n.changes)
 	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
@@ -118,7 +112,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	defer n.mu.Unlock()
 	n.engine.Run()
 	n.spawn(func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
-	n.spawn(n.look)
+	n.spawn(n.keepJoining)
 	n.spawn(n.warn)
 	n.spawn(n.leases.Maintain)
 	if n.config.Check != nil {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/monitor"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -71,26 +71,30 @@ type Stats struct {
 
 // Stats returns the current values of the node's counters and gauges.
 func (n *Node) Stats() Stats {
-	n.cluster.mu.Lock()
-	s := n.cluster.stats
-	n.cluster.mu.Unlock()
-	n.engine.Do(func(_ time.Duration, node *node.Node) {
-		view, c := node.Core().View(), node.Core().Stats()
-		s.Alive, s.Suspect, s.HealthScore = view.Live()-view.Suspects(), view.Suspects(), node.Core().Health()
-		s.FalseAlarms, s.Answers, s.AnswerTime = uint64(c.FalseAlarms), uint64(c.Answers), c.AnswerTime
-		s.RoundTrips = Histogram{c.AnswerTimes, c.AnswerTime}
-		alive, missing := votersOf(node)
-		s.Voters, s.VotersAlive = len(alive)+len(missing), len(alive)
-		s.Flapping = n.inspector.CountFlapping(node)
-	})
-	s.Gone, s.Down, s.InMajority = n.cluster.forget(), n.cluster.down(), n.InMajority()
-	t := n.engine.Traffic()
-	s.PacketsSent, s.PacketsReceived, s.BytesSent, s.BytesReceived = t.PacketsOut, t.PacketsIn, t.PacketBytesOut, t.PacketBytesIn
-	s.MessagesLost, s.KeyUses, s.Refused = n.server.Lost(), n.keys.Uses(), n.engine.Refused()
-	if keys := inspect.Fingerprints(n.keys.Keys()); len(keys) > 0 {
-		s.KeyFingerprint = keys[0]
+	c := monitor.Read(n.engine, n.inspector, n.membership, &n.keys)
+	s := Stats{
+		Joined: c.Joined, Failed: c.Failed, Left: c.Left, Flapping: c.Flapping,
+		HealthScore: c.HealthScore, FalseAlarms: uint64(c.Protocol.FalseAlarms),
+		Answers: uint64(c.Protocol.Answers), AnswerTime: c.Protocol.AnswerTime,
+		RoundTrips:  Histogram{Counts: c.Protocol.AnswerTimes, Sum: c.Protocol.AnswerTime},
+		PacketsSent: c.UDP.PacketsOut, PacketsReceived: c.UDP.PacketsIn,
+		BytesSent: c.UDP.PacketBytesOut, BytesReceived: c.UDP.PacketBytesIn,
+		TCPBytesSent: c.TCPBytesSent, TCPBytesReceived: c.TCPBytesReceived,
+		KeyUses: c.KeyUses, KeyFingerprint: c.KeyFingerprint, Refused: c.Refused,
 	}
-	s.TCPBytesSent, s.TCPBytesReceived, s.Asks = n.engine.SentOnStreams(), n.engine.ReceivedOnStreams(), n.asks.read()
+	n.engine.Do(func(_ time.Duration, us *node.Node) {
+		view := us.Core().View()
+		s.Alive = view.Live() - view.Suspects()
+		s.Suspect = view.Suspects()
+		alive, missing := votersOf(us)
+		s.Voters = len(alive) + len(missing)
+		s.VotersAlive = len(alive)
+	})
+	s.Gone = n.cluster.forget()
+	s.Down = n.cluster.down()
+	s.InMajority = n.InMajority()
+	s.Asks = n.asks.read()
+	s.MessagesLost = n.server.Lost()
 	s.RequestsSkipped = n.server.Skipped()
 	s.Leases = n.LeaseHints()
 	s.LeasesHeld, s.LeasesAcquired, s.LeasesLost = n.leases.Counts()

@@ -88,6 +88,23 @@ func (k *Keyring) Replace(p Policy, secrets ...[]byte) error {
 	})
 }
 
+// SetList replaces the keys with a list in which an empty key stands for plaintext, and derives the policy from its position.
+func (k *Keyring) SetList(keys [][]byte) error {
+	secrets := slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool { return len(key) == 0 })
+	switch {
+	case len(secrets) == len(keys):
+		return k.Replace(Required, secrets...)
+	case len(secrets) == 0: // probably from an unset variable
+		return errors.New("the only key is empty; check for an unset variable, or pass no keys to disable encryption")
+	case len(keys[0]) == 0:
+		return k.Replace(Accepted, secrets...)
+	}
+	return k.Replace(Preferred, secrets...)
+}
+
+// Encrypts reports whether outbound traffic is encrypted.
+func (k *Keyring) Encrypts() bool { return k.load().encrypts() }
+
 // IsUnfilled reports whether all bytes of a key are equal, as in a buffer that was never filled.
 func IsUnfilled(secret []byte) bool {
 	return len(secret) > 0 && bytes.Count(secret, secret[:1]) == len(secret)

@@ -1,5 +1,5 @@
 // Package carrier adapts a network that the application supplies, such as Tailscale or TLS, to [transport.Transport]. If the network does
-// not support UDP, packets are tunneled over TCP.
+// not support UDP, packets are tunneled over TCP. It also checks and resolves the addresses on such a network.
 package carrier
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// Network mirrors nekton.Network, which documents the methods.
+// Network mirrors nekton.Network, which documents the methods. In this package, nil stands for the operating system's network.
 type Network interface {
 	Listen(network, address string) (net.Listener, error)
 	ListenPacket(network, address string) (net.PacketConn, error)
@@ -23,6 +23,9 @@ type Network interface {
 
 // Listen listens on addr for TCP connections and, if the network supports them, UDP packets.
 func Listen(network Network, addr string) (transport.Transport, error) {
+	if network == nil {
+		return transport.Listen(context.Background(), nil, addr)
+	}
 	streams, err := network.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)

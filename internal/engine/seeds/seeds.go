@@ -53,20 +53,43 @@ func New(names func(context.Context) ([]string, error), lookUp func(context.Cont
 	return &Seeds{names: names, lookUp: lookUp, tried: map[netip.AddrPort]attempt{}}
 }
 
+// RefreshInterval is how long resolved addresses are reused.
+const RefreshInterval = 30 * time.Second
+
 const (
-	refreshInterval = 30 * time.Second // how long resolved addresses are reused
-	refreshTimeout  = 10 * time.Second // for listing the names, and again for waiting for addresses
-	stragglerWait   = time.Second      // how long to wait for further addresses once there is one
+	aloneInterval  = time.Second      // between two rounds of Watch while the node is alone
+	refreshTimeout = 10 * time.Second // for listing the names, and again for waiting for addresses
+	stragglerWait  = time.Second      // how long to wait for further addresses once there is one
 	// lookUpTimeout bounds one look-up. For each search domain, the OS may ask three name servers twice, for five seconds each time.
 	lookUpTimeout = 5 * time.Minute
 )
 
+// Watch is a node's join loop. It passes the result of Find to join until ctx ends, because DNS records may change: every second while
+// the node is alone, and otherwise at the given interval.
+func (s *Seeds) Watch(ctx context.Context, interval time.Duration, state func() (self netip.AddrPort, alone bool),
+	join func([]netip.AddrPort)) {
+	defer s.Wait()
+	for {
+		self, alone := state()
+		join(s.Find(ctx, self, alone))
+		pause := interval
+		if _, alone := state(); alone {
+			pause = aloneInterval
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // Find returns the seed addresses except self. An address that has led to this node stays, because a load balancer may pick a peer next
-// time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per refreshInterval.
+// time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per RefreshInterval.
 func (s *Seeds) Find(ctx context.Context, self netip.AddrPort, alone bool) []netip.AddrPort {
 	s.mu.Lock()
 	s.tried[self] = attempt{err: ErrSelf}
-	due := alone || s.nameErr != nil || time.Since(s.refreshed) >= refreshInterval
+	due := alone || s.nameErr != nil || time.Since(s.refreshed) >= RefreshInterval
 	s.mu.Unlock()
 	if due {
 		s.refresh(ctx)
@@ -198,6 +221,12 @@ type Outcome struct {
 
 // Outcome summarizes the join attempts so far.
 func (s *Seeds) Outcome() Outcome { return s.OutcomeSince(time.Time{}) }
+
+// ExpectsOthers reports whether the seeds name another node, or may do so once they are resolved.
+func (s *Seeds) ExpectsOthers() bool {
+	found := s.Outcome()
+	return found.Open || found.Err != nil || found.Others
+}
 
 // OutcomeSince is like Outcome, but an address counts as untried if its latest attempt has ended before a time.
 func (s *Seeds) OutcomeSince(since time.Time) Outcome {
