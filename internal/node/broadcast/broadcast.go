@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/internal/node/multicast"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -183,7 +184,7 @@ func (b *Broadcaster) post(to member.Member, piece []byte) {
 	if to.State == member.Unknown {
 		return
 	}
-	const recent = 2 * fanOut // packets in which to look for room
+	const recent = 2 * multicast.FanOut // packets in which to look for room
 	size := len(piece) + entries.PieceOverhead
 	for i := len(b.packets) - 1; i >= max(0, len(b.packets)-recent); i-- {
 		if p := &b.packets[i]; p.To.Name == to.Name && p.Room >= size {

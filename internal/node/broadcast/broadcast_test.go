@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/multicast"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -342,8 +343,8 @@ func FuzzPieces(f *testing.F) {
 			more: []uint64{4, 9}, expired: true}
 		f.Add(p.encode()[1:], (&piece{kind: kindData, sequence: 7, seq: maxNumber}).encode()[1:])
 	}
-	for _, scope := range []scope{withinZone, acrossZones} {
-		f.Add((&piece{scope: scope, sequence: 7, seq: 1, limit: 1 << 63, sender: "n2"}).encode()[1:], []byte{})
+	for _, scope := range []multicast.Scope{multicast.WithinZone, multicast.AcrossZones} {
+		f.Add((&piece{route: multicast.Route{Scope: scope, Limit: 1 << 63}, sequence: 7, seq: 1, sender: "n2"}).encode()[1:], []byte{})
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		c := newCluster(t, 0)

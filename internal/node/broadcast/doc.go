@@ -6,8 +6,7 @@
 // The messages of one process are a sequence, numbered from 1. As in Bimodal Multicast (Birman et al. 1999), each message is pushed once
 // along a tree, and members pull what the tree has lost:
 //
-//	tree.go      the sender paces its messages, and each relay splits its part of the ring among its children
-//	zones.go     if all members have a zone, the tree enters each zone once
+//	tree.go      the sender paces its messages, and relays forward them (package multicast)
 //	sequence.go  a receiver orders the messages, and retains them for others, bounded in bytes and time
 //	heads.go     members gossip how far they have each sequence
 //	repair.go    a member requests what it lacks, and skips what no member has

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/multicast"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -18,7 +19,7 @@ type handover struct {
 }
 
 const (
-	maxPolled = 64 // members in one round. Their number doubles from fanOut, because most of them may have left too
+	maxPolled = 64 // members in one round. Their number doubles from multicast.FanOut, because most of them may have left too
 	udpRounds = 4  // after so many, one member in each round is also polled over TCP
 )
 
@@ -75,7 +76,7 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 // poll sends polls to the random members of one round. It returns false if no live member is eligible.
 func (b *Broadcaster) poll(now time.Duration, view member.View, isEligible func(name string) bool, polls [][]byte) (polled bool) {
 	rounds := b.handover.rounds
-	count := min(fanOut<<min(rounds, udpRounds), maxPolled)
+	count := min(multicast.FanOut<<min(rounds, udpRounds), maxPolled)
 	peers := view.Pick(b.rng, count, func(m member.Member) bool { return m.State == member.Alive && isEligible(m.Name) })
 	for i, m := range peers {
 		for _, p := range polls {

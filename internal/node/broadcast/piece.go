@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/node/multicast"
 )
 
 // A piece is what members tell each other about the sequence with an ID:
@@ -15,7 +16,7 @@ import (
 //	3 │ 3 request │ ID 8 │ seq │ age │ distance │ distance …         for seq, and for each number so far after the previous one
 //	3 │ 4 floor   │ ID 8 │ seq │ age │ clock │ expired 1 │ sender    the member cannot supply the messages up to seq
 //
-// Data with the scope withinZone or acrossZones has 5 or 6 in place of the 0. It goes only to members that have announced a zone.
+// Data with the scope WithinZone or AcrossZones has 5 or 6 in place of the 0. It goes only to members that have announced a zone.
 //
 // An age is in microseconds. It is the time since message seq was sent, as summed up by the members that have held it. In a request it
 // is the age of the oldest message that the requester may be owed, or 0 if that is not told.
@@ -25,8 +26,7 @@ type piece struct {
 	seq      uint64
 	age      time.Duration
 	clock    uint64 // see sendTime
-	limit    uint64 // the receiver forwards the message to the members between itself and this ring position
-	scope    scope
+	route    multicast.Route
 	sender   string
 	text     []byte
 	more     []uint64 // the numbers of a request after seq
@@ -58,10 +58,10 @@ const (
 func (p *piece) sendTime(now time.Duration) sendTime { return sendTime{now - p.age, p.clock} }
 
 func (p *piece) wireKind() byte {
-	switch p.scope {
-	case withinZone:
+	switch p.route.Scope {
+	case multicast.WithinZone:
 		return kindDataWithinZone
-	case acrossZones:
+	case multicast.AcrossZones:
 		return kindDataAcrossZones
 	}
 	return p.kind
@@ -76,7 +76,7 @@ func (p *piece) encode() []byte {
 	b = binary.AppendUvarint(b, min(uint64(p.age.Microseconds()), maxNumber))
 	switch p.kind {
 	case kindData:
-		b = binary.BigEndian.AppendUint64(binary.AppendUvarint(b, p.clock), p.limit)
+		b = binary.BigEndian.AppendUint64(binary.AppendUvarint(b, p.clock), p.route.Limit)
 		b = append(fields.Append(b, p.sender), p.text...)
 	case kindRequest:
 		previous := p.seq
@@ -105,16 +105,16 @@ func parsePiece(b []byte) (p piece, ok bool) {
 	p.kind, p.sequence, p.seq = r.Byte(), r.Uint64(), number()
 	switch p.kind {
 	case kindDataWithinZone:
-		p.kind, p.scope = kindData, withinZone
+		p.kind, p.route.Scope = kindData, multicast.WithinZone
 	case kindDataAcrossZones:
-		p.kind, p.scope = kindData, acrossZones
+		p.kind, p.route.Scope = kindData, multicast.AcrossZones
 	}
 	if p.kind != kindHead && p.kind != kindPoll {
 		p.age = time.Duration(number()) * time.Microsecond
 	}
 	switch p.kind {
 	case kindData:
-		p.clock, p.limit, p.sender = number(), r.Uint64(), r.Text()
+		p.clock, p.route.Limit, p.sender = number(), r.Uint64(), r.Text()
 		p.text = r.B
 	case kindRequest:
 		for seq := p.seq; len(r.B) > 0 && !r.Bad && len(p.more) < maxRequestedTCP-1; {

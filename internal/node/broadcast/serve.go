@@ -30,7 +30,7 @@ func (b *Broadcaster) serve(now time.Duration, s *sequence, request *piece, r *r
 	}
 	send := func(e *entry) {
 		p := e.piece(now)
-		p.age, p.limit = age(e), r.to.Place+1 // an empty range
+		p.age, p.route.Limit = age(e), r.to.Place+1 // an empty range
 		r.pieces, r.room = append(r.pieces, p.encode()), r.room-e.size()
 	}
 	first := request.seq

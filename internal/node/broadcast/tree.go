@@ -1,15 +1,13 @@
 package broadcast
 
 import (
-	"sort"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/multicast"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
 const (
-	fanOut = 4 // children of a relay: 1,000 members are five hops deep
-
 	maxRate   = 2 << 20               // bytes per second, by entry.size, that all senders share
 	maxBurst  = 20 * time.Millisecond // at that rate, which fits the default buffer of a socket
 	maxDebt   = time.Second           // for which the messages of others count against the rate
@@ -55,7 +53,7 @@ func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.D
 		o.queue = dropFirst(o.queue)
 		b.deliver(now, e)
 		o.shareAt = now + o.charge(now, e.size())*time.Duration(len(b.heads.active))
-		b.originate(view, e.piece(now))
+		b.relay(view, e.piece(now)).Originate()
 	}
 	return member.Never
 }
@@ -76,7 +74,7 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *sequen
 		return
 	}
 	if !s.isBackfill() {
-		b.forward(view, *p)
+		b.relay(view, *p).Forward(p.route)
 		b.sender.charge(now, len(p.text)+entryOverhead)
 	}
 	b.accept(now, s, p.seq, sent, p.text)
@@ -86,48 +84,14 @@ func (b *Broadcaster) receiveData(now time.Duration, view member.View, s *sequen
 	}
 }
 
-// forwardToMembers passes a message to the members after the position self on a ring, up to but excluding its limit. It splits them
-// into fanOut arcs, and sends it to the first member of each, with the start of the next arc as its limit (El-Ansary et al. 2003).
-//
-//	self │ a b c │ d e f │ g h i │ j k l │ limit      a gets the limit d, and j gets limit
-//
-// Arcs never overlap, so no member gets a message twice, even if the relays' member lists differ.
-func (b *Broadcaster) forwardToMembers(ring member.Ring, self uint64, p piece) {
-	first := ring.Search(self + 1)
-	for _, a := range split(self, p.limit, ring.Len(), func(i int) uint64 { return ring.At(first + i).Place }) {
-		p.limit = a.limit
-		b.postToFirstRelay(ring, first+a.start, a.end-a.start, &p)
+// relay returns this node's position in the tree of a message. Repair ignores zones: if the root of a zone fails, its members request the
+// messages from any member whose head they see.
+func (b *Broadcaster) relay(view member.View, p piece) multicast.Relay {
+	send := func(to member.Member, route multicast.Route) {
+		p.route = route
+		b.post(to, p.encode())
 	}
-}
-
-// An arc is the part of a ring for which one child is responsible. It may be empty.
-type arc struct {
-	start, end int // indexes
-	limit      uint64
-}
-
-// split divides the places after self and before limit. placeAt returns the n places of the ring, beginning with the first after self.
-func split(self, limit uint64, n int, placeAt func(int) uint64) (arcs [fanOut]arc) {
-	count := sort.Search(n, func(i int) bool { return placeAt(i)-self-1 >= limit-self-1 })
-	for child := range arcs {
-		a := arc{start: child * count / fanOut, end: (child + 1) * count / fanOut, limit: limit}
-		if a.end < count {
-			a.limit = placeAt(a.end)
-		}
-		arcs[child] = a
-	}
-	return arcs
-}
-
-// postToFirstRelay sends a message to the first of count members from an index on. It passes over suspects and members without sequences.
-func (b *Broadcaster) postToFirstRelay(ring member.Ring, start, count int, p *piece) (sent bool) {
-	for i := range count {
-		if m := ring.At(start + i); b.canRelay(m) {
-			b.post(m, p.encode())
-			return true
-		}
-	}
-	return false
+	return multicast.Relay{View: view, Place: view.Self().Place, FanOut: multicast.FanOut, CanRelay: b.canRelay, Send: send}
 }
 
 func (b *Broadcaster) canRelay(m member.Member) bool {

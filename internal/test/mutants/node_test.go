@@ -19,7 +19,7 @@ var nodeMutants = []mutant{
 	{"no heads show a missing last broadcast", "internal/node/broadcast.TestTheLastMessageIsRepaired", "internal/node/broadcast/broadcast.go",
 		"	b.addHeads(now, view, p)\n", ""},
 	{"relays forward no broadcast", "internal/node/broadcast.TestTheTreeReachesEachMemberOnce", "internal/node/broadcast/tree.go",
-		"		b.forward(view, *p)\n", ""},
+		"		b.relay(view, *p).Forward(p.route)\n", ""},
 	{"only the source is asked for a broadcast", "internal/node/broadcast.TestRepairsGoRoundALinkThatWorksOneWay",
 		"internal/node/broadcast/repair.go", " || g.failures%2 == 1 && !g.lacksUDP", ""},
 	{"a new process handles older broadcasts", "apitest.TestARestartedProcessHandlesNoEarlierBroadcast", "internal/node/broadcast/sequence.go",

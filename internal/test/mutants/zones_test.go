@@ -1,8 +1,8 @@
 package mutants
 
 var zoneMutants = []mutant{
-	{"zones: the tree ignores them", "apitest.TestABroadcastEntersEachZoneOnce", "internal/node/broadcast/zones.go",
-		"if view.IsZoned() {", "if false {"},
+	{"zones: the tree ignores them", "apitest.TestABroadcastEntersEachZoneOnce", "internal/node/multicast/multicast.go",
+		"if r.View.IsZoned() {", "if false {"},
 	{"zones: rounds ignore them", "apitest.TestMetadataStaysMostlyInItsZone", "swim/zones.go", "&& c.view.IsZoned()", "&& false"},
 	{"zones: fetches ignore them", "apitest.TestLargeValuesAreMostlyFetched", "swim/zones.go", "!c.view.IsZoned()", "true"},
 	{"zones: an edge has one carrier", "apitest.TestAZoneDependsOnNoSingleMember", "swim/gossip/zones.go",
