@@ -79,7 +79,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	n.likely = carrier.Likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
-		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints, Protocol: protocol,
+		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints | node.Batches, Protocol: protocol,
 		Zone:          n.config.Zone,
 		Store:         storeLimits(),
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),

@@ -158,8 +158,10 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 		from = 0 // tombstones since then have been discarded
 	}
 	var lacking []*entry
+	var omitted Version // the newest entry that is left out. A replica needs none of the overwritten versions after it
 	for e := range r.versions.Backward() {
 		if e.version <= from {
+			omitted = e.version
 			break
 		}
 		lacking = append(lacking, e)
@@ -172,7 +174,7 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 			break
 		}
 	}
-	return r.appendDelta(b, max(from, r.floor), to, from == 0, lacking)
+	return r.appendDelta(b, max(omitted, r.floor), to, from == 0, lacking)
 }
 
 // MaxDelta is the size in bytes at which a delta stops taking entries, so that it crosses a slow network before the

@@ -3,18 +3,72 @@ package node
 import (
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/batch"
 	"github.com/nekton-go/nekton/internal/node/values"
+	"github.com/nekton-go/nekton/swim"
 )
 
 // Publish spreads the changes that the caller has made to this node's map in Values.
 func (n *Node) Publish() {
 	if n.open && !n.memberlist {
-		n.applyValues(0, n.values.Publish()) // only what peers have sent needs the time
+		n.applyValues(0, n.spreadOwn()) // only what peers have sent needs the time
 		if n.HasLeft() {
 			n.values.GiveUpHandover() // members take no change that follows the leave
 		}
 	}
 	n.events = append(n.events, Event{Kind: Published, Name: n.cfg.Name})
+}
+
+// spreadOwn gives this node's changes to the batcher, or else to gossip.
+func (n *Node) spreadOwn() values.Outcome {
+	isSubmitted := n.values.MayWithhold() && n.batches.Submit()
+	if isSubmitted {
+		return n.values.Withhold()
+	}
+	n.batches.Withdraw()
+	return n.values.Publish()
+}
+
+// usesBatches is false under the rules of the papers, which the simulator can run.
+func (n *Node) usesBatches() bool {
+	return n.cfg.Parts&Batches != 0 && n.cfg.Protocol.Rules == swim.Nekton
+}
+
+func (n *Node) receiveDelta(now time.Duration, from string, delta []byte) {
+	out := n.values.Receive(now, n.core.View(), from, delta)
+	n.applyValues(now, out)
+	if out.IsLoad && n.usesBatches() {
+		n.batches.NoteGossip(now, len(delta))
+	}
+}
+
+func (n *Node) receiveBatch(now time.Duration, from string, piece []byte) {
+	if !n.usesBatches() {
+		return
+	}
+	if err := n.batches.Receive(now, from, piece); err != nil {
+		n.events = append(n.events, Event{Kind: Rejected, Name: from, Err: err})
+	}
+}
+
+// continueBatches does what the batcher asks for, except sending its packets.
+func (n *Node) continueBatches(now time.Duration) batch.Outcome {
+	out := n.batches.Ready(now)
+	for _, c := range out.Changes {
+		n.applyValues(now, n.values.ReceiveBatched(now, n.core.View(), c.Source, c.Delta))
+		n.core.Repairs().Churn()
+	}
+	if out.Confirmed {
+		n.values.RetireWithheld()
+		n.core.Repairs().Churn()
+	}
+	if out.Gossip {
+		n.applyValues(now, n.values.Publish())
+	}
+	if out.Lost {
+		n.core.Repairs().MembersChanged() // as then, changes in flight no longer explain a difference
+	}
+	return out
 }
 
 // applyValues does what the replicator asks for.

@@ -2,6 +2,7 @@
 // it, and carries their results to each other:
 //
 //	packet, frame, time ──▶ swim.Core ──changes──▶ values         metadata (package store)
+//	                                               batch          its changes, while they are frequent
 //	                                               broadcast      the application's messages
 //	                                               voters         voter lists, for the count in package quorum
 //	                                               parts.go       the features and zones that members announce
@@ -24,6 +25,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/batch"
 	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/values"
@@ -106,6 +108,7 @@ type run struct {
 	core *swim.Core
 	coreInputs
 	values     *values.Replicator
+	batches    *batch.Batcher
 	broadcasts *broadcast.Broadcaster
 	departures departures
 	announced  announcements
@@ -178,12 +181,15 @@ func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wi
 			due: now + cfg.ProbeInterval}, // peers first hear of us together with our metadata
 		goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval, wire: wire, memberlist: wire.Memberlist(), room: room,
 	}
+	n.batches = batch.New(batch.Config{Protocol: cfg, View: core.View(), Store: n.Values, RoundTrip: core.RoundTrip,
+		Supports: n.announced.having(Batches), AllSupport: func() bool { return n.announced.allHave(Batches) }})
 	n.Voting.Open(rng)
 	self := core.View().Self()
 	if n.memberlist {
 		n.idle.sender = entries.Append(n.announced.capabilities, entries.Sender, []byte(n.cfg.Name))
 	} else {
 		n.applyValues(now, n.values.Begin(now, core.View(), &self, false))
+		n.batches.Withdraw()
 	}
 	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
 	n.followChange(now, member.Change{Member: core.View().Self(), News: true})
@@ -278,8 +284,9 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 		n.broadcasts.DropRumors() // they are not for members that join later
 	}
 	n.followCore(now)
+	batches := n.continueBatches(now) // first, because it may leave changes to gossip
 	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
-	r.Next = min(r.Next, n.endArrivals(now))
+	r.Next = min(r.Next, batches.Next, n.endArrivals(now))
 	n.continueLeaves(now, r)
 	calls, next := n.Voting.Continue(now, n.core.View(), n.announced.appendOwn)
 	r.Dials, r.Next = append(r.Dials, calls...), min(r.Next, next)
@@ -301,6 +308,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 		n.handleVerdict(now, v)
 	}
 	n.finishPackets(now, r)
+	r.Packets = append(r.Packets, batches.Packets...)
 	n.sendBroadcasts(now, r)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/batch"
 	"github.com/nekton-go/nekton/internal/node/broadcast"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -35,8 +36,10 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	}
 	for _, piece := range slices.Backward(p.Pieces) { // the newest is first
 		switch isRumor, isSequence := broadcast.IsRumor(piece), broadcast.IsSequence(piece); {
+		case batch.IsPiece(piece):
+			n.receiveBatch(now, p.From, piece)
 		case !isRumor && !isSequence:
-			n.applyValues(now, n.values.Receive(now, n.core.View(), p.From, piece))
+			n.receiveDelta(now, p.From, piece)
 		case isRumor && !n.isStale(now), isSequence && !n.hasJustResumed(now): // a sequence repairs what is dropped
 			n.broadcasts.Receive(now, n.core.View(), p.From, piece)
 		}

@@ -26,6 +26,7 @@ const (
 	broadcastSequences Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
 	farStreams         Part = 1 << 5 // it accepts idle connections from more than the two preceding members
 	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
+	Batches            Part = 1 << 7 // it collects, relays and reads batches of metadata: see package batch. The owner announces it
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.

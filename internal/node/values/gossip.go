@@ -46,6 +46,9 @@ func (r *Replicator) Piggyback(now time.Duration, view member.View, p *swim.Pack
 		if len(piece) > 0 {
 			entries.AddPiece(p, piece)
 		}
+		if name == r.self {
+			r.ownCopies++
+		}
 		return true
 	})
 	for _, name := range offered {

@@ -2,6 +2,7 @@
 // protocol core: each input takes the time and a view of the members, and returns an [Outcome] for the caller to apply.
 //
 //	gossip.go    changes are piggybacked on UDP packets
+//	batched.go   or they are left to package batch
 //	exchange.go  a push-pull over TCP repairs what gossip has missed
 //	pull.go      large values are fetched in batches
 //	early.go     metadata that arrives before its member is listed is kept
@@ -31,6 +32,7 @@ type Replicator struct {
 	rng        *rand.Rand
 	queue      *gossip.Queue[string] // members whose changes are still to be gossiped
 	unsent     int                   // bytes of the peers' changes that were queued since the last round
+	ownCopies  int                   // packets that have carried this node's changes since the latest was queued
 	early      early
 	pull       pull
 	arrivals   map[string]*arrival   // nil if there are none, because a map never shrinks
@@ -44,6 +46,7 @@ type Outcome struct {
 	Updates   []Update
 	Gossip    bool           // there is a change that no packet has carried yet
 	Churn     bool           // it is ours, or follows earlier metadata: a mass start, where all metadata is new, needs no extra rounds
+	IsLoad    bool           // it is a peer's, and not the first metadata of a member that has just joined
 	Fills     bool           // such changes nearly fill a packet, so their round should not wait for more
 	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
 	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
@@ -106,6 +109,9 @@ func (r *Replicator) noteUpdate(u Update, forward bool) {
 	if u.Hash != 0 && forward {
 		r.queue.Add(u.Name, false)
 		r.out.Gossip = true
+		if u.Name == r.self {
+			r.ownCopies = 0
+		}
 	}
 }
 
@@ -143,6 +149,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
 		if forward {
 			r.out.Churn = r.out.Churn || !isFirst
+			r.out.IsLoad = !isFirst || now-m.Came >= metadataTimeout
 			r.unsent += len(delta)
 			r.out.Fills = r.unsent+spareChanges*len(delta) > r.cfg.Budget
 		}

@@ -1,0 +1,128 @@
+package batch
+
+import (
+	"errors"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/multicast"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// A Batcher is the state of one run of a node. It is not safe for concurrent use.
+type Batcher struct {
+	cfg       Config
+	view      member.View
+	self      string
+	interval  time.Duration // GossipInterval, the unit of this package's times
+	gap       time.Duration // between two batches
+	collector collector
+	submitter submitter
+	series    []*series
+	owners    owners
+	out       Outcome // for the next Ready
+}
+
+// Config has the settings of a Batcher.
+type Config struct {
+	Protocol   swim.Config // of the node, with Self and Rand
+	View       member.View
+	Store      *store.Store                    // which the Batcher only reads
+	Supports   func(name string) bool          // reports whether a member has announced that it supports batches
+	AllSupport func() bool                     // the same for all live members
+	RoundTrip  func(name string) time.Duration // 0 if it is not known
+}
+
+// An Outcome is what the caller has to do.
+type Outcome struct {
+	Packets   []swim.Packet
+	Changes   []Change      // to merge, without gossiping them
+	Gossip    bool          // this node's changes have to be gossiped after all
+	Confirmed bool          // all of them have come back in batches
+	Lost      bool          // batches may be missing for good, so anti-entropy should not wait
+	Next      time.Duration // when to call Ready again
+}
+
+// A Change is a delta of another member's metadata.
+type Change struct {
+	Delta  []byte
+	Source string // a member to ask if earlier changes are missing; empty if a batch may still bring those
+}
+
+// batchesPerInterval is the pace of gossip under steady change, so a change waits no longer at the collector than at one hop of gossip.
+const batchesPerInterval = 6
+
+var errMalformed = errors.New("malformed batch of metadata")
+
+// New returns a Batcher for a cluster that is not busy.
+func New(cfg Config) *Batcher {
+	interval := cfg.Protocol.GossipInterval
+	b := &Batcher{cfg: cfg, view: cfg.View, self: cfg.Protocol.Self.Name, interval: interval, gap: interval / batchesPerInterval}
+	b.owners.view = cfg.View
+	return b
+}
+
+// Receive handles a piece for which IsPiece is true, in a packet of the member from.
+func (b *Batcher) Receive(now time.Duration, from string, raw []byte) error {
+	p, ok := parsePiece(raw)
+	if !ok {
+		return errMalformed
+	}
+	switch p.kind {
+	case kindChange:
+		return b.collect(now, p.body)
+	case kindBatch:
+		return b.receiveBatch(now, from, &p)
+	case kindFragment:
+		return b.receiveFragment(now, from, &p)
+	case kindRequest:
+		b.serve(b.view.Get(from), &p)
+	}
+	return nil
+}
+
+// Ready does what is due, and returns what the inputs since the last call have caused.
+func (b *Batcher) Ready(now time.Duration) Outcome {
+	next := b.continueCollecting(now)
+	next = min(next, b.continueSubmitting(now))
+	next = min(next, b.continueSeries(now))
+	out := b.out
+	out.Next = next
+	out.Confirmed = out.Confirmed && !out.Gossip && b.submitter.isIdle()
+	b.out = Outcome{}
+	return out
+}
+
+// post queues a packet. It has no sender's name, which can be longer than its content. The receiver can tell that by the address.
+func (b *Batcher) post(to member.Member, pieces ...[]byte) *swim.Packet {
+	p := swim.Packet{To: probe.Peer{Name: to.Name, Addr: to.Addr}, For: markOf(&to), Pieces: pieces}
+	b.out.Packets = append(b.out.Packets, p)
+	return &b.out.Packets[len(b.out.Packets)-1]
+}
+
+// relay returns this node's position in the tree of a batch. The tree leaves out the collector, wherever on the ring it begins.
+func (b *Batcher) relay(p piece) multicast.Relay {
+	return multicast.Relay{
+		View:     b.view,
+		Place:    b.view.Self().Place,
+		FanOut:   multicast.FanOut,
+		CanRelay: func(m member.Member) bool { return b.isPeer(m) && markOf(&m) != p.series.collector },
+		Send: func(to member.Member, route multicast.Route) {
+			p.route = route
+			b.post(to, p.encode())
+		},
+	}
+}
+
+func (b *Batcher) isPeer(m member.Member) bool {
+	return m.State == member.Alive && m.Name != b.self && b.cfg.Supports(m.Name)
+}
+
+// A bucket is a leaky bucket that is filled with time.
+type bucket struct{ emptyAt time.Duration }
+
+func (b *bucket) level(now time.Duration) time.Duration { return max(b.emptyAt-now, 0) }
+
+func (b *bucket) add(now, amount time.Duration) { b.emptyAt = now + b.level(now) + amount }

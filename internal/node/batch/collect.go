@@ -1,0 +1,144 @@
+package batch
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// The collector is the first alive member of the ring. It opens a series of batches when the cluster has more changes than there would be
+// batches, which is where gossip begins to make changes wait. It then sends empty batches too, so that silence reveals a loss. It closes
+// the series when too few changes are submitted, because the cluster is quiet or its members have returned to gossip.
+//
+// Every member measures the load, so that a successor can open its series at once.
+type collector struct {
+	load      bucket        // each change adds the gap between two batches
+	busySince time.Duration // when load was last empty
+	restUntil time.Duration
+
+	series *series  // nil unless one is open
+	queue  []change // for the next batch; never more than fit into it
+	sendAt time.Duration
+	sent   bucket // each batch adds its share of an interval at maxBatches
+}
+
+// These are in gossip intervals.
+const (
+	minLoad     = 3  // at which a series opens
+	maxLoad     = 6  // it closes so long after the last change, which bridges changes that all come at once, every second
+	minBusyTime = 4  // a single burst is over sooner
+	restTime    = 25 // between two series of a collector
+)
+
+// maxBatches is the limit per interval if batches are full. A batch costs the collector one round of gossip, and those have the same limit.
+const maxBatches = 20
+
+// NoteGossip counts a change of size bytes that has arrived by gossip.
+func (b *Batcher) NoteGossip(now time.Duration, size int) {
+	c := &b.collector
+	if c.series != nil || size > maxChange {
+		return
+	}
+	b.countChange(now)
+	isBusy := c.load.level(now) > minLoad*b.interval && now-c.busySince >= minBusyTime*b.interval
+	if isBusy && now >= c.restUntil && b.mayCollect() {
+		self := b.view.Self()
+		c.series = b.addSeries(now, seriesID{markOf(&self), b.cfg.Protocol.Rand.Uint32()})
+		c.load.emptyAt = now + maxLoad*b.interval // the members need time to switch
+		c.sendAt = now
+	}
+}
+
+func (b *Batcher) countChange(now time.Duration) {
+	c := &b.collector
+	level := c.load.level(now)
+	if level == 0 {
+		c.busySince = now
+	}
+	c.load.add(now, min(b.gap, maxLoad*b.interval-level))
+}
+
+// mayCollect reports whether this node is the collector of a cluster that can use one. If one round reaches all members, gossip is quicker.
+func (b *Batcher) mayCollect() bool {
+	ring := b.view.Ring()
+	for i := range ring.Len() {
+		if m := ring.At(i); m.State == member.Alive {
+			return m.Name == b.self && b.view.Others() > b.cfg.Protocol.GossipNodes && b.cfg.AllSupport()
+		}
+	}
+	return false
+}
+
+// collect queues a submitted delta. The owner gossips one that is not taken.
+func (b *Batcher) collect(now time.Duration, delta []byte) error {
+	submitted, p, ok := parseDelta(bytes.Clone(delta))
+	if !ok {
+		return errMalformed
+	}
+	c := &b.collector
+	if c.series == nil {
+		return nil
+	}
+	o := b.owners.find(submitted.owner)
+	if o == nil || o.process != p || submitted.to <= o.collected {
+		return nil
+	}
+	o.collected = submitted.to
+	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner }) // submissions are cumulative
+	if len(pack(append(c.queue, submitted))) > maxBody {
+		if c.sent.level(now) > b.interval {
+			b.closeSeries(now) // changes would have to wait
+			return nil
+		}
+		b.sendQueue(now)
+	}
+	c.queue = append(c.queue, submitted)
+	return nil
+}
+
+// continueCollecting sends the batch that is due, and returns when the next one is.
+func (b *Batcher) continueCollecting(now time.Duration) (next time.Duration) {
+	c := &b.collector
+	if c.series == nil {
+		return member.Never
+	}
+	if c.load.level(now) == 0 || !b.mayCollect() {
+		b.closeSeries(now)
+		return member.Never
+	}
+	if now >= c.sendAt {
+		b.sendQueue(now)
+	}
+	return c.sendAt
+}
+
+func (b *Batcher) sendQueue(now time.Duration) {
+	c := &b.collector
+	b.sendBatch(now, pack(c.queue))
+	c.queue = nil
+	c.sendAt = now + b.gap
+	c.sent.add(now, b.interval/maxBatches)
+}
+
+// closeSeries sends the final batch, upon which the owners gossip the changes that were still queued.
+func (b *Batcher) closeSeries(now time.Duration) {
+	c := &b.collector
+	b.sendBatch(now, []byte{finalBatch})
+	c.series = nil
+	c.queue = nil
+	c.restUntil = now + restTime*b.interval
+}
+
+// sendBatch begins each tree at a random place. So the members share the work of relaying, and a faulty one costs each of the others only
+// an occasional batch.
+func (b *Batcher) sendBatch(now time.Duration, body []byte) {
+	s := b.collector.series
+	seq := s.head() + 1
+	root := b.relay(piece{kind: kindBatch, series: s.id, seq: seq, body: body})
+	root.Place = b.cfg.Protocol.Rand.Uint64()
+	root.FanOut = b.cfg.Protocol.GossipNodes
+	root.Originate()
+	_ = b.accept(now, s, b.slot(now, s, seq), body) // it is well formed
+}

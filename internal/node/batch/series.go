@@ -1,0 +1,205 @@
+package batch
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A series is the batches of one collector in one busy period, numbered from 1. They are unpacked as they arrive, in any order.
+type series struct {
+	id         seriesID
+	floor      uint64        // the batches up to this one are no longer retained or requested
+	slots      []*slot       // the later ones, up to the newest that is known to exist
+	advancedAt time.Duration // when that became known
+	isClosed   bool          // the final batch has arrived
+	source     string        // the member that has last sent a batch
+	search     search
+}
+
+type seriesID struct {
+	collector uint32 // its mark
+	random    uint32
+}
+
+// A slot is a batch that is retained or missing.
+type slot struct {
+	since       time.Duration
+	body        []byte   // nil while it is missing
+	fragments   [][]byte // of the body, as far as they have arrived
+	isForwarded bool
+	strangers   []uint32 // the marks in it that no listed process had
+}
+
+const (
+	retention = 10                     // gossip intervals for which a batch is retained or requested
+	maxSlots  = retention * maxBatches // of a series
+	maxSeries = 8                      // at a time. There are several after a change of the collector, or a partition
+)
+
+func (s *series) head() uint64 { return s.floor + uint64(len(s.slots)) }
+
+// at returns the slot of a batch, or nil if it has none.
+func (s *series) at(seq uint64) *slot {
+	if seq <= s.floor || seq > s.head() {
+		return nil
+	}
+	return s.slots[seq-s.floor-1]
+}
+
+func (l *slot) isMissing() bool { return l.body == nil }
+
+func (b *Batcher) findSeries(id seriesID) *series {
+	for _, s := range b.series {
+		if s.id == id {
+			return s
+		}
+	}
+	return nil
+}
+
+// addSeries returns nil if there are too many.
+func (b *Batcher) addSeries(now time.Duration, id seriesID) *series {
+	if len(b.series) >= maxSeries {
+		b.out.Lost = true
+		return nil
+	}
+	s := &series{id: id, advancedAt: now}
+	b.series = append(b.series, s)
+	return s
+}
+
+// collectorOf returns the collector of a series. Its state is Unknown if that process is not listed.
+func (b *Batcher) collectorOf(s *series) member.Member {
+	if o := b.owners.find(s.id.collector); o != nil {
+		if m := b.view.Get(o.name); m.Stamp.Life == o.life {
+			return m
+		}
+	}
+	return member.Member{}
+}
+
+// isSilent reports whether the batches of a series have stopped without a final one.
+func (b *Batcher) isSilent(now time.Duration, s *series) bool {
+	return !s.isClosed && now-s.advancedAt >= b.interval
+}
+
+// slot notes that a batch exists, and so all before it. It returns nil if the batch is too old.
+func (b *Batcher) slot(now time.Duration, s *series, seq uint64) *slot {
+	const reach = retention * batchesPerInterval / 2 // a node that is new or back requests only what others retain for a while yet
+	if seq > s.head()+reach {
+		s.floor = seq - reach
+		s.slots = nil
+		b.out.Lost = true
+	}
+	for s.head() < seq {
+		s.slots = append(s.slots, &slot{since: now})
+		s.advancedAt = now
+	}
+	return s.at(seq)
+}
+
+// receiveBatch handles a batch from the tree. It is forwarded also if a request has brought it first.
+func (b *Batcher) receiveBatch(now time.Duration, from string, p *piece) error {
+	s := b.findSeries(p.series)
+	if s == nil {
+		s = b.addSeries(now, p.series)
+	}
+	if s == nil || s == b.collector.series {
+		return nil
+	}
+	l := b.slot(now, s, p.seq)
+	if l == nil || l.isForwarded {
+		return nil
+	}
+	s.source = from
+	if l.isMissing() {
+		if err := b.accept(now, s, l, bytes.Clone(p.body)); err != nil {
+			return err
+		}
+	}
+	l.isForwarded = true
+	b.relay(*p).Forward(p.route)
+	return nil
+}
+
+// accept unpacks a batch that was missing, and keeps body.
+func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) error {
+	l.fragments = nil
+	changes, ok := unpack(body)
+	if !ok {
+		return errMalformed
+	}
+	l.body = body
+	s.isClosed = s.isClosed || body[0] == finalBatch
+	source := s.source
+	if slices.ContainsFunc(s.slots, (*slot).isMissing) {
+		source = ""
+	}
+	for i := range changes {
+		b.countChange(now)
+		b.deliver(l, &changes[i], source)
+	}
+	return nil
+}
+
+func (b *Batcher) deliver(l *slot, c *change, source string) {
+	switch o := b.owners.find(c.owner); {
+	case o == nil:
+		l.strangers = append(l.strangers, c.owner)
+	case o.name != b.self:
+		b.out.Changes = append(b.out.Changes, Change{c.delta(o.process), source})
+	case o.life == b.view.Self().Stamp.Life:
+		b.confirm(c.to)
+	}
+}
+
+// Listed notes that a process has been listed, and delivers its changes that have arrived before that.
+func (b *Batcher) Listed(m *member.Member) {
+	b.owners.noteListed(m)
+	mark := markOf(m)
+	for _, s := range b.series {
+		for _, l := range s.slots {
+			if i := slices.Index(l.strangers, mark); i >= 0 {
+				l.strangers = slices.Delete(l.strangers, i, i+1)
+				changes, _ := unpack(l.body)
+				own := slices.IndexFunc(changes, func(c change) bool { return c.owner == mark })
+				b.deliver(l, &changes[own], "")
+			}
+		}
+	}
+}
+
+// continueSeries drops what has expired and requests what is overdue. It returns when to call it again.
+func (b *Batcher) continueSeries(now time.Duration) (next time.Duration) {
+	next = member.Never
+	b.series = slices.DeleteFunc(b.series, func(s *series) bool {
+		b.expire(now, s)
+		if s == b.collector.series {
+			return false
+		}
+		if b.isSilent(now, s) {
+			b.out.Lost = true // the cause may be a partition, in which gossip loses changes too
+		}
+		if len(s.slots) == 0 {
+			return true
+		}
+		next = min(next, b.requestMissing(now, s))
+		return false
+	})
+	if len(b.series) == 0 {
+		b.owners.byMark = nil
+	}
+	return next
+}
+
+func (b *Batcher) expire(now time.Duration, s *series) {
+	for len(s.slots) > maxSlots || len(s.slots) > 0 && now-s.slots[0].since >= retention*b.interval {
+		b.out.Lost = b.out.Lost || s.slots[0].isMissing()
+		s.slots[0] = nil
+		s.slots = s.slots[1:]
+		s.floor++
+	}
+}

@@ -1,0 +1,36 @@
+package values
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// In a busy cluster, package batch spreads the changes instead of gossip. This node's own stay queued in the store until a batch has
+// confirmed them, so Publish can still gossip them.
+
+// MayWithhold reports whether the gossip of this node's earlier changes may end, because they have been through a round.
+func (r *Replicator) MayWithhold() bool {
+	return !r.queue.Has(r.self) || r.ownCopies >= r.cfg.GossipNodes
+}
+
+// Withhold is Publish without gossip.
+func (r *Replicator) Withhold() Outcome {
+	r.queue.Drop(r.self)
+	r.noteUpdate(Update{Name: r.self}, false)
+	return r.flush()
+}
+
+// RetireWithheld notes that the withheld changes need no gossip.
+func (r *Replicator) RetireWithheld() {
+	if !r.queue.Has(r.self) {
+		r.store.Retire(types.NodeId(r.self))
+	}
+}
+
+// ReceiveBatched is Receive without gossip.
+func (r *Replicator) ReceiveBatched(now time.Duration, view member.View, from string, delta []byte) Outcome {
+	r.merge(now, view, from, delta, false)
+	return r.flush()
+}
