@@ -88,6 +88,7 @@ func (n *Node) ask(ctx context.Context, to requests.Lane, body []byte) (requests
 		return requests.Reply{}, whyUnsent(ctx, ErrBusy)
 	}
 	defer limiter.Release(slot)
+	ctx = engine.WithWait(ctx, slot.Waited())
 	return n.send(ctx, to.Member, requests.Pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
 }
 

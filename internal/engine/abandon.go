@@ -31,6 +31,26 @@ func encodeBudget(ctx context.Context, transit time.Duration) uint64 {
 	return microseconds(time.Until(deadline))<<32 | microseconds(transit)
 }
 
+type waitKey struct{}
+
+// WithWait returns the context of a request that has waited for its turn at the caller. The wait travels in the frame's sequence number,
+// which releases up to 0.6 leave zero and ignore. Without it, the receiver would see a request with a short timeout.
+func WithWait(ctx context.Context, wait time.Duration) context.Context {
+	if wait < time.Millisecond { // so no request has the sequence number of a hello
+		return ctx
+	}
+	return context.WithValue(ctx, waitKey{}, wait)
+}
+
+func encodeWait(ctx context.Context) uint32 {
+	wait, _ := ctx.Value(waitKey{}).(time.Duration)
+	return uint32(wait.Microseconds())
+}
+
+func decodeWait(seq uint32) time.Duration {
+	return min(time.Duration(seq)*time.Microsecond, maxRemaining)
+}
+
 func microseconds(d time.Duration) uint64 {
 	d = min(max(d, time.Microsecond), maxRemaining)
 	return uint64((d + time.Microsecond - 1) / time.Microsecond)

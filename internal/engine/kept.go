@@ -111,6 +111,7 @@ func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, be
 	if c.ctx.Err() == nil {
 		transit := e.pool.noteRequest(c, began)
 		f.Print = encodeBudget(ctx, transit)
+		f.Seq = encodeWait(ctx)
 		err := e.WriteFrame(c.framing, f)
 		if err == nil {
 			c.awaiting = true

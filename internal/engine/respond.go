@@ -14,9 +14,10 @@ import (
 
 // A Request is a request of another member.
 type Request struct {
-	From string
-	Text []byte    // valid until Config.Serve returns
-	Due  time.Time // a later response may not reach the caller by its deadline
+	From   string
+	Text   []byte        // valid until Config.Serve returns
+	Due    time.Time     // a later response may not reach the caller by its deadline
+	Waited time.Duration // for its turn at the caller
 }
 
 // isForUs reports whether a request is addressed to this process. memberlist's messages name no recipient.
@@ -51,7 +52,7 @@ func (e *Engine) callApplication(s *transport.Stream, f *swim.Frame) ([]byte, er
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	defer watchCaller(s.Conn(), cancel)()
-	return e.cfg.Serve(ctx, Request{From: f.From.Name, Text: f.State, Due: deadline.Add(-b.transit)})
+	return e.cfg.Serve(ctx, Request{From: f.From.Name, Text: f.State, Due: deadline.Add(-b.transit), Waited: decodeWait(f.Seq)})
 }
 
 // serveSingle answers the only request of a connection.

@@ -20,7 +20,7 @@ func (s *Server) Serve(ctx context.Context, request engine.Request) ([]byte, err
 	if !IsInternal(m.Topic) {
 		s.received.Add(1)
 	}
-	r, err := s.awaitHandler(ctx, m, request.Due)
+	r, err := s.awaitHandler(ctx, m, timing{arrived: time.Now().Add(-request.Waited), due: request.Due})
 	switch {
 	case err == context.DeadlineExceeded:
 		return nil, errors.New(TooLate) // a response frees the connection for the next request
@@ -36,13 +36,13 @@ func (s *Server) Serve(ctx context.Context, request engine.Request) ([]byte, err
 func (s *Server) ServeSelf(ctx context.Context, name, topic string, body []byte) (Reply, error) {
 	m, _ := unpack(name, Pack(topic, body))
 	deadline, _ := ctx.Deadline()
-	return s.awaitHandler(ctx, m, deadline)
+	return s.awaitHandler(ctx, m, timing{arrived: time.Now(), due: deadline})
 }
 
 // awaitHandler queues a request, and waits until it is answered or refused. The error says why it was neither.
-func (s *Server) awaitHandler(ctx context.Context, m Message, due time.Time) (Reply, error) {
+func (s *Server) awaitHandler(ctx context.Context, m Message, request timing) (Reply, error) {
 	m.Context = ctx
-	c := &call{message: m, answer: make(chan Reply, 1), request: timing{arrived: time.Now(), due: due}}
+	c := &call{message: m, answer: make(chan Reply, 1), request: request}
 	calls := s.inboxes.For(m.Topic)
 	err := calls.addRequest(m.Topic, c, max(len(m.Body), requestCost), c.request)
 	s.unserved.noteRequest(m.Topic, err != errNoReader)

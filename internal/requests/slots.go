@@ -60,6 +60,9 @@ type Slot struct {
 	acquired time.Time
 }
 
+// Waited returns how long the request has waited for the slot.
+func (s Slot) Waited() time.Duration { return s.acquired.Sub(s.request.arrived) }
+
 // Acquire waits for a slot, and reports false if ctx ends first.
 func (f *Limiter) Acquire(ctx context.Context, l Lane) (Slot, bool) {
 	deadline, _ := ctx.Deadline()

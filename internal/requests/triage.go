@@ -56,7 +56,12 @@ func (ms *margins) observe(r timing, began, now time.Time, concurrency int) {
 	switch {
 	case isLate:
 		wasted := min(took, waited) // a request that has hardly waited would be late in any order
-		m.length = min(m.length+wasted/time.Duration(concurrency), r.timeout())
+		m.length += wasted / time.Duration(concurrency)
+
+		// Those steps alone would waste a second round of work before they add up. So the first late request already sets the margin to
+		// its duration, unless its wait was too short to be the cause.
+		m.length = max(m.length, min(took, usefulPerWasted*waited))
+		m.length = min(m.length, r.timeout())
 	case m.length == 0:
 		delete(ms.byClass, r.class())
 		return
