@@ -25,6 +25,9 @@ type outbox struct {
 	voter     string
 	batchesTo atomic.Uint64 // the Instance of the voter that has announced support for batches; zero if none has
 
+	dropsBatches atomic.Bool // the path to the voter does: see blackhole.go
+	isTesting    atomic.Bool // a batch is on its way to find out whether it still does
+
 	mu        sync.Mutex       // guards what follows
 	voters    []string         // the list to send, which includes voter
 	queue     []queued         // the most urgent first
@@ -86,16 +89,24 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 		o.inFlight++
 		voters := o.voters
 		spawn(requests, func() {
+			defer o.flush(ctx, requests)
+			if len(holders) > 1 {
+				stop := o.watchBatch(ctx, requests, voters, holders)
+				defer stop()
+			}
 			o.send(ctx, voters, holders, size > 1)
-			o.flush(ctx, requests)
 		})
+		if o.dropsBatches.Load() && !o.isTesting.Load() {
+			o.isTesting.Store(true)
+			spawn(requests, func() { o.testPath(ctx, voters, holders[0]) })
+		}
 	}
 }
 
 // batchSize returns how many renewals the voter takes in one request. After a restart it may run an earlier release.
 func (o *outbox) batchSize() int {
 	m, isMember := o.node.Member(o.voter)
-	if isMember && m.Instance == o.batchesTo.Load() {
+	if isMember && m.Instance == o.batchesTo.Load() && !o.dropsBatches.Load() {
 		return maxBatch
 	}
 	return 1
@@ -135,10 +146,7 @@ func (o *outbox) send(ctx context.Context, voters []string, holders []*holder, i
 	if isBatch {
 		votes = o.askBatch(ctx, o.voter, voters, holders)
 	} else {
-		h := holders[0]
-		r := h.request(voters, h.ttl)
-		r.Renewal = true
-		votes = []vote{h.askVoter(ctx, r, o.voter)}
+		votes = []vote{holders[0].renewAlone(ctx, o.voter, voters)}
 	}
 	o.endRequest(votes[0].err)
 	if isBatch && errors.Is(votes[0].err, nekton.ErrNoHandler) { // the voter was rolled back while the request was on its way
@@ -149,6 +157,12 @@ func (o *outbox) send(ctx context.Context, voters []string, holders []*holder, i
 	for i, h := range holders {
 		h.note(voters, votes[i])
 	}
+}
+
+func (h *holder) renewAlone(ctx context.Context, voter string, voters []string) vote {
+	r := h.request(voters, h.ttl)
+	r.Renewal = true
+	return h.askVoter(ctx, r, voter)
 }
 
 func (o *outbox) endRequest(err error) {
