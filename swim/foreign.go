@@ -63,7 +63,7 @@ func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
 
 // isSameCluster reports whether the unknown process that has answered a push-pull belongs to this cluster. It does if it shares a member
 // with this node. A member that has restarted without seeds shares none. It is recognized by its name and address, provided that it is
-// alone or lists another member that has restarted in the same way.
+// a seed, is alone, or lists another member that has restarted in the same way.
 func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	for bucket, sum := range dial.First.Sums {
 		// The answer omits equal buckets. One that is not empty has a shared member.
@@ -77,6 +77,9 @@ func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	if !c.listsAt(answer.From.Name, dial.To) && !c.repairs.IsSeed(dial.To) {
 		return false
 	}
+	if c.isRestartedSeed(answer.From.Name, dial.To) {
+		return true
+	}
 	alone := true
 	for _, r := range answer.Rows {
 		if r.State.Live() && r.Name != answer.From.Name {
@@ -87,6 +90,12 @@ func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 		}
 	}
 	return alone
+}
+
+// isRestartedSeed reports whether a process has the name and the address of a member that is a seed. Its member list proves nothing,
+// because new members may have joined it before the old ones.
+func (c *Core) isRestartedSeed(name string, addr netip.AddrPort) bool {
+	return c.repairs.IsSeed(addr) && c.listsAt(name, addr)
 }
 
 // peek returns a push-pull that only reads the member list at a failed member's address. On memberlist's wire protocol the peer merges
@@ -113,7 +122,7 @@ func (c *Core) finishPeek(now time.Duration, dial *Dial, answer *Frame) {
 		}
 	}
 	restartedAlone := alone && answer.From.Name == dial.Name
-	if !sharesMember && !restartedAlone {
+	if !sharesMember && !restartedAlone && !c.isRestartedSeed(answer.From.Name, dial.To) {
 		c.rejectForeign(now, answer.From.Name, dial.To)
 		return
 	}

@@ -580,6 +580,25 @@ func TestAskDoesNotMergeClustersAfterTheMemberHasMoved(t *testing.T) {
 	})
 }
 
+func TestARestartedSeedRejoinsAlthoughANewcomerCameFirst(t *testing.T) {
+	for _, down := range []time.Duration{0, 10 * time.Second} {
+		for _, stop := range []func(*nekton.Node){(*nekton.Node).Kill, func(n *nekton.Node) { _ = n.Close() }} {
+			synctest.Test(t, func(t *testing.T) {
+				s := &neighborhood{t: t}
+				s.network.Delay(nektontest.Link{}, time.Millisecond, 20*time.Millisecond)
+				a, b, c := s.start("a", "a", "a"), s.start("b", "b", "a"), s.start("c", "c", "a")
+				time.Sleep(5 * time.Second)
+				stop(a)
+				time.Sleep(down)
+				a = s.start("a", "a", "a")
+				d := s.start("d", "d", "a")
+				time.Sleep(15 * time.Second)
+				s.expectCluster(a, b, c, d)
+			})
+		}
+	}
+}
+
 func TestMembersThatRestartWithoutAReachableSeedAreTakenBack(t *testing.T) {
 	for _, pause := range []time.Duration{0, 10 * time.Second} {
 		t.Run(fmt.Sprint("alone, after ", pause), func(t *testing.T) {
