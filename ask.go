@@ -191,7 +191,7 @@ func (n *Node) whileMember(parent context.Context, name string) (context.Context
 func (c *cluster) goneFor(name string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m := c.goneByName[name]; m != nil {
+	if m := cmp.Or(c.goneByName[name], c.leaving[name].left); m != nil {
 		return time.Since(m.Since)
 	}
 	return 0

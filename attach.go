@@ -29,6 +29,7 @@ func (n *Node) initAttachments() {
 		MayVoteFor:    n.mayVoteFor,
 		IsUndelivered: isUndelivered,
 		ChangedKeys:   changedKeys,
+		PromptEvents:  func(ctx context.Context) iter.Seq[Event] { return n.cluster.events(ctx, n.name, true) },
 	})
 	n.leases = hints.NewAnnouncer(hints.Node{
 		Point:       n.attached,

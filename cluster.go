@@ -3,6 +3,7 @@ package nekton
 import (
 	"cmp"
 	"log/slog"
+	"maps"
 	"slices"
 	"sort"
 	"sync"
@@ -29,10 +30,12 @@ type cluster struct {
 	// It is taken after the engine's lock, and before mu.
 	applying sync.Mutex
 
-	mu         sync.Mutex         // guards what follows
-	departed   []*Member          // the members that failed or left, by Since
-	goneByName map[string]*Member // the same members
-	maxGone    int                // the limit of departed; the protocol remembers as many
+	mu         sync.Mutex                 // guards what follows
+	leaving    map[string]leaver          // the members that have left, and whose final metadata is awaited
+	departed   []*Member                  // the members that failed or left, by Since
+	goneByName map[string]*Member         // the same members
+	excerpts   map[string]inspect.Excerpt // of those that have failed, once their metadata is dropped
+	maxGone    int                        // the limit of departed; the protocol remembers as many
 	loops      map[*loop]struct{}
 	ended      bool
 }
@@ -44,8 +47,33 @@ type snapshot struct {
 	hashed  *hashedNames // shared with later snapshots until a member joins or goes
 }
 
+// A leaver is no longer a live member, but its Gone event and its entry among the departed have to wait.
+type leaver struct {
+	live *Member // as it was last listed
+	left *Member // the same, from the time of its leave
+}
+
 func newCluster(maxGone int) *cluster {
-	return &cluster{goneByName: map[string]*Member{}, loops: map[*loop]struct{}{}, maxGone: maxGone}
+	return &cluster{
+		leaving: map[string]leaver{}, goneByName: map[string]*Member{}, excerpts: map[string]inspect.Excerpt{},
+		loops: map[*loop]struct{}{}, maxGone: maxGone,
+	}
+}
+
+func (s *snapshot) with(m *Member) *snapshot {
+	next := &snapshot{members: s.members.With(m.Name, m), count: s.count, hashed: s.hashed}
+	if s.members.Get(m.Name) == nil {
+		next.count++
+		next.hashed = new(hashedNames)
+	}
+	return next
+}
+
+func (s *snapshot) without(name string) *snapshot {
+	if s.members.Get(name) == nil {
+		return s
+	}
+	return &snapshot{members: s.members.Without(name), count: s.count - 1, hashed: new(hashedNames)}
 }
 
 // find returns a live or departed member, which is immutable. Its state is zero if there is none. It is called with the lock held.
@@ -60,6 +88,7 @@ func (c *cluster) find(name string) *Member {
 func (c *cluster) set(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.endLeave(&m)
 	was := c.find(m.Name)
 	if m.State == was.State {
 		m.Since = was.Since
@@ -77,10 +106,48 @@ func (c *cluster) set(m Member) {
 	c.tell(was, &m)
 }
 
+// beginLeave takes a member that has left off the list, and returns it. It returns nil if the member was not listed.
+func (c *cluster) beginLeave(name string) *Member {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	was := c.list().Get(name)
+	if was == nil {
+		return nil
+	}
+	left := *was
+	left.State = Left
+	left.Since = time.Now()
+	left.Why = nil
+	c.leaving[name] = leaver{live: was, left: &left}
+	c.living.Store(c.snapshot().without(name))
+	for l := range c.loops {
+		if l.isPrompt {
+			c.tellLoop(l, was, &left, left.Since)
+		}
+	}
+	return &left
+}
+
+// endLeave reports the leave of a member, if that was waiting for its next state. It is called with the lock held.
+func (c *cluster) endLeave(next *Member) {
+	l, isLeaving := c.leaving[next.Name]
+	if !isLeaving {
+		return
+	}
+	delete(c.leaving, next.Name)
+	last := *l.left
+	if next.State == Left { // otherwise a new process has overtaken the final metadata
+		last = *next
+	}
+	c.addDeparted(&last)
+	c.tell(l.live, &last)
+}
+
 // setMissed records a departure that this node did not see itself. It causes no event and is not counted.
 func (c *cluster) setMissed(m Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.endLeave(&Member{Name: m.Name})
 	if was := c.find(m.Name); !living(*was) {
 		c.replace(was, &m)
 	}
@@ -98,19 +165,30 @@ func isSame(a, b *Member) bool {
 
 // replace lists m instead of was. It is called with the lock held.
 func (c *cluster) replace(was, m *Member) {
-	live := *c.snapshot()
-	if wasLive := living(*was); wasLive && !living(*m) {
-		live.members, live.count, live.hashed = live.members.Without(m.Name), live.count-1, new(hashedNames)
-	} else if !wasLive && living(*m) {
-		live.count, live.hashed = live.count+1, new(hashedNames)
-	}
+	c.keepExcerpt(was, m)
 	c.removeDeparted(was)
 	if living(*m) {
-		live.members = live.members.With(m.Name, m)
+		c.living.Store(c.snapshot().with(m))
 	} else {
+		c.living.Store(c.snapshot().without(m.Name))
 		c.addDeparted(m)
 	}
-	c.living.Store(&live)
+}
+
+// keepExcerpt saves what queries need of a failed member whose metadata is being dropped. It is called with the lock held.
+func (c *cluster) keepExcerpt(was, m *Member) {
+	switch {
+	case was.State != Failed || m.State != Failed:
+		delete(c.excerpts, m.Name)
+	case was.hasValues() && !m.hasValues():
+		c.excerpts[m.Name] = inspect.NewExcerpt(shownValues(was))
+	}
+}
+
+func (c *cluster) excerpt(name string) inspect.Excerpt {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.excerpts[name]
 }
 
 // restarted records that a new process has replaced a live member. The old process counts as left or failed.
@@ -193,6 +271,9 @@ func (c *cluster) forget() (remaining int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forgetLocked()
+	maps.DeleteFunc(c.excerpts, func(name string, _ inspect.Excerpt) bool {
+		return time.Since(c.find(name).Since) > inspect.ExcerptLifetime
+	})
 	return len(c.departed)
 }
 
@@ -247,6 +328,11 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 				n.membership.NoteRestart(m.Claim, e.Left)
 			}
 			n.show(us, m.Name)
+		case node.Leaving:
+			if m := n.cluster.beginLeave(e.Name); m != nil {
+				n.hints.Update(e.Name, m.values, false)
+				n.membership.NoteState(true, member.Claim{Name: m.Name, Addr: m.Addr, State: member.Left}, nil)
+			}
 		case node.Published:
 			n.show(us, e.Name)
 		case node.Missed:

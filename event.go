@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -150,8 +151,9 @@ func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]
 // reported all others as they are. So at most two events are pending per member: Gone, and then Joined.
 type loop struct {
 	backlog
-	inMajor bool
-	wake    chan struct{} // capacity 1
+	isPrompt bool // see attach.PromptEvents
+	inMajor  bool
+	wake     chan struct{} // capacity 1
 }
 
 // A backlog is what a loop has yet to report. The zero value is empty.
@@ -172,13 +174,25 @@ type change struct {
 func (c *cluster) tell(was, m *Member) {
 	now := time.Now()
 	for l := range c.loops {
-		l.add(was, m, now)
-		c.prune(l)
-		select {
-		case l.wake <- struct{}{}:
-		default:
-		}
+		c.tellLoop(l, was, m, now)
 	}
+}
+
+func (c *cluster) tellLoop(l *loop, was, m *Member, now time.Time) {
+	l.add(was, m, now)
+	c.prune(l)
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// liveFor returns a member unless it is gone for a loop. It is called with the lock held.
+func (c *cluster) liveFor(l *loop, name string) *Member {
+	if m := c.list().Get(name); m != nil || l.isPrompt {
+		return m
+	}
+	return c.leaving[name].live
 }
 
 // prune bounds the backlog of a stalled loop. It drops the members that joined and went without an event.
@@ -187,7 +201,7 @@ func (c *cluster) prune(l *loop) {
 		return
 	}
 	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
-		if name == "" || l.changes[name].told != nil || c.list().Get(name) != nil {
+		if name == "" || l.changes[name].told != nil || c.liveFor(l, name) != nil {
 			return false
 		}
 		delete(l.changes, name)
@@ -227,9 +241,9 @@ func (b *backlog) done() {
 }
 
 // events implements Node.Events.
-func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
+func (c *cluster) events(ctx context.Context, self string, isPrompt bool) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
-		l := c.enter()
+		l := c.enter(isPrompt)
 		defer c.exit(l)
 		for {
 			for e, ok := c.next(l, self); ok; e, ok = c.next(l, self) {
@@ -250,10 +264,10 @@ func (c *cluster) events(ctx context.Context, self string) iter.Seq[Event] {
 }
 
 // enter registers a loop. Its first events are Joined for the current members.
-func (c *cluster) enter() *loop {
+func (c *cluster) enter(isPrompt bool) *loop {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := &loop{wake: make(chan struct{}, 1)}
+	l := &loop{isPrompt: isPrompt, wake: make(chan struct{}, 1)}
 	if c.ended {
 		close(l.wake)
 		return l
@@ -262,6 +276,9 @@ func (c *cluster) enter() *loop {
 	now := time.Now()
 	for m := range c.list().All() {
 		l.add(&none, m, now)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.leaving)) { // their Gone is still to come
+		l.add(&none, c.leaving[name].live, now)
 	}
 	l.add(&none, &none, now)
 	c.loops[l] = struct{}{}
@@ -300,7 +317,7 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 			return Event{Kind: Gone, Member: *pending.gone, Time: pending.gone.Since}, true
 		}
 		l.done()
-		switch m := c.list().Get(name); {
+		switch m := c.liveFor(l, name); {
 		case name == "" && l.inMajor != c.majority.Load():
 			l.inMajor = !l.inMajor
 			return c.quorumEvent(l.inMajor, self, pending.at), true

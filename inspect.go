@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -182,6 +183,13 @@ func (n *Node) encodedValues(name string) iter.Seq2[string, inspect.Value] {
 	if !isLive {
 		m = n.cluster.failed(name)
 	}
+	if excerpt := n.cluster.excerpt(name); excerpt != nil {
+		return maps.All(excerpt)
+	}
+	return shownValues(&m)
+}
+
+func shownValues(m *Member) iter.Seq2[string, inspect.Value] {
 	return func(yield func(string, inspect.Value) bool) {
 		for key, b := range m.values.All() {
 			if !isHiddenKey(key) && !yield(string(key), lazyValue(b)) {

@@ -15,7 +15,7 @@ import (
 // A node forgets members that are gone, in its loops over events and in its table, even if nothing else happens.
 func TestWhoIsGoneIsForgotten(t *testing.T) {
 	c := newCluster(100)
-	l := c.enter()
+	l := c.enter(false)
 	var events []string
 	for i := range 10 {
 		m := Member{Name: fmt.Sprint("m", i), State: Alive, Since: time.Now()}
@@ -47,7 +47,7 @@ func TestWhoIsGoneIsForgotten(t *testing.T) {
 // The body of a loop may take longer than members that are gone are remembered.
 func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
 	c := newCluster(100)
-	l := c.enter()
+	l := c.enter(false)
 	c.set(Member{Name: "m", State: Alive})
 	first, _ := c.next(l, "")
 	c.set(Member{Name: "m", State: Failed, Since: time.Now().Add(-rememberGone - time.Second)})
@@ -65,7 +65,7 @@ func TestALoopThatIsBusyForADayMissesNobody(t *testing.T) {
 // A member was suspect while the body of a loop was busy, and is alive again.
 func TestAnUpdateHasNews(t *testing.T) {
 	c := newCluster(100)
-	l := c.enter()
+	l := c.enter(false)
 	c.set(Member{Name: "m", State: Alive})
 	c.next(l, "")
 	c.set(Member{Name: "m", State: Suspect})

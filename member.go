@@ -43,6 +43,13 @@ type Member struct {
 	failures *inspect.Failures
 }
 
+func (m Member) hasValues() bool {
+	for range m.values.All() {
+		return true
+	}
+	return false
+}
+
 // Failures returns how often this node has seen the member fail in the last 30 minutes, up to 100. From three on, the diagnostics call
 // the member flapping. A failure after the snapshot was taken is not included.
 //

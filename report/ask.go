@@ -73,7 +73,6 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 	if first.Err != nil {
 		return nil, first.Err
 	}
-	addKinds(ctx, from, &first.Answer)
 	all, known := []Reply{first}, map[string]bool{first.Name: true}
 	for done := 0; done < len(all); {
 		fresh := all[done:]
@@ -95,6 +94,7 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 		// Members that are probably down come last, so that their timeouts do not use up the time for the others.
 		all = append(all, askEach(ctx, from, append(live, down...), &first.Answer)...)
 	}
+	addKinds(ctx, from, all)
 	if errors.Is(ctx.Err(), context.Canceled) { // the others did not get the time to answer
 		return nil, ctx.Err()
 	}

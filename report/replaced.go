@@ -17,13 +17,19 @@ const surgeTime = time.Minute
 type lifetime struct {
 	began time.Time // zero if it is unknown or the member has restarted, which makes it nobody's replacement
 	ended time.Time // zero while it is live
-	kind  kind      // zero if it is unknown
+	name  namePattern
+	kind  kind
 }
 
 // lifetimes are by member.
 type lifetimes map[string]lifetime
 
+// lifetimes returns none while quorum is lost. A crash is then no mere note, and after that of many members, one whose restart no
+// survivor has seen would pass for a replacement.
 func (s *survey) lifetimes() lifetimes {
+	if slices.ContainsFunc(s.Nodes, func(r Reply) bool { return len(r.Voters) > 0 && !r.Majority }) {
+		return nil
+	}
 	all := lifetimes{}
 	for name, views := range s.views {
 		all[name] = lifetimeOf(views)
@@ -46,10 +52,9 @@ func (s *survey) lifetimes() lifetimes {
 		}
 	}
 	for name, l := range all {
-		if k, isKnown := s.Nodes[0].kindOf(name); isKnown {
-			l.kind = k
-			all[name] = l
-		}
+		l.name = namePatternOf(name)
+		l.kind = s.kindOf(name)
+		all[name] = l
 	}
 	return all
 }
@@ -87,26 +92,27 @@ func (all lifetimes) downSign(name string, d diagnosis, failed time.Duration) si
 // isReplaced reports whether a member is a non-voter that has gone, and there are as many of its kind again as before that.
 func (all lifetimes) isReplaced(name string) bool {
 	l := all[name]
-	if l.ended.IsZero() || l.kind == (kind{}) {
+	if l.ended.IsZero() || !l.kind.isKnown {
 		return false
 	}
-	if all.growthSince(l.ended, l.kind) >= 0 {
+	if all.growthSince(l.ended, l) >= 0 {
 		return true
 	}
 	isEstablished := l.ended.Sub(l.began) > 2*surgeTime && !l.began.IsZero() // members that started with it do not replace it
-	return isEstablished && all.growthSince(l.ended.Add(-surgeTime), l.kind) >= 0
+	return isEstablished && all.growthSince(l.ended.Add(-surgeTime), l) >= 0
 }
 
 // growthSince returns the number of members of a kind that have come since t, less those that have gone. A member that has gone counts by
 // its name alone, because it may have deleted its metadata, and a replacement of it must not be credited to another member.
-func (all lifetimes) growthSince(t time.Time, k kind) (growth int) {
-	for name, l := range all {
+func (all lifetimes) growthSince(t time.Time, like lifetime) (growth int) {
+	for _, l := range all {
 		isLive := l.ended.IsZero()
 		isNew := l.began.After(t)
 		switch {
-		case isLive && isNew && l.kind == k:
+		case !l.name.matches(like.name, like.kind.isSharded):
+		case isLive && isNew && l.kind == like.kind:
 			growth++
-		case !isLive && !l.ended.Before(t) && !isNew && patternOf(name) == k.name:
+		case !isLive && !l.ended.Before(t) && !isNew:
 			growth--
 		}
 	}

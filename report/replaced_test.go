@@ -12,8 +12,11 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/shard"
 )
 
 // deploy starts a member on a host of its own. It is described by its name and its metadata, as in "web-1 role=web".
@@ -82,6 +85,7 @@ func TestOnlyAMemberOfTheSameKindReplacesACrashedOne(t *testing.T) {
 		{"app-db", "app-web", false},
 		{"app-db-1 version=1", "app-web-1 version=1", false},
 		{"app-db-7d9f8b6c5-x2k4p", "app-web-7d9f8b6c5-qwzrt", false},
+		{"carts-6bf15", "carts-5d9e0", false},
 		{"app-pgsql", "app-https", false},
 		{"node-4 role=db", "node-5 role=web", false},
 		{"node-4 role=db", "node-5", false},
@@ -173,4 +177,71 @@ func TestAStrangerReportsTheCrash(t *testing.T) {
 		w.deploy("node-5 role=web")
 		w.expectReplaced(nekton.Config{Join: []string{"a"}, Network: w.Host("laptop")}, "node-4", false)
 	})
+}
+
+func TestAReplacedMemberStaysANoteForTheHour(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for _, c := range []struct {
+		crashed, newcomer string
+		isReplaced        bool
+	}{
+		{"web-1 role=web large=" + strings.Repeat("x", 100_000), "web-3 role=web large=" + strings.Repeat("x", 100_000), true},
+		{"web-1", "web-3", true},
+		{"node-4 role=db", "node-5", false},
+	} {
+		withMembers(t, []string{c.crashed}, func(w *world) {
+			name := hostOf(c.crashed)
+			w.Split([]string{name})
+			w.nodes[name].Kill()
+			time.Sleep(20 * time.Second)
+			newcomer := w.deploy(c.newcomer)
+			for _, wait := range []time.Duration{0, 2 * time.Minute, 54 * time.Minute} {
+				time.Sleep(wait)
+				w.expectReplaced(w.nodes["a"], name, c.isReplaced)
+				w.expectReplaced(newcomer, name, c.isReplaced)
+			}
+		})
+	}
+}
+
+func TestALoneSuffixIsGeneratedWithinOneShardGroup(t *testing.T) {
+	for group, isReplaced := range map[string]bool{"carts": true, "orders": false} {
+		withMembers(t, nil, func(w *world) {
+			serve := func(name, group string) *nekton.Node {
+				node := w.deploy(name)
+				if _, err := shard.Join(node, lease.New(node), shard.Config{Name: group}); err != nil {
+					w.t.Fatal(err)
+				}
+				time.Sleep(5 * time.Second)
+				return node
+			}
+			serve("carts-6bf15", "carts").Kill()
+			time.Sleep(2 * time.Minute)
+			if got := w.findsReplacement(serve("carts-5d9e0", group)); got != isReplaced {
+				w.t.Errorf("replaced by a member of %s: %v", group, got)
+			}
+		})
+	}
+}
+
+func TestNoMemberIsReplacedWhileQuorumIsLost(t *testing.T) {
+	withMembers(t, []string{"web-1"}, func(w *world) {
+		for _, name := range []string{"web-1", "b", "c"} {
+			w.nodes[name].Kill()
+		}
+		time.Sleep(time.Second)
+		w.deploy("web-2")
+		time.Sleep(20 * time.Second)
+		if w.findsReplacement(w.nodes["a"]) {
+			w.t.Error("the crash is only a note")
+		}
+	})
+}
+
+func (w *world) findsReplacement(from report.Source) bool {
+	cluster, err := report.AskAll(w.t.Context(), from)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return slices.ContainsFunc(cluster.Findings(nil), func(f report.Finding) bool { return f.Kind == report.Replaced })
 }

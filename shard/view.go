@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
@@ -84,7 +85,7 @@ func (g *Group) views(ctx context.Context) iter.Seq[*view] {
 func (g *Group) follow() {
 	defer g.cancel()
 	isReported := map[string]bool{} // by member, while its metadata is invalid
-	for e := range g.node.Events(g.ctx) {
+	for e := range attach.PromptEvents[nekton.Event](g.ctx, g.node.AttachPoint()) {
 		err := errors.Join(g.readStatus(e), g.readRoster(e))
 		if err == nil {
 			delete(isReported, e.Member.Name)

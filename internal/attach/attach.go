@@ -36,6 +36,7 @@ type Node struct {
 	MayVoteFor    func(sender string) error
 	IsUndelivered func(error) bool
 	ChangedKeys   any // a func(E) iter.Seq[string], where E is nekton.Event
+	PromptEvents  any // a func(context.Context) iter.Seq[E]
 }
 
 // New returns the Point of a new node.
@@ -70,6 +71,12 @@ func NoteNewVoters(p Point) {
 // Updated, those are all keys of its member. It decodes no value.
 func ChangedKeys[E any](p Point, e E) iter.Seq[string] {
 	return p.state.ChangedKeys.(func(E) iter.Seq[string])(e)
+}
+
+// PromptEvents is nekton.Node.Events, except that a member that has left gets a first Gone at once, without its final metadata. E must be
+// nekton.Event.
+func PromptEvents[E any](ctx context.Context, p Point) iter.Seq[E] {
+	return p.state.PromptEvents.(func(context.Context) iter.Seq[E])(ctx)
 }
 
 // Handle registers h, which must be a valid nekton.Handler, in place of any previous handler of the topic.

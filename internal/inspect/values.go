@@ -62,3 +62,31 @@ func show(v Value) (shown any, cost int) {
 	}
 	return shown, max(v.Size, len(b)) + weight
 }
+
+// maxExcerpt limits the keys and values that an Excerpt keeps. Bytes.
+const maxExcerpt = 64 << 10
+
+// ExcerptLifetime is how long an Excerpt is needed: for as long as the failure is reported.
+const ExcerptLifetime = recentFailure
+
+// An Excerpt is what queries show of a failed member's metadata. It outlasts that, as the evidence of which members can replace it.
+type Excerpt map[string]Value
+
+// NewExcerpt keeps the values that an answer would decode, and the sizes of the others.
+func NewExcerpt(values iter.Seq2[string, Value]) Excerpt {
+	excerpt := Excerpt{}
+	room := maxExcerpt
+	for key, v := range values {
+		room -= len(key) + elementWeight
+		if v.Size > maxDecodedValue {
+			v.Decode = nil
+		} else {
+			room -= v.Size
+		}
+		if room < 0 {
+			break
+		}
+		excerpt[key] = v
+	}
+	return excerpt
+}

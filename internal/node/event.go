@@ -25,6 +25,7 @@ const (
 	Missed                    // a departure that this node has learned from a peer: see Node.Missed
 	Skipped                   // broadcasts of a member are lost for this node. Count
 	NewVoters                 // this node has another voter list
+	Leaving                   // a member has left. Its Changed event follows when its final metadata is here
 )
 
 // An Event is something that has happened. Events are reported in order.
@@ -39,6 +40,8 @@ type Event struct {
 	Text   []byte
 	Count  uint64
 	Err    error
+
+	overtakesLeave bool // the member is back before its leave was a Changed event
 }
 
 // followCore applies the membership changes of the last input to the other parts. Call it before merging that input's metadata.
@@ -75,7 +78,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if overtakesLeave {
 		c.Was = member.Alive // as the owner has last seen it
 	}
-	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
+	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c, overtakesLeave: overtakesLeave})
 	if begins {
 		n.batches.Listed(&m)
 		n.applyValues(now, n.values.Begin(now, n.core.View(), &m, c.Restarted && c.Was.Live()))
@@ -119,7 +122,7 @@ func (n *Node) emit(now time.Duration, e Event) {
 	case m.Name == n.cfg.Name && e.Change.Replaced:
 		n.Quorum.HandleEvent(now, types.SELF_LEAVE)
 	case m.Name == n.cfg.Name:
-	case m.State.Live() && !e.Change.Was.Live():
+	case m.State.Live() && !e.Change.Was.Live(), e.overtakesLeave:
 		n.Quorum.HandlePeerAlive(now, id)
 	case !m.State.Live() && e.Change.Was.Live() && !n.Lives(id):
 		n.Quorum.HandlePeerLeft(now, id)

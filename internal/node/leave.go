@@ -37,13 +37,18 @@ func (n *Node) continueLeaves(now time.Duration, r *swim.Ready) {
 	}
 }
 
-// holdLeave holds back the events of a member that has left, until its final metadata is here. It does not if the owner has yet to hear
-// of the member.
+// holdLeave holds back the events of a member that has left, until its final metadata is here. Its vote and its place among the live
+// members end at once. Nothing is to do if the owner has yet to hear of the member.
 func (n *Node) holdLeave(now time.Duration, name string) {
-	if _, isArriving := n.heldEvents[name]; !isArriving && !n.memberlist {
-		n.holdEvents(name)
-		n.values.BeginDeparture(now, name)
+	if _, isArriving := n.heldEvents[name]; isArriving || n.memberlist {
+		return
 	}
+	n.emit(now, Event{Kind: Leaving, Name: name})
+	if id := n.ID(name); !n.Lives(id) {
+		n.Quorum.HandlePeerLeft(now, id)
+	}
+	n.holdEvents(name)
+	n.values.BeginDeparture(now, name)
 }
 
 // dropHeldLeave reports whether a member that is back is still departing. The owner reads a member's current state, so that leave can

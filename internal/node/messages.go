@@ -29,7 +29,7 @@ func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 			n.events = append(n.events, Event{Kind: Rejected, Name: m.From, Err: m.Err})
 		case m.Skipped > 0:
 			n.events = append(n.events, Event{Kind: Skipped, Name: m.From, Count: m.Skipped})
-		case n.values.IsDeparting(m.From): // the owner still lists it, and the wait for its metadata can take seconds
+		case n.values.IsDeparting(m.From): // the wait for its metadata can take seconds
 			n.events = append(n.events, Event{Kind: Message, Name: m.From, Text: m.Text})
 		default:
 			n.emit(now, Event{Kind: Message, Name: m.From, Text: m.Text})

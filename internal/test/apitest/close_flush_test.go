@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -208,6 +209,48 @@ func TestALeaveIsReportedWithoutMetadataThatCannotArrive(t *testing.T) {
 			if restarts {
 				c.until(time.Second, "the new process is listed", func() bool { return len(c.nodes[0].Members()) == 3 })
 			}
+		})
+	}
+}
+
+func TestAMemberThatHasLeftIsAtOnceNoMemberOwnerOrVote(t *testing.T) {
+	const oneWay = 40 * time.Millisecond
+	withVoters := func(config *nekton.Config) { config.Voters = []string{"n0", "n2"} }
+	for name, fault := range map[string]func(*cluster){
+		"healthy":           func(*cluster) {},
+		"no TCP":            func(c *cluster) { c.Cut(nektontest.Link{From: "n2", Only: nektontest.TCP}) },
+		"an MTU black hole": func(c *cluster) { c.LimitMTU(nektontest.Link{To: "n0"}, 1200) },
+		"a frozen peer":     func(c *cluster) { c.Pause("n1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 3, withVoters, func(c *cluster) {
+				c.Delay(nektontest.Link{}, oneWay, oneWay)
+				time.Sleep(3 * time.Second)
+				observer, leaver := c.nodes[0], c.nodes[2]
+				events := eventsOf(c, observer, func() {
+					fault(c)
+					_ = leaver.Set("position", strings.Repeat("9", 50_000))
+					go leaver.Close()
+					time.Sleep(2 * oneWay)
+					if members, owners := observer.Members(), observer.Owners("key", 3); len(members) != 2 || len(owners) != 2 {
+						c.Errorf("the members are %v, and the owners %v", members, owners)
+					}
+					if observer.InMajority() {
+						c.Error("the vote still counts")
+					}
+
+					time.Sleep(1200 * time.Millisecond) // Close has returned
+					c.Heal()
+					c.start(func(config *nekton.Config) {
+						withVoters(config)
+						config.Name, config.Network = "n2", c.Host("n2")
+					})
+				})
+				events = slices.DeleteFunc(events, func(e string) bool { return !strings.HasPrefix(e, "n2") || strings.Contains(e, "updated") })
+				if !slices.Equal(events, []string{"n2 joined", "n2 gone: left", "n2 joined"}) || !observer.InMajority() {
+					c.Errorf("after a restart, the events are %q, and the quorum is %v", events, observer.InMajority())
+				}
+			})
 		})
 	}
 }
