@@ -2,14 +2,10 @@ package shard
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 )
-
-// ErrNotRunning means that [Group.Do] has not run a request, because the key does not run on this node. It is safe to retry.
-var ErrNotRunning = errors.New("the key does not run on this node")
 
 // Do runs a request under this node's ownership of a key. If the key runs here, Do calls f with the key's fencing token, and returns the
 // error of f. Otherwise it returns at once with an error that wraps [ErrNotRunning], after which [Group.Route] tries again.
@@ -21,37 +17,24 @@ var ErrNotRunning = errors.New("the key does not run on this node")
 // If the cause is [ErrLost], f has half a second to return.
 //
 // A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there. Never return it
-// once the request has had an effect. If f passes on the refusal of a nested Do, Do wraps that, so that Route does not repeat the request.
+// once the request has had an effect.
+//
+// An inner operation's refusal is not that of the request. If f passes on one of a nested Do or of Node.Ask, Do wraps it, so that Route
+// does not repeat the request. The result matches all that the inner error does, except ErrNotRunning.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
 	if f == nil {
 		return fmt.Errorf("shard: key %.200q: %w: the function is nil", key, ErrConfig)
 	}
 	c := g.findCall(key)
 	if c == nil || !c.beginRequest() {
-		return &refusal{key}
+		return refuse(key)
 	}
 	defer c.endRequest()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(c.requestCtx, func() { cancel(context.Cause(c.requestCtx)) })()
-	err := f(ctx, c.token)
-	if inner := (*refusal)(nil); errors.As(err, &inner) {
-		return &nestedRefusal{err}
-	}
-	return err
+	return g.markRefusal(f(ctx, c.token), key)
 }
-
-// A refusal is the error of Do for a key that does not run. Route recognizes its text, so that is the same in all releases.
-type refusal struct{ key string }
-
-func (r *refusal) Error() string { return fmt.Sprintf("shard: key %.200q: %v", r.key, ErrNotRunning) }
-func (r *refusal) Unwrap() error { return ErrNotRunning }
-
-// A nestedRefusal is the error of a request that has run, and has passed on the refusal of another. Route must not repeat it.
-type nestedRefusal struct{ err error }
-
-func (r *nestedRefusal) Error() string { return "in a nested request: " + r.err.Error() }
-func (r *nestedRefusal) Unwrap() error { return r.err }
 
 func (g *Group) findCall(key string) *call {
 	r := g.runner.Load()

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -90,21 +89,6 @@ func maybeHandled(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, nekton.ErrMaybeHandled)
-}
-
-// isUnhandled reports whether an error of send shows that the request has had no effect.
-func (g *Group) isUnhandled(err error, key string) bool {
-	var nested *nestedRefusal
-	var answer *nekton.AnswerError
-	switch {
-	case err == nil, errors.As(err, &nested):
-		return false
-	case errors.Is(err, ErrNotRunning), errors.Is(err, nekton.ErrNoHandler):
-		return true
-	case errors.As(err, &answer): // a longer text may quote the refusal of a nested request
-		return answer.Text == (&refusal{key}).Error() || answer.Text == ErrNotRunning.Error()
-	}
-	return attach.IsUndelivered(g.node.AttachPoint(), err)
 }
 
 // awaitPlacement waits for a roster or placement other than that of a view, and reports whether it has come before the timeout.

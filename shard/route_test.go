@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -125,6 +126,21 @@ func TestRouteRepeatsOnlyWhatWasNotHandled(t *testing.T) {
 			_, err := node.Ask(t.Context(), name, "topic", nil)
 			return err
 		}
+		returning := func(err error) func() error { return func() error { return err } }
+		loading := do("key", returning(ErrNotRunning))
+		_, noHandler := node.Ask(t.Context(), "a", "unknown", nil)
+		overHTTP := func(err error) error {
+			if errors.Is(err, ErrNotRunning) {
+				return ErrNotRunning
+			}
+			return errors.New("status 500")
+		}
+		if err := do("key", returning(io.EOF)); err != io.EOF {
+			t.Errorf("Do has wrapped an ordinary error: %#v", err)
+		}
+		if err := do("key", returning(noHandler)); !errors.Is(err, nekton.ErrNoHandler) || !errors.As(err, new(*nekton.AnswerError)) {
+			t.Errorf("Do hides the inner error: %#v", err)
+		}
 		for _, c := range []struct {
 			name       string
 			err        error
@@ -140,6 +156,20 @@ func TestRouteRepeatsOnlyWhatWasNotHandled(t *testing.T) {
 			{"a nested refusal", do("key", refused), false},
 			{"a nested refusal through Ask", ask("a", func() error { return do("key", refused) }), false},
 			{"a nested Route that has given up", do("key", nestedRoute), false},
+			{"a key that is loading", loading, true},
+			{"a key that is loading, over HTTP", overHTTP(loading), true},
+			{"a key that cannot load from a peer", do("key", returning(errors.Join(ErrNotRunning, nekton.ErrNoMember))), true},
+			{"a nested key that is loading", do("key", returning(loading)), false},
+			{"a nested key that is loading, through Ask", ask("a", returning(do("key", returning(loading)))), false},
+			{"a nested key that is loading elsewhere", do("key", returning(ask("a", returning(loading)))), false},
+			{"a nested refusal, over HTTP", overHTTP(do("key", refused)), false},
+			{"a refusal that is nested twice", overHTTP(do("key", returning(do("key", refused)))), false},
+			{"a nested refusal as text", ask("a", returning(do("key", returning(errors.New(loading.Error()))))), false},
+			{"a nested refusal beside a plain one", errors.Join(do("key", refused), refused()), false},
+			{"a nested refusal of an idempotent request", fmt.Errorf("%w: %w", ErrNotRunning, do("key", refused)), true},
+			{"a replica that has gone", do("key", returning(ask("gone", nil))), false},
+			{"a replica that is busy", do("key", returning(nekton.ErrBusy)), false},
+			{"a replica without a handler", do("key", returning(noHandler)), false},
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			attempts := 0
@@ -171,6 +201,19 @@ func TestRouteNamesALostQuorum(t *testing.T) {
 		err := routeRequest(ctx, w.Running()["a"], w.keys[0])
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
 			w.t.Errorf("got %v, want a timeout that names the lost quorum", err)
+		}
+	})
+}
+
+func TestAnOwnerThatHasLeftIsDownAtOnce(t *testing.T) {
+	play(t, setup{members: 4, serves: true}, func(w *world) {
+		key, leaver := w.keysOf("d")[0], w.Running()["d"].Node
+		w.Cut(nektontest.Link{From: "d", Only: nektontest.TCP})
+		_ = leaver.Set("state", make([]byte, 50_000))
+		go leaver.Close()
+		time.Sleep(200 * time.Millisecond)
+		if owner := w.group("a").Placement().Owners(key, 1)[0]; owner.Name == "d" && !owner.Down {
+			w.t.Error("requests are still routed to it")
 		}
 	})
 }

@@ -194,3 +194,33 @@ func TestARequestThatWaitsForARestartEndsWithItsOwnNode(t *testing.T) {
 		}
 	}, "a", "b", "c")
 }
+
+func TestBroadcastsBehindAnMTUBlackHoleInBothProtocols(t *testing.T) {
+	for lasts, mayLose := range map[time.Duration]uint64{10 * time.Second: 0, 2 * time.Minute: 2} {
+		virtual(t, 3, nil, func(c *cluster) {
+			sender, receiver := c.nodes[0], c.nodes[2]
+			var handled atomic.Uint64
+			receiver.Handle("news", func(nekton.Message) ([]byte, error) { handled.Add(1); return nil, nil })
+			send := func(size int, wait time.Duration) {
+				if err := sender.Broadcast("news", make([]byte, size)); err != nil {
+					c.Fatal(err)
+				}
+				time.Sleep(wait)
+			}
+			c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+			heal := c.LimitMTU(nektontest.Link{To: "n2"}, 600)
+			send(10, 3*time.Second)
+			send(1000, time.Second)
+			send(10, 3*time.Second)
+			if handled.Load() != 1 {
+				c.Errorf("%d broadcasts are handled, want only the one before the large one", handled.Load())
+			}
+			time.Sleep(lasts)
+			heal()
+			send(10, time.Minute)
+			if lost := receiver.Stats().MessagesLost; lost > mayLose || handled.Load()+lost != 4 {
+				c.Errorf("after %v, %d of 4 broadcasts are handled, and %d counted", lasts, handled.Load(), lost)
+			}
+		})
+	}
+}

@@ -83,7 +83,7 @@ func invariants() []invariant {
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes, overloadIsUseful, overloadEnds,
 		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
-		oneOwner, keyTokensGrow, everyKeyIsOwned, moveEnds, keyFailover, keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange,
+		oneOwner, keyTokensGrow, everyKeyIsOwned, moveEnds, routeOnce, keyFailover, keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange,
 		closeAnswers, closeFlushes, memberListed,
 	}
 }

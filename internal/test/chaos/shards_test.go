@@ -34,8 +34,9 @@ const (
 type shardTruth struct {
 	areKeysSteady bool // the faults of the application have ended
 
-	keyCalls []*keyCall
-	lastCall [unsteadyKey + 1]*keyCall
+	transfers []*transfer
+	keyCalls  []*keyCall
+	lastCall  [unsteadyKey + 1]*keyCall
 
 	lastLostCall time.Duration // a call ended with ErrLost
 	lastDrain    time.Duration
@@ -111,6 +112,7 @@ func (p *process) startSharding(leases *lease.Leases) {
 
 func (p *process) runKeys(group *shard.Group) {
 	defer group.Close()
+	p.handleTransfers(group)
 	p.spawn(func() {
 		if p.serves() {
 			p.serveKeys(group)
@@ -150,6 +152,9 @@ func (p *process) serveKeys(group *shard.Group) {
 			}
 			if p.w.has(nestedRequests) && round%3 == 0 {
 				p.spawn(func() { p.nestRequests(group, round/3%shardKeys) })
+			}
+			if p.w.has(nestedRequests) {
+				p.spawn(func() { p.routeTransfer(group) })
 			}
 			sleep(ctx, 2*time.Second)
 		}

@@ -54,7 +54,9 @@ func TestFeaturesWorkTogether(t *testing.T) {
 	without = slices.DeleteFunc(without, func(f feature) bool { return f == overloads })
 	total := newTally()
 	total.add(t, simulate(t, selection{seed: 1, with: featureList{together, calmEpisodes}, without: without}))
-	for _, name := range []invariant{keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange, moveEnds, closeAnswers, closeFlushes} {
+	for _, name := range []invariant{
+		keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange, moveEnds, routeOnce, closeAnswers, closeFlushes,
+	} {
 		if total.checked[name] == 0 {
 			t.Errorf("the case of %q never occurred", name)
 		}
