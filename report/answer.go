@@ -48,6 +48,15 @@ type Answer struct {
 	// ConflictingVoters is another voter list with a quorum, for which this node has given up its own: see nekton.VoterList.Conflict.
 	ConflictingVoters []string `json:"conflictingVoters,omitempty"`
 
+	// Provider is the name of the quorum provider of a node of package gossip, such as "QUORUM_PROVIDER_FAILURE_DOMAINS". It is empty for
+	// other nodes, and for releases up to 0.6.
+	Provider string `json:"provider,omitempty"`
+	// Domains are such a node's cluster domains, sorted by name. Voters includes the quorum members of the inactive ones, and
+	// [Answer.CountVoters] does not.
+	Domains []Domain `json:"domains,omitempty"`
+	// VotersNeeded is the number of votes that its provider requires. It applies only if there are Domains.
+	VotersNeeded int `json:"votersNeeded,omitempty"`
+
 	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. A summary has only the node's
 	// own leases, and an answer to a stranger has none.
 	Leases []Lease `json:"leases,omitempty"`

@@ -12,7 +12,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 )
 
-// A Source sends queries to nodes. Both *nekton.Node and nekton.Config implement it.
+// A Source sends queries to nodes. *nekton.Node, nekton.Config and *gossip.Node implement it.
 type Source interface {
 	// Inspect queries the node at address, which has the form "host:port". If address is empty, it returns the answer of the Source
 	// itself, or of the first seed that responds.
@@ -68,6 +68,8 @@ const (
 //
 // The first node forwards the queries, so it is enough to reach that one, for example through kubectl port-forward. Members that it
 // cannot reach are queried directly.
+//
+// A node of package gossip that reports no [Answer.Provider] gets the Domains and VotersNeeded of one that does, if they fit its answer.
 func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 	first := ask(ctx, from, "", Question{Try: true, NoValues: true})
 	if first.Err != nil {
@@ -99,6 +101,7 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 		return nil, ctx.Err()
 	}
 	slices.SortFunc(all[1:], func(a, b Reply) int { return cmp.Compare(a.Name, b.Name) })
+	inferDomains(all)
 	return &Cluster{all}, nil
 }
 

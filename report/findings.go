@@ -81,7 +81,8 @@ func (c *Cluster) Findings(before *Cluster) []Finding {
 	if firstNote < 0 {
 		firstNote = len(members)
 	}
-	return slices.Concat(problems, members[:firstNote], s.workFindings(), members[firstNote:], s.flappingFindings(members), notes)
+	return slices.Concat(problems, members[:firstNote], s.workFindings(), members[firstNote:], s.flappingFindings(members),
+		s.domainNotes(), notes)
 }
 
 // memberFindings merges the signs that are present in both surveys into findings about individual members.
@@ -157,7 +158,7 @@ func (s *survey) signs(earlier *survey) (all []sign) {
 	down := map[string]bool{} // or isolated, which explains all of its broken paths
 	for i := range s.Nodes {
 		r := &s.Nodes[i]
-		if down[r.Name] = s.isolated[r.Name]; down[r.Name] {
+		if down[r.Name] = s.isolated[r.Name] || s.mayBeWaiting(r); down[r.Name] {
 			continue
 		}
 		if d, failed := s.whyDown(r); d.kind != "" {

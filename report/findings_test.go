@@ -122,7 +122,8 @@ func TestGeneratedKindsOfFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
-		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused, hostUnreachable, nodeIsolated}
+		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused, hostUnreachable, nodeIsolated,
+		domainInactive}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

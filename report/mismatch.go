@@ -19,32 +19,55 @@ const (
 	often   = 3                // a client that only queries without the key is rejected once or twice
 )
 
-// checkSettings reports the nodes whose settings differ from the most common value.
-func (s *survey) checkSettings(note noter) {
-	differ := func(name, do string, text func(*Answer) string) {
-		who := map[string][]string{}
-		for i := range s.Nodes {
-			if r := &s.Nodes[i]; r.Err == nil {
-				who[text(&r.Answer)] = add(who[text(&r.Answer)], r.Name)
-			}
-		}
-		if len(who) < 2 {
-			return
-		}
-		texts := slices.SortedFunc(maps.Keys(who), func(a, b string) int {
-			return cmp.Or(cmp.Compare(len(who[b]), len(who[a])), cmp.Compare(a, b))
-		})
-		usual := texts[0]
-		for _, t := range texts[1:] {
-			d := diagnosis{kind: "configuration mismatch", before: fmt.Sprintf("%s is %s on ", logs.Sentence(name), orEmpty(t)),
-				after: fmt.Sprintf(", but %s on %s", orEmpty(usual), commaList(who[usual])), do: do}
-			for _, member := range who[t] {
-				note(differs, member, name, d)
-			}
+// A setting should be the same on all nodes.
+type setting struct {
+	name      string
+	has       func(*Answer) bool // reports whether a node has the setting; nil if all do
+	text      func(*Answer) string
+	diagnosis diagnosis // without the values
+}
+
+func mismatch(do string) diagnosis { return diagnosis{kind: "configuration mismatch", do: do} }
+
+func voterList(a *Answer) string { return strings.Join(a.Voters, ",") }
+
+// compare reports the nodes on which a setting differs from the most common value, and returns whether there are any.
+func (s *survey) compare(note noter, x setting) (found bool) {
+	who := map[string][]string{}
+	for i := range s.Nodes {
+		if r := &s.Nodes[i]; r.Err == nil && (x.has == nil || x.has(&r.Answer)) {
+			text := x.text(&r.Answer)
+			who[text] = add(who[text], r.Name)
 		}
 	}
-	differ("Voters", correctVoters+"; votes count only between nodes with the same list",
-		func(a *Answer) string { return strings.Join(a.Voters, ",") })
+	if len(who) < 2 {
+		return false
+	}
+	texts := slices.SortedFunc(maps.Keys(who), func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(who[b]), len(who[a])), cmp.Compare(a, b))
+	})
+	usual := texts[0]
+	for _, t := range texts[1:] {
+		d := x.diagnosis
+		d.before = fmt.Sprintf("%s is %s on ", logs.Sentence(x.name), orEmpty(t))
+		d.after = fmt.Sprintf(", but %s on %s", orEmpty(usual), commaList(who[usual]))
+		for _, member := range who[t] {
+			note(differs, member, x.name, d)
+		}
+	}
+	return true
+}
+
+// checkSettings compares all settings.
+func (s *survey) checkSettings(note noter) {
+	differ := func(name, do string, text func(*Answer) string) {
+		s.compare(note, setting{name: name, text: text, diagnosis: mismatch(do)})
+	}
+	if slices.ContainsFunc(s.Nodes, func(r Reply) bool { return r.isGossip() }) {
+		s.checkQuorumRules(note)
+	} else {
+		differ("Voters", correctVoters+"; votes count only between nodes with the same list", voterList)
+	}
 	differ("the list of key fingerprints", "deploy the same key file to all nodes",
 		func(a *Answer) string { return strings.Join(a.Keys, ",") })
 	settings := map[string]bool{}

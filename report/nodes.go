@@ -131,9 +131,9 @@ func (s *survey) checkReachability(r *Reply, note noter) {
 	isolated := s.isolated[r.Name]
 	const lookAround = "check for packet loss, a firewall or CPU starvation on these nodes"
 	switch {
-	case len(s.Nodes) == 1 && !r.Joined:
+	case len(s.Nodes) == 1 && !r.Joined && !r.isOldGossip() && !r.isDeactivated():
 		note(isCutOff, r.Name, "", diagnosis{kind: "not joined", after: " has not reached any of its seeds",
-			do: "read its log for the error; compare its Join, keys and Cluster with the other nodes', and check the firewall"})
+			do: "read its log for the error; compare its seeds, keys and Cluster with the other nodes', and check the firewall"})
 	case isolated && heard:
 		note(isCutOff, r.Name, "", inboundBlocked())
 	case isolated && hears:

@@ -25,19 +25,21 @@ const (
 // correctVoters is the remedy for voter lists that differ. The setting comes first, because a node restarts with it.
 const correctVoters = "correct Config.Voters where it is wrong, and restart those nodes; or repeat an interrupted Node.ChangeVoters"
 
-// A group is a set of nodes that are on the same side of any partition, have the same voter list, and agree on whether they have quorum.
+// A group is a set of nodes that are on the same side of any partition, count the same voters, and agree on whether they have quorum.
 type group struct {
 	names            []string
+	first            *Answer // of its first node
 	quorum           bool
 	side             int
 	voters, rival    []string // rival: see Answer.ConflictingVoters
 	present, missing []string // the voters that count for the group's first node, and the others
 }
 
-func (g *group) needed() int { return len(g.voters)/2 + 1 }
+func (g *group) needed() int { return g.first.needed() }
 
 func (g *group) tally() string {
-	return fmt.Sprintf("%d of %d %s", len(g.present), len(g.voters), verb(g.voters, "voter", "voters"))
+	counted := slices.Concat(g.present, g.missing)
+	return fmt.Sprintf("%d of %d %s", len(g.present), len(counted), verb(counted, "voter", "voters"))
 }
 
 // Quorum returns a line that names the voters that form the quorum: "Quorum: a,b,c (3 of 5 voters)", or "Quorum: none" if no node that
@@ -101,22 +103,24 @@ func (a *Answer) seesFailed(name string) bool {
 	return ok && m.State == Failed
 }
 
-// groups returns the nodes that answered and have voters, in groups.
+// groups returns the nodes that answered and need votes, in groups.
 func (c *Cluster) groups(side map[string]int) (groups []*group) {
 	type key struct {
-		side   int
-		quorum bool
-		voters string
+		side        int
+		quorum      bool
+		voters      string
+		activeMap   string
+		deactivated bool
 	}
 	byKey := map[key]*group{}
 	for i := range c.Nodes {
 		r := &c.Nodes[i]
-		if r.Err != nil || len(r.Voters) == 0 {
+		if r.Err != nil || len(r.Voters) == 0 || r.needed() == 0 {
 			continue
 		}
-		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n")}
+		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n"), r.activeMap(), r.isDeactivated()}
 		if byKey[k] == nil {
-			g := &group{quorum: r.Majority, side: k.side, voters: r.Voters, rival: r.ConflictingVoters}
+			g := &group{first: &r.Answer, quorum: r.Majority, side: k.side, voters: r.Voters, rival: r.ConflictingVoters}
 			g.present, g.missing = r.CountVoters()
 			byKey[k], groups = g, append(groups, g)
 		}
@@ -126,9 +130,12 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 }
 
 // CountVoters divides the voters into those that count for this node and those that do not. Not every node sends MissingVoters, so
-// the member list is consulted as well.
+// the member list is consulted as well. The voters of inactive domains are in neither list.
 func (a *Answer) CountVoters() (present, missing []string) {
 	for _, name := range a.Voters {
+		if !a.DomainOf(name).Active {
+			continue
+		}
 		m, listed := a.Sees(name)
 		_, reported := slices.BinarySearch(a.MissingVoters, name)
 		if reported || listed && !m.isLive() || !listed && !a.Summary {
@@ -155,6 +162,9 @@ func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 		case g.quorum && len(g.present) == g.needed():
 			notes = append(notes, s.quorumAtRisk(g))
 		case g.quorum:
+		case g.first.isDeactivated() && len(sidesWithQuorum) > 0: // as intended, unless the active maps differ
+		case g.first.isDeactivated():
+			problems = append(problems, quorumLostByMap(g))
 		case len(g.rival) > 0:
 			problems = append(problems, conflictingLists(g, groups))
 		case len(sidesWithQuorum) == 0:
@@ -175,6 +185,9 @@ func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 func wrongListRemedy(g *group, groups []*group) string {
 	for _, other := range groups {
 		if other.quorum && other.side == g.side && !slices.Equal(other.voters, g.voters) {
+			if g.first.isGossip() {
+				return sameCluster
+			}
 			return fmt.Sprintf("set Config.Voters on %s to the member names {%s}, which have quorum, and restart", commaList(g.names),
 				commaList(other.voters))
 		}
@@ -188,6 +201,9 @@ func (s *survey) quorumAtRisk(g *group) Finding {
 	if len(g.missing) > 0 {
 		f.What += ". Missing: " + s.explainMissing(g)
 		f.Do = "restore the missing voters, or replace them with Node.ChangeVoters"
+		if g.first.isGossip() {
+			f.Do = s.gossipRemedy(false)
+		}
 	}
 	return f
 }
@@ -213,6 +229,11 @@ func (s *survey) quorumLost(g *group, about []string) Finding {
 	if len(about) == 0 {
 		f.Members = g.names
 	}
+	if g.first.isOldGossip() && len(g.present) >= g.needed() {
+		f.What = fmt.Sprintf("Quorum lost on %s, probably through the active map, which that release does not report", commaList(g.names))
+		f.Do = "unless the domain is meant to be inactive, " + sameActiveMap
+		return f
+	}
 	f.What = fmt.Sprintf("Quorum lost on %s: %s available, %d needed", commaList(g.names), g.tally(), g.needed())
 	if len(g.missing) > 0 {
 		f.What += ". Missing: " + s.explainMissing(g)
@@ -224,9 +245,13 @@ func (s *survey) quorumLost(g *group, about []string) Finding {
 		}
 	}
 	f.Do = "restore the missing voters. If they are permanently gone, call Node.SetVoters with the same list on every remaining node"
-	if len(unreachable) >= g.needed() {
+	mayBePartitioned := len(unreachable) >= g.needed()
+	if mayBePartitioned {
 		f.What += fmt.Sprintf(". If this is a network partition, {%s} may have quorum on the other side", commaList(unreachable))
 		f.Do = "run nekton doctor against a missing voter. Do not call Node.SetVoters while they may be running: both sides would have quorum"
+	}
+	if g.first.isGossip() {
+		f.Do = s.gossipRemedy(mayBePartitioned)
 	}
 	return f
 }
@@ -286,7 +311,7 @@ const isUnreachable = "unreachable"
 func (s *survey) whyMissing(g *group, name string) string {
 	r := s.replies[name]
 	switch {
-	case r != nil && r.Err == nil && len(r.Voters) > 0 && !slices.Equal(r.Voters, g.voters):
+	case r != nil && r.Err == nil && !r.isGossip() && len(r.Voters) > 0 && !slices.Equal(r.Voters, g.voters):
 		return "different Voters"
 	case r != nil && r.Err == nil:
 		return "running, but disconnected"

@@ -15,6 +15,7 @@ type survey struct {
 	views    map[string][]view // what the other nodes report about a member. A summary contributes only members that are not healthy
 	side     map[string]int    // see Cluster.sides
 	answered int               // number of replies without an error
+	inactive []Domain          // see Cluster.inactiveDomains
 
 	// isolated has the nodes that reach no peer, unless the peers' own failures explain that.
 	isolated map[string]bool
@@ -51,6 +52,7 @@ func (c *Cluster) survey() *survey {
 			}
 		}
 	}
+	s.inactive = c.inactiveDomains()
 	s.isolated = map[string]bool{}
 	for i := range c.Nodes {
 		if r := &c.Nodes[i]; r.Alone && s.isIsolated(r) {

@@ -46,11 +46,13 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{warning, "Unstable membership", ""}
 	case findKind(confirmed, report.QuorumAtRisk) != nil:
 		return verdict{warning, "One more failure loses quorum", ""}
+	case slices.ContainsFunc(v.Domains, func(d report.Domain) bool { return !d.Active }):
+		return verdict{warning, "A domain is inactive", ""}
 	case findKind(confirmed, report.Replaced) != nil:
 		return verdict{warning, "A failed member was replaced", ""}
 	case len(confirmed) > 0:
 		return verdict{warning, "Some members cannot be checked", ""}
-	case v.Voters != nil && v.Voters.Available < v.Voters.Total:
+	case v.Voters != nil && v.Voters.Needed > 0 && v.Voters.Available < v.Voters.Total:
 		return verdict{warning, "A voter is missing", ""}
 	}
 	return verdict{healthy, "Healthy", ""}
@@ -100,7 +102,12 @@ func countVoters(all *report.Cluster) *tally {
 	if by == nil {
 		return nil
 	}
-	present, _ := by.CountVoters()
-	t.Total, t.Available, t.Needed = len(by.Voters), len(present), len(by.Voters)/2+1
+	present, missing := by.CountVoters()
+	t.Total = len(present) + len(missing)
+	t.Available = len(present)
+	t.Needed = t.Total/2 + 1
+	if len(by.Domains) > 0 {
+		t.Needed = by.VotersNeeded
+	}
 	return &t
 }

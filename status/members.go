@@ -19,6 +19,7 @@ type row struct {
 	Version   string   `json:"version"`
 	RoundTrip float64  `json:"roundTrip"` // from the queried node, in milliseconds; 0 if unknown
 	Voter     bool     `json:"voter"`
+	Domain    string   `json:"domain"` // its cluster domain in package gossip
 	Problems  []string `json:"problems"`
 
 	Unreachable bool `json:"unreachable"` // it has failed without a sign of a crash, and its host does not respond either
@@ -36,7 +37,7 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 	first, rows := &all.Nodes[0], map[string]*row{}
 	for _, name := range slices.Concat(names, first.Voters) {
 		_, votes := slices.BinarySearch(first.Voters, name)
-		rows[name] = &row{Name: name, State: absent, Voter: votes, Problems: []string{}}
+		rows[name] = &row{Name: name, State: absent, Voter: votes, Domain: first.DomainOf(name).Name, Problems: []string{}}
 	}
 	for i := range slices.Backward(all.Nodes) { // the queried node comes last, and prevails
 		for _, m := range all.Nodes[i].Members {
@@ -75,6 +76,11 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 			}
 		}
 	}
+	for name, r := range rows {
+		if !first.DomainOf(name).Active && slices.Equal(r.Problems, []string{exited}) {
+			r.Problems = []string{} // it may be waiting for its domain, without sockets
+		}
+	}
 	table := make([]row, 0, len(rows))
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		table = append(table, *rows[name])
@@ -98,7 +104,7 @@ func (r *row) addReply(reply *report.Reply, partition *report.Finding) {
 			r.State = report.Alive
 		}
 	}
-	if len(reply.Voters) > 0 && !reply.Majority {
+	if len(reply.Voters) > 0 && !reply.Majority && reply.DomainOf(reply.Name).Active {
 		r.addProblem("no quorum")
 	}
 }

@@ -12,12 +12,13 @@ import (
 // A view is a cluster as the page shows it.
 type view struct {
 	verdict
-	Source    string         `json:"source"`    // the node that was queried first
-	Responded int            `json:"responded"` // how many nodes did
-	Voters    *tally         `json:"voters"`    // null without voters
-	Members   []row          `json:"members"`   // sorted by name
-	Leases    []report.Lease `json:"leases"`
-	Shards    []shardGroup   `json:"shards"`
+	Source    string          `json:"source"`    // the node that was queried first
+	Responded int             `json:"responded"` // how many nodes did
+	Voters    *tally          `json:"voters"`    // null without voters
+	Members   []row           `json:"members"`   // sorted by name
+	Leases    []report.Lease  `json:"leases"`
+	Shards    []shardGroup    `json:"shards"`
+	Domains   []report.Domain `json:"domains"` // as the source knows them; null except in package gossip
 
 	Pause    int64     `json:"pause"`    // milliseconds until the next request
 	Cluster  string    `json:"cluster"`  // its Config.Cluster
@@ -77,8 +78,9 @@ const (
 // look builds the view from a round of queries. before is the previous view, or nil if there is no recent one.
 func look(all *report.Cluster, before *view) *view {
 	now := time.Now()
+	settings := all.Nodes[0].Settings
 	v := &view{
-		Pause: pause.Milliseconds(), Cluster: all.Nodes[0].Settings["Cluster"], Zone: now.Format("MST"),
+		Pause: pause.Milliseconds(), Cluster: cmp.Or(settings["Cluster"], settings["ClusterId"]), Zone: now.Format("MST"),
 		Quorum: all.Quorum(), Events: []event{}, Broken: []way{}, all: all, at: now,
 	}
 	v.draw()
@@ -97,6 +99,7 @@ func look(all *report.Cluster, before *view) *view {
 	v.Source, v.Responded = all.Nodes[0].Name, len(all.Nodes)-v.mute
 	v.Voters, v.Members, v.Leases = countVoters(all), memberRows(all, v.Names, confirmed), leaseHolders(all)
 	v.Shards = shardGroups(all)
+	v.Domains = all.Nodes[0].Domains
 	v.verdict = v.judge(latest, confirmed)
 	history := all.History("")
 	for _, m := range slices.Backward(history[max(0, len(history)-mostEvents):]) {
@@ -179,12 +182,14 @@ func currentMembers(all *report.Cluster) map[string]bool {
 	return current
 }
 
+const exited = "exited"
+
 // note says in a word or two why a node did not respond, or that its health check fails.
 func note(r *report.Reply) string {
 	self, _ := r.Sees(r.Name)
 	switch {
 	case errors.Is(r.Err, report.ErrEnded):
-		return "exited"
+		return exited
 	case errors.Is(r.Err, report.ErrSilent):
 		return "old version"
 	case errors.Is(r.Err, report.ErrWire):

@@ -42,6 +42,9 @@ func members(ctx context.Context, c *command) error {
 	if err := printMembers(c.out, &a); err != nil {
 		return err
 	}
+	if err := printDomains(c.out, &a); err != nil {
+		return err
+	}
 	if err := printLeases(c.out, a.Leases); err != nil {
 		return err
 	}
@@ -51,6 +54,9 @@ func members(ctx context.Context, c *command) error {
 	}
 	if len(a.Voters) > 0 {
 		fmt.Fprintf(c.out, " It has %squorum.", map[bool]string{false: "NO "}[a.Majority])
+	}
+	if !a.DomainOf(a.Name).Active {
+		fmt.Fprint(c.out, " Its domain is inactive.")
 	}
 	if a.Began.IsZero() {
 		fmt.Fprint(c.out, "\nThe queried node answers only on memberlist's wire protocol, which reports neither ages nor reasons.")
@@ -75,6 +81,9 @@ func printMembers(out io.Writer, a *report.Answer) error {
 	anyZones := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Zone != "" })
 	if anyZones {
 		header += "\tZONE"
+	}
+	if hasDomains(a) {
+		header += "\tDOMAIN"
 	}
 	anyFailures := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Failures > 0 })
 	if anyFailures {
@@ -108,6 +117,9 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		if anyZones {
 			cells = append(cells, logs.Word(m.Zone))
 		}
+		if hasDomains(a) {
+			cells = append(cells, logs.Word(a.DomainOf(m.Name).Name))
+		}
 		if anyFailures {
 			cells = append(cells, failures(m))
 		}
@@ -120,6 +132,31 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		}
 	}
 	return nil
+}
+
+// hasDomains reports whether the answer is from a node of package gossip that has named cluster domains.
+func hasDomains(a *report.Answer) bool {
+	return slices.ContainsFunc(a.Domains, func(d report.Domain) bool { return d.Name != "" })
+}
+
+// printDomains prints the table of cluster domains, if there are any.
+func printDomains(out io.Writer, a *report.Answer) error {
+	if !hasDomains(a) {
+		return nil
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "\nDOMAIN\tSTATE\tVOTERS ALIVE")
+	for _, d := range a.Domains {
+		state := "inactive"
+		if d.Active {
+			state = "active"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d of %d\n", logs.Word(d.Name), state, d.VotersAlive, d.Voters)
+	}
+	present, missing := a.CountVoters()
+	fmt.Fprintf(w, "\n%s counts %d of %d voters, and needs %d.\n", logs.Word(a.Provider), len(present), len(present)+len(missing),
+		a.VotersNeeded)
+	return w.Flush()
 }
 
 // printLeases prints the table of lease holders, if there are any.

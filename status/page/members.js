@@ -11,6 +11,7 @@ const columns = {
   addr: m => m.addr,
   version: m => m.version,
   rtt: m => m.roundTrip ? `${m.roundTrip.toFixed(m.roundTrip < 10 ? 1 : 0)} ms` : '',
+  domain: m => m.domain,
   voter: m => m.voter ? 'voter' : '',
   problem: m => m.problems.join(', '),
 }
@@ -26,6 +27,7 @@ export function showMembers(members, selected, onPick) {
   }).sort((a, b) => isWell(a) - isWell(b) || b.voter - a.voter || compare(a.name, b.name))
   const shown = matching.slice(0, mostRows)
   setText($('#shown'), shown.length < members.length ? `${shown.length} of ${members.length} shown` : 'problems first, then voters')
+  $('#members').classList.toggle('has-domains', members.some(m => m.domain))
   fill($('#members tbody'), shown, makeRow, (row, m) => {
     row.dataset.state = m.state
     row.setAttribute('aria-current', m.name === selected)

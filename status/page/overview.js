@@ -20,6 +20,7 @@ export function showOverview(view, onPick) {
   document.body.classList.toggle('unconfirmed', !view.findings)
   showVerdict(view.health, view.headline, countStates(view), view.remark)
   showQuorum(view)
+  showDomains(view.domains)
   showLeases(view.leases, onPick)
   showFindings(view, onPick)
 }
@@ -36,18 +37,37 @@ function countStates({members}) {
   return [plural(current.length, 'member'), ...troubles].join(', ')
 }
 
-function showQuorum({voters, responded}) {
+function showQuorum({voters, responded, domains}) {
   $('#quorum').classList.toggle('lost', voters?.nodes === 0)
   if (!voters) {
     setText($('#quorum .figure'), 'No voters')
-    setText($('#quorum .detail'), 'Set Config.Voters to use quorum and leases.')
+    setText($('#quorum .detail'), domains ? 'Name the quorum members with UpdateCluster.' : 'Set Config.Voters to use quorum and leases.')
+    return
+  }
+  if (!voters.needed) {
+    setText($('#quorum .figure'), 'Not checked')
+    setText($('#quorum .detail'), 'The quorum provider needs no votes.')
     return
   }
   const {total, available, needed, nodes} = voters, spare = available - needed
   const margin = spare > 0 ? `Tolerates ${plural(spare, 'more voter failure')}.` : 'One more voter failure loses quorum.'
+  const lost = `No node that responded ${domains ? 'has quorum' : 'can hold a lease'}.`
   const without = nodes < responded ? ` No quorum on ${responded - nodes} of ${responded} nodes.` : ''
   setText($('#quorum .figure'), `${nodes ? '' : 'Lost: '}${available} of ${plural(total, 'voter')} available`)
-  setText($('#quorum .detail'), `${needed} needed. ${nodes ? margin + without : 'No node that responded can hold a lease.'}`)
+  setText($('#quorum .detail'), `${needed} needed. ${nodes ? margin + without : lost}`)
+}
+
+// showDomains shows the cluster domains of package gossip in place of the leases, which it does not have.
+function showDomains(domains) {
+  $('#domains').hidden = !domains
+  $('#holders').hidden = Boolean(domains)
+  fill($('#domains tbody'), domains ?? [], () => make('tr', '', make('td'), make('td'), make('td')), (row, domain) => {
+    const [name, state, voters] = row.children
+    row.className = domain.active ? 'active' : 'inactive'
+    setText(name, domain.name || '(unnamed)')
+    setText(state, row.className)
+    setText(voters, `${domain.votersAlive} of ${plural(domain.voters, 'voter')} alive`)
+  })
 }
 
 function showLeases(leases, onPick) {

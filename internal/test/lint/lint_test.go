@@ -63,7 +63,7 @@ var below = map[string][]string{
 	"internal/monitor": {"swim", "swim/member", "transport", "report", "internal/node", "internal/engine", "internal/inspect",
 		"internal/seal", "internal/logs"},
 	"internal/engine/seeds":     {"internal/logs"},
-	"report":                    {"internal/logs"},
+	"report":                    {"types", "internal/logs"},
 	"internal/encoding/gobwire": {"types"},
 	"internal/engine/carrier":   {"transport", "swim/member"},
 	"transport/network":         {},

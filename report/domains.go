@@ -1,0 +1,194 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/types"
+)
+
+// This file diagnoses the nodes of package gossip, whose quorum follows a provider and cluster domains.
+
+// A Domain is a cluster domain, as one node of package gossip knows it.
+type Domain struct {
+	Name        string   `json:"name"`
+	Active      bool     `json:"active"`          // always true if the provider ignores domains
+	Nodes       []string `json:"nodes,omitempty"` // the known nodes, sorted
+	Voters      int      `json:"voters"`          // how many of them are quorum members
+	VotersAlive int      `json:"votersAlive"`     // how many of those count for the node while the domain is active
+}
+
+// DomainOf returns the cluster domain of a node. If the answer has none for it, the result is active and has no name.
+func (a *Answer) DomainOf(name string) Domain {
+	for _, d := range a.Domains {
+		if _, found := slices.BinarySearch(d.Nodes, name); found {
+			return d
+		}
+	}
+	return Domain{Active: true}
+}
+
+const (
+	domainInactive = "domain inactive"
+
+	sameActiveMap = "call UpdateClusterDomainsActiveMap with the same map on every node"
+	sameCluster   = "call UpdateCluster with the same nodes on every node"
+)
+
+// isGossip reports whether a node of package gossip, of any release, has given the answer.
+func (a *Answer) isGossip() bool {
+	_, has := a.Settings["GossipVersion"]
+	return has
+}
+
+// isOldGossip reports whether that node's release reports neither its provider, nor its domains, nor that it has joined.
+func (a *Answer) isOldGossip() bool { return a.isGossip() && a.Provider == "" }
+
+func (a *Answer) usesDomains() bool {
+	return a.Provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS.String()
+}
+
+func (a *Answer) isDeactivated() bool { return !a.DomainOf(a.Name).Active }
+
+// needed returns the number of votes that the node needs for quorum.
+func (a *Answer) needed() int {
+	if len(a.Domains) > 0 {
+		return a.VotersNeeded
+	}
+	return len(a.Voters)/2 + 1
+}
+
+// activeMap returns "{east,witness}".
+func (a *Answer) activeMap() string {
+	var names []string
+	for _, d := range a.Domains {
+		if d.Active {
+			names = append(names, logs.Word(d.Name))
+		}
+	}
+	return "{" + strings.Join(names, ",") + "}"
+}
+
+// placement returns the quorum members of each domain, as in "east{a,b},west{c}".
+func (a *Answer) placement() string {
+	var parts []string
+	for _, d := range a.Domains {
+		voters := slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool {
+			_, votes := slices.BinarySearch(a.Voters, name)
+			return !votes
+		})
+		if len(voters) > 0 {
+			parts = append(parts, d.Name+"{"+strings.Join(voters, ",")+"}")
+		}
+	}
+	return strings.Join(parts, ",")
+}
+
+// inferDomains gives the nodes of older releases the domains of a newer one, provided that those explain whether they have quorum.
+// Otherwise their votes would be counted over the inactive domains too.
+func inferDomains(all []Reply) {
+	source := slices.IndexFunc(all, func(r Reply) bool { return r.Provider != "" })
+	if source < 0 {
+		return
+	}
+	for i := range all {
+		a := all[i].Answer
+		if !a.isOldGossip() || !slices.Equal(a.Voters, all[source].Voters) {
+			continue
+		}
+		a.Domains = all[source].Domains
+		a.VotersNeeded = all[source].VotersNeeded
+		present, _ := a.CountVoters()
+		wouldHaveQuorum := !a.isDeactivated() && len(present) >= a.needed()
+		if wouldHaveQuorum == a.Majority {
+			all[i].Answer = a
+		}
+	}
+}
+
+// checkQuorumRules reports the nodes of package gossip that count votes differently.
+func (s *survey) checkQuorumRules(note noter) {
+	s.compare(note, setting{
+		name: "the active map", has: (*Answer).usesDomains, text: (*Answer).activeMap,
+		diagnosis: diagnosis{kind: "active maps differ", detail: "Both sides of a partition can have quorum", do: sameActiveMap},
+	})
+	s.compare(note, setting{
+		name: "the quorum provider", has: func(a *Answer) bool { return a.Provider != "" }, text: func(a *Answer) string { return a.Provider },
+		diagnosis: mismatch("call Stop on the nodes that are wrong, and Start with the QuorumProviderType of the others"),
+	})
+	listsDiffer := s.compare(note, setting{name: "the list of quorum members", text: voterList, diagnosis: mismatch(sameCluster)})
+	if !listsDiffer {
+		s.compare(note, setting{
+			name: "the assignment of quorum members to domains", has: (*Answer).usesDomains, text: (*Answer).placement,
+			diagnosis: mismatch(sameCluster),
+		})
+	}
+}
+
+// inactiveDomains returns the domains that are inactive for all nodes that report on them.
+func (c *Cluster) inactiveDomains() (inactive []Domain) {
+	isActive := map[string]bool{}
+	for i := range c.Nodes {
+		for _, d := range c.Nodes[i].Domains {
+			if _, seen := isActive[d.Name]; !seen {
+				inactive = append(inactive, d)
+			}
+			isActive[d.Name] = isActive[d.Name] || d.Active
+		}
+	}
+	return slices.DeleteFunc(inactive, func(d Domain) bool { return isActive[d.Name] || len(d.Nodes) == 0 })
+}
+
+// mayBeWaiting reports whether a member that refuses connections is in an inactive domain, where a node opens no sockets when it starts.
+func (s *survey) mayBeWaiting(r *Reply) bool {
+	return errors.Is(r.Err, ErrEnded) && slices.ContainsFunc(s.inactive, func(d Domain) bool { return slices.Contains(d.Nodes, r.Name) })
+}
+
+// domainNotes returns a note for each inactive domain.
+func (s *survey) domainNotes() (notes []Finding) {
+	for _, d := range s.inactive {
+		f := Finding{
+			Kind: domainInactive, Note: true, Members: d.Nodes,
+			What: fmt.Sprintf("Domain %s is inactive: %s %s no vote", logs.Word(d.Name), commaList(d.Nodes), verb(d.Nodes, "has", "have")),
+			Do:   "to reactivate it, call UpdateClusterDomainsActiveMap on the nodes of the active domains first, and then on its own",
+		}
+		closed := slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool {
+			return s.replies[name] == nil || !s.mayBeWaiting(s.replies[name])
+		})
+		if len(closed) > 0 {
+			f.What += ". Stopped, or waiting for the domain without open sockets: " + commaList(closed)
+		}
+		notes = append(notes, f)
+	}
+	return notes
+}
+
+// quorumLostByMap is the finding for a group in inactive domains, if no other has quorum either.
+func quorumLostByMap(g *group) Finding {
+	const what = "Quorum lost on %s: %s in no active domain. The active map there is %s"
+	return Finding{
+		Kind: QuorumLost, Members: g.names,
+		What: fmt.Sprintf(what, commaList(g.names), verb(g.names, "it is", "they are"), logs.Sentence(g.first.activeMap())),
+		Do:   "run nekton doctor against a node of an active domain. If the map is wrong, " + sameActiveMap,
+	}
+}
+
+// gossipRemedy returns the remedy for nodes of package gossip that lack votes.
+func (s *survey) gossipRemedy(mayBePartitioned bool) string {
+	usesDomains := slices.ContainsFunc(s.Nodes, func(r Reply) bool { return r.usesDomains() })
+	switch {
+	case mayBePartitioned && usesDomains:
+		return "run nekton doctor against a missing voter. Deactivate their domains with UpdateClusterDomainsActiveMap only once they " +
+			"have stopped, or both sides would have quorum"
+	case mayBePartitioned:
+		return "run nekton doctor against a missing voter. Remove them with UpdateCluster only once they have stopped, or both sides " +
+			"would have quorum"
+	case usesDomains:
+		return "restore the missing voters. On every remaining node, UpdateClusterDomainsActiveMap deactivates a lost site, and " +
+			"UpdateCluster removes a node that is permanently gone"
+	}
+	return "restore the missing voters. If they are permanently gone, call UpdateCluster without them on every remaining node"
+}
