@@ -12,7 +12,7 @@ import (
 
 // On puts a node on a network in memory. Old counts what it sends on memberlist's wire.
 func On(network *transport.Network, g Gossiper, old *atomic.Int64) Gossiper {
-	g.(*gossiper).listen = func(addr string) (transport.Transport, error) {
+	g.(*Node).listen = func(addr string) (transport.Transport, error) {
 		carrier, err := network.Listen(addr)
 		return &counting{carrier, old}, err
 	}

@@ -1,57 +1,101 @@
 package gossip
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"
 )
 
-// completeReport adds the settings and values of this package to a diagnostic report.
-func (g *gossiper) completeReport(a report.Answer, q report.Question) report.Answer {
-	a.Settings["ClusterId"], a.Settings["GossipVersion"] = g.meta.ClusterId, g.meta.GossipVersion
+// Inspect queries the node at address for its view of the cluster, as [nekton.Node.Inspect] does. An empty address queries this node,
+// unless it is not running. So a Node can be passed to status.Handler and [report.AskAll].
+func (g *Node) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
+	g.mu.Lock()
+	in := g.inspector
+	g.mu.Unlock()
+	if address == "" {
+		a, err := g.answer(ctx, in, q)
+		if err != nil {
+			err = fmt.Errorf("gossip: inspect: %w", err)
+		}
+		return a, err
+	}
+	if q.Referred {
+		if at, err := netip.ParseAddrPort(address); err != nil || in == nil || !in.MayDial(at) {
+			return report.Answer{}, fmt.Errorf("gossip: inspect %s: %w", logs.Word(address), report.ErrNotDialed)
+		}
+		q.Referred = false // the member list vouches for it
+	}
+	return g.client.Load().Inspect(ctx, g.withPort(address), q)
+}
+
+// answer answers the application's own query. in is nil while the node waits for its domain to become active.
+func (g *Node) answer(ctx context.Context, in *inspect.Inspector, q report.Question) (report.Answer, error) {
+	name := string(g.self)
+	switch {
+	case !g.running():
+		return report.Answer{}, errNotRunning
+	case in != nil:
+		return in.Answer(ctx, q)
+	case q.Of != "" && q.Of != name:
+		return report.Answer{}, errors.New("the node has no peers until its cluster domain is active")
+	}
+	a := report.Answer{
+		Name: name, Time: time.Now(), Settings: map[string]string{},
+		Alive: 1, Members: []report.Member{{Name: name, State: report.Alive}},
+	}
+	g.do(func(_ time.Duration, n *node.Node) { a.Voters, a.MissingVoters = inspect.Voters(n) })
+	q.NoValues = q.NoValues || q.Stranger
+	return g.completeReport(a, q), nil
+}
+
+// completeReport adds the settings, domains and values of this package to a diagnostic report.
+func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer {
+	a.Settings["ClusterId"] = g.meta.ClusterId
+	a.Settings["GossipVersion"] = g.meta.GossipVersion
+	a.Keys = inspect.Fingerprints(g.keys.Keys())
+	g.mu.Lock()
+	a.Joined = g.isReady()
+	a.Provider = g.provider.String()
+	a.Domains = g.domains()
+	_, _, a.VotersNeeded = g.node.Quorum.Count()
+	g.mu.Unlock()
 	if !q.NoValues {
 		inspect.AddValues(&a, g.reportedValues)
 	}
 	return a
 }
 
-// reportedValues returns the values of a node, to be decoded on demand. This node's own values are taken in their encoded form, since
-// the application may be writing to the originals.
-func (g *gossiper) reportedValues(name string) iter.Seq2[string, inspect.Value] {
+// reportedValues returns the values of a node, to be decoded on demand.
+func (g *Node) reportedValues(name string) iter.Seq2[string, inspect.Value] {
 	return func(yield func(string, inspect.Value) bool) {
 		id := types.NodeId(name)
-		g.mu.Lock()
-		_, known := g.node.Quorum.Node(id)
-		published := g.node.Values.Map(id)
-		var stored types.StoreMap // received over memberlist's protocol, or set by Update
-		if r := g.rows[id]; r != nil && id != g.self {
-			stored = maps.Clone(r.values)
-		}
-		g.mu.Unlock()
-		switch {
-		case !known:
-		case stored != nil:
-			for _, key := range slices.Sorted(maps.Keys(stored)) {
-				if !yield(string(key), g.lazyValue(id, key, stored[key])) {
-					return
-				}
+		o := g.observe(id)
+		for _, key := range slices.Sorted(maps.Keys(o.stored)) {
+			if !yield(string(key), g.lazyValue(id, key, o.stored[key])) {
+				return
 			}
-		default:
-			for key, b := range published.All() {
-				if key != needsMemberlist && !yield(string(key), g.lazyValue(id, key, &gobwire.Encoded{Bytes: b})) {
-					return
-				}
+		}
+		for key, b := range o.published.All() {
+			if key != needsMemberlist && !yield(string(key), g.lazyValue(id, key, &gobwire.Encoded{Bytes: b})) {
+				return
 			}
 		}
 	}
 }
 
-func (g *gossiper) lazyValue(id types.NodeId, key types.StoreKey, value any) inspect.Value {
+func (g *Node) lazyValue(id types.NodeId, key types.StoreKey, value any) inspect.Value {
 	size := 0
 	if encoded, ok := value.(*gobwire.Encoded); ok {
 		size = len(encoded.Bytes)

@@ -6,62 +6,105 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/transport"
+	"github.com/nekton-go/nekton/types"
 )
 
 // withPort appends this node's port to a peer address that has none.
-func (g *gossiper) withPort(addr string) string {
-	if _, _, err := net.SplitHostPort(addr); err == nil {
-		return addr
-	}
+func (g *Node) withPort(addr string) string {
 	_, port, _ := net.SplitHostPort(g.addr)
-	return net.JoinHostPort(strings.Trim(addr, "[]"), port)
+	return carrier.WithPort(addr, port)
 }
 
-// newSeeds returns the seed tracker for one run, which resolves the addresses in g.places.
-func (g *gossiper) newSeeds() *seeds.Seeds {
-	return seeds.New(func(context.Context) ([]string, error) {
+func (g *Node) resolve(ctx context.Context, addr string) ([]netip.AddrPort, error) {
+	return carrier.LookUp(ctx, g.network, addr)
+}
+
+func (g *Node) seedNames(context.Context) ([]string, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.places), nil
+}
+
+// joinState returns this node's address, and whether it has no live peer.
+func (g *Node) joinState() (self netip.AddrPort, alone bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.node.IsOpen() {
+		return self, true
+	}
+	view := g.node.Core().View()
+	return view.Self().Addr, view.Others() == 0 && len(others(g.beside)) == 0
+}
+
+// enoughForSeeds is how long a node tries to join through its seeds alone.
+const enoughForSeeds = 5 * time.Second
+
+// seekMissing resolves the addresses of the known nodes that are not members, until Stop. The seeds may have moved or been retired, and
+// the protocol forgets a failed member after a day. These addresses are kept apart from the seeds, which decide the result of Start.
+func (g *Node) seekMissing() {
+	defer g.group.Done()
+	select {
+	case <-time.After(enoughForSeeds):
+	case <-g.ctx.Done():
+		return
+	}
+	state := func() (netip.AddrPort, bool) {
+		self, alone := g.joinState()
+		return self, alone || g.GetSelfStatus() != types.NODE_STATUS_UP // without quorum, it is just as urgent
+	}
+	seeds.New(g.missingNames, g.resolve).Watch(g.ctx, seeds.RefreshInterval, state, func(addrs []netip.AddrPort) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		return slices.Clone(g.places), nil
-	}, func(ctx context.Context, name string) ([]netip.AddrPort, error) {
-		return transport.Resolve(ctx, nil, name)
+		g.missing = addrs
 	})
 }
 
-// enoughForSeeds is how long a node tries to reach quorum through its seeds alone.
-const enoughForSeeds = 5 * time.Second
-
-// lookUp returns the addresses to join through. These are the seeds and, if they do not lead to quorum, also the
-// addresses from UpdateCluster, since all seeds may have moved at once. A node without seeds waits for peers to contact
-// it.
-func (g *gossiper) lookUp() []netip.AddrPort {
+// missingNames returns the addresses to seek. As in libopenstorage/gossip, a node of New leaves the first contact with a peer to the
+// seeds, unless those have never led to quorum.
+func (g *Node) missingNames(context.Context) (names []string, _ error) {
 	g.mu.Lock()
-	seeds, ctx, living := g.seeds, g.ctx, g.living()
-	var named []netip.AddrPort
-	if !g.found && len(g.places) > 0 && time.Since(g.began) > enoughForSeeds {
-		for _, r := range g.rows {
-			if at, err := netip.ParseAddrPort(g.withPort(r.addr)); err == nil {
-				named = append(named, at)
-			}
+	defer g.mu.Unlock()
+	seedsFail := len(g.places) > 0 && !g.hadQuorum
+	for id, r := range g.rows {
+		isSought := g.seeksAll || seedsFail || r.met
+		if isSought && r.addr != "" && !g.node.Lives(id) {
+			names = append(names, g.withPort(r.addr))
 		}
 	}
-	g.mu.Unlock()
-	return append(seeds.Find(ctx, living[g.self], len(living) <= 1), named...)
+	return names, nil
+}
+
+// targets returns all addresses to join through. It is called with mu held.
+func (g *Node) targets() []netip.AddrPort { return slices.Concat(g.found, g.missing) }
+
+// isReady reports whether the node has caught up with another member, or has none to join. It is called with mu held.
+func (g *Node) isReady() bool {
+	if g.engine == nil {
+		return false
+	}
+	if g.engine.HasJoinedLocked() || len(others(g.beside)) > 0 {
+		return true
+	}
+	if g.seeksAll && len(g.places) == 0 {
+		return len(g.rows) == 1 // the known nodes take the place of the seeds
+	}
+	return len(others(g.node)) == 0 && !g.seeds.ExpectsOthers()
 }
 
 // join waits until a peer has accepted this node, or all seeds have been tried.
-func (g *gossiper) join() (err error) {
-	g.lookUp()
+func (g *Node) join() (err error) {
 	g.mu.Lock()
-	e, ctx := g.engine, g.ctx
+	r := g.run
 	g.mu.Unlock()
-	if e != nil && e.Until(ctx, func(*node.Node) (done bool) { done, err = g.joined(); return done }) != nil {
+	self, alone := g.joinState()
+	r.seeds.Find(r.ctx, self, alone)
+	if r.engine != nil && r.engine.Until(r.ctx, func(*node.Node) (done bool) { done, err = g.joined(); return done }) != nil {
 		return errNotRunning
 	}
 	return err
@@ -69,7 +112,7 @@ func (g *gossiper) join() (err error) {
 
 // joined reports whether the join has finished, and its result. If no other seed responds, the join still succeeds when
 // one seed is this node's own address. It is called with mu held.
-func (g *gossiper) joined() (done bool, err error) {
+func (g *Node) joined() (done bool, err error) {
 	found := g.seeds.Outcome()
 	switch {
 	case found.Met || len(g.living()) > 1:
@@ -84,7 +127,7 @@ func (g *gossiper) joined() (done bool, err error) {
 
 // tried records the result of a join attempt over nekton's protocol. A peer that closes the connection may support only
 // memberlist's protocol, so the node falls back to that.
-func (g *gossiper) tried(at netip.AddrPort, err error) {
+func (g *Node) tried(at netip.AddrPort, err error) {
 	if !transport.IsHangUp(err) || g.onMemberlist(true) == nil {
 		g.seeds.Tried(at, err)
 		return

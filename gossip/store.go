@@ -21,16 +21,17 @@ type row struct {
 	updated    time.Time // when the owner last changed its values, or the application changed the row
 	said       time.Time // when the owner last changed its values, by the owner's clock
 	generation uint64
+	met        bool           // it has been UP
 	values     types.StoreMap // local, from memberlist's protocol, or from Update; if nil, use those from nekton's protocol
 	published  types.StoreMap // those from nekton's protocol, as last read, so that an unchanged value is not decoded again
 }
 
 // row returns the row of a known node, creating it if needed. It is called with mu held.
-func (g *gossiper) row(id types.NodeId) *row {
+func (g *Node) row(id types.NodeId) *row {
 	r := g.rows[id]
 	if r == nil {
 		now := time.Now()
-		r = &row{made: now, updated: now}
+		r = &row{made: now, updated: now, published: types.StoreMap{}}
 		if id == g.self {
 			r.generation = g.meta.GenNumber
 		} else if life, _, ok := g.node.Values.Version(id); ok {
@@ -44,7 +45,7 @@ func (g *gossiper) row(id types.NodeId) *row {
 }
 
 // info returns the state of a node. Its values may still be of type *gobwire.Encoded. It is called with mu held.
-func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
+func (g *Node) info(id types.NodeId) (info types.NodeInfo, known bool) {
 	q, known := g.node.Quorum.Node(id)
 	if !known {
 		return info, false
@@ -64,25 +65,48 @@ func (g *gossiper) info(id types.NodeId) (info types.NodeInfo, known bool) {
 }
 
 // published returns the values that a node publishes over nekton's protocol. It is called with mu held.
-func (g *gossiper) published(id types.NodeId) types.StoreMap {
+func (g *Node) published(id types.NodeId) types.StoreMap {
 	r := g.row(id)
 	values := make(types.StoreMap, len(r.published))
 	for key, b := range g.node.Values.Entries(id) {
-		if key == needsMemberlist {
-			continue
+		if key != needsMemberlist {
+			values[key] = r.cached(key, b)
 		}
-		value, wasRead := r.published[key].(*gobwire.Encoded)
-		if !wasRead || !bytes.Equal(value.Bytes, b) {
-			value = &gobwire.Encoded{Bytes: b}
-		}
-		values[key] = value
 	}
 	r.published = values
 	return maps.Clone(values)
 }
 
+// cached returns a published value, together with its decoded form if it has been read before.
+func (r *row) cached(key types.StoreKey, b []byte) *gobwire.Encoded {
+	if value, wasRead := r.published[key].(*gobwire.Encoded); wasRead && bytes.Equal(value.Bytes, b) {
+		return value
+	}
+	return &gobwire.Encoded{Bytes: b}
+}
+
+// value returns one value of a known node, which may be of type *gobwire.Encoded. ok is false if the node has only other keys. It is
+// called with mu held.
+func (g *Node) value(id types.NodeId, key types.StoreKey) (value any, ok bool) {
+	r := g.row(id)
+	if r.values != nil {
+		value, has := r.values[key]
+		return value, has || len(r.values) == 0
+	}
+	if b, has := g.node.Values.Get(id, key); has && key != needsMemberlist {
+		r.published[key] = r.cached(key, b)
+		return r.published[key], true
+	}
+	for other := range g.node.Values.Entries(id) {
+		if other != needsMemberlist {
+			return nil, false
+		}
+	}
+	return nil, true
+}
+
 // all returns the info of all known nodes.
-func (g *gossiper) all() []types.NodeInfo {
+func (g *Node) all() []types.NodeInfo {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	ids := g.node.Quorum.Nodes()
@@ -95,7 +119,7 @@ func (g *gossiper) all() []types.NodeInfo {
 }
 
 // decode decodes a value if it is still encoded. It is called without locks.
-func (g *gossiper) decode(id types.NodeId, key types.StoreKey, value any) any {
+func (g *Node) decode(id types.NodeId, key types.StoreKey, value any) any {
 	encoded, ok := value.(*gobwire.Encoded)
 	if !ok {
 		return value
@@ -109,14 +133,15 @@ func (g *gossiper) decode(id types.NodeId, key types.StoreKey, value any) any {
 }
 
 // decodeAll decodes all values of a node.
-func (g *gossiper) decodeAll(info types.NodeInfo) types.NodeInfo {
+func (g *Node) decodeAll(info types.NodeInfo) types.NodeInfo {
 	for key, value := range info.Value {
 		info.Value[key] = g.decode(info.Id, key, value)
 	}
 	return info
 }
 
-func (g *gossiper) UpdateSelf(key types.StoreKey, value interface{}) {
+// UpdateSelf is part of [GossipStore].
+func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 	g.setting.Lock()
 	defer g.setting.Unlock()
 	b, err := gobwire.EncodeValue(value)
@@ -136,6 +161,7 @@ func (g *gossiper) UpdateSelf(key types.StoreKey, value interface{}) {
 		}
 		if err = n.Values.Set(r.updated, key, b); err == nil {
 			n.Publish()
+			g.notify(g.self)
 		}
 	})
 	if err != nil {
@@ -153,22 +179,43 @@ func equal(a, b []byte) bool {
 	return err == nil && err2 == nil && reflect.DeepEqual(x, y)
 }
 
-func (g *gossiper) GetStoreKeyValue(key types.StoreKey) types.NodeValueMap {
-	infos := g.all()
-	values := make(types.NodeValueMap, len(infos))
-	for _, info := range infos {
-		value, has := info.Value[key]
-		if info.Status == types.NODE_STATUS_INVALID || info.Status == types.NODE_STATUS_NEVER_GOSSIPED || !has && len(info.Value) > 0 {
-			continue
-		}
-		values[info.Id] = types.NodeValue{
-			Id: info.Id, GenNumber: info.GenNumber, LastUpdateTs: info.LastUpdateTs, Status: info.Status, Value: g.decode(info.Id, key, value),
-		}
+// GetStoreKeyValue is part of [GossipStore].
+func (g *Node) GetStoreKeyValue(key types.StoreKey) types.NodeValueMap {
+	values := g.encodedValues(key)
+	for id, v := range values {
+		v.Value = g.decode(id, key, v.Value) // without the lock, since it may call the application's decoder
+		values[id] = v
 	}
 	return values
 }
 
-func (g *gossiper) GetStoreKeys() []types.StoreKey {
+// encodedValues is GetStoreKeyValue before the values are decoded.
+func (g *Node) encodedValues(key types.StoreKey) types.NodeValueMap {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	values := make(types.NodeValueMap, len(g.rows))
+	for _, id := range g.node.Quorum.Nodes() {
+		q, _ := g.node.Quorum.Node(id)
+		value, ok := g.value(id, key)
+		if !ok || isUnseen(q.Status) {
+			continue
+		}
+		r := g.row(id)
+		if id == g.self {
+			id = g.meta.Id // they differ if the ID is invalid
+		}
+		values[id] = types.NodeValue{Id: id, GenNumber: r.generation, LastUpdateTs: r.updated, Status: q.Status, Value: value}
+	}
+	return values
+}
+
+// isUnseen reports whether a status marks a node of which nothing has been heard.
+func isUnseen(s types.NodeStatus) bool {
+	return s == types.NODE_STATUS_INVALID || s == types.NODE_STATUS_NEVER_GOSSIPED
+}
+
+// GetStoreKeys is part of [GossipStore].
+func (g *Node) GetStoreKeys() []types.StoreKey {
 	keys := []types.StoreKey{}
 	for _, info := range g.all() {
 		keys = slices.AppendSeq(keys, maps.Keys(info.Value))
@@ -177,7 +224,8 @@ func (g *gossiper) GetStoreKeys() []types.StoreKey {
 	return slices.Compact(keys)
 }
 
-func (g *gossiper) GetLocalState() types.NodeInfoMap {
+// GetLocalState is part of [GossipStore].
+func (g *Node) GetLocalState() types.NodeInfoMap {
 	state := types.NodeInfoMap{}
 	for _, info := range g.all() {
 		state[info.Id] = g.decodeAll(info)
@@ -185,7 +233,8 @@ func (g *gossiper) GetLocalState() types.NodeInfoMap {
 	return state
 }
 
-func (g *gossiper) GetLocalNodeInfo(id types.NodeId) (types.NodeInfo, error) {
+// GetLocalNodeInfo is part of [GossipStore].
+func (g *Node) GetLocalNodeInfo(id types.NodeId) (types.NodeInfo, error) {
 	g.mu.Lock()
 	if id == g.meta.Id {
 		id = g.self
@@ -198,21 +247,20 @@ func (g *gossiper) GetLocalNodeInfo(id types.NodeId) (types.NodeInfo, error) {
 	return g.decodeAll(info), nil
 }
 
-func (g *gossiper) Update(newData types.NodeInfoMap) { g.take(newData, false) }
+// Update is part of [GossipStore].
+func (g *Node) Update(newData types.NodeInfoMap) { g.take(newData, false) }
 
 // take stores peer values from the application or from another node, if they are newer than the local copy. As in the
 // original, the publishers' wall clocks decide which is newer.
 //
 // Updates received over memberlist's protocol are ignored for members that are also alive on nekton's protocol.
-func (g *gossiper) take(nodes types.NodeInfoMap, fromMemberlist bool) {
+func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 	values := map[types.NodeId]types.StoreMap{}
 	for id, info := range nodes {
 		values[id] = types.StoreMap{}
+		held := g.observe(id).stored
 		for key, value := range info.Value {
-			if b, err := gobwire.EncodeValue(value); err == nil {
-				value = &gobwire.Encoded{Bytes: b} // so that every reader gets a copy
-			}
-			values[id][key] = value
+			values[id][key] = storedForm(value, held[key])
 		}
 	}
 	g.mu.Lock()
@@ -223,62 +271,24 @@ func (g *gossiper) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 			continue
 		}
 		r := g.row(id)
-		if held.Status == types.NODE_STATUS_INVALID || held.Status == types.NODE_STATUS_NEVER_GOSSIPED || info.LastUpdateTs.After(r.updated) {
+		if isUnseen(held.Status) || info.LastUpdateTs.After(r.updated) {
 			r.updated, r.said, r.generation, r.values = info.LastUpdateTs, info.LastUpdateTs, info.GenNumber, values[id]
+			g.notify(id)
 		}
 	}
 }
 
-func (g *gossiper) GetSelfStatus() types.NodeStatus {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.node.Quorum.SelfStatus()
-}
-
-func (g *gossiper) UpdateSelfStatus(status types.NodeStatus) {
-	g.do(func(_ time.Duration, n *node.Node) { _ = n.Quorum.SetStatus(g.self, status) })
-}
-
-func (g *gossiper) UpdateNodeStatus(id types.NodeId, status types.NodeStatus) (err error) {
-	g.do(func(_ time.Duration, n *node.Node) {
-		if err = n.Quorum.SetStatus(id, status); err == nil {
-			g.row(id).updated = time.Now()
+// storedForm encodes a peer's value, so that every reader gets a copy. It returns the held value if that is equal: each push-pull repeats
+// all values, and another encoding of the same map would cause an event.
+func storedForm(value, held any) any {
+	b, err := gobwire.EncodeValue(value)
+	if err != nil {
+		return value
+	}
+	if old, ok := held.(*gobwire.Encoded); ok && len(old.Bytes) == len(b) {
+		if decoded, err := old.Decode(); err == nil && reflect.DeepEqual(decoded, value) {
+			return old
 		}
-	})
-	return err
-}
-
-func (g *gossiper) AddNode(id types.NodeId, status types.NodeStatus, quorumMember bool, clusterDomain string) {
-	g.do(func(_ time.Duration, n *node.Node) {
-		n.Quorum.AddNode(id, status, quorumMember, clusterDomain)
-		g.row(id).updated = time.Now()
-	})
-}
-
-func (g *gossiper) RemoveNode(id types.NodeId) (err error) {
-	g.do(func(_ time.Duration, n *node.Node) {
-		if err = n.Quorum.RemoveNode(id); err == nil {
-			delete(g.rows, id)
-		}
-	})
-	return err
-}
-
-func (g *gossiper) UpdateCluster(peers map[types.NodeId]types.NodeUpdate) {
-	g.do(func(now time.Duration, n *node.Node) {
-		n.SetVoters(now, peers)
-		maps.DeleteFunc(g.rows, func(id types.NodeId, _ *row) bool {
-			_, listed := peers[id]
-			return !listed && id != g.self
-		})
-		for id, p := range peers {
-			g.row(id).addr = p.Addr
-		}
-	})
-}
-
-func (g *gossiper) ExternalNodeLeave(nodeId types.NodeId) types.NodeId {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.node.Quorum.ExternalNodeLeave(nodeId)
+	}
+	return &gobwire.Encoded{Bytes: b}
 }

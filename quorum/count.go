@@ -30,6 +30,12 @@ func (m *Machine) tally() (t tally) {
 	return t
 }
 
+// Count returns the quorum members that the provider counts, the votes that this node has, and the votes that it needs.
+func (m *Machine) Count() (members, alive, needed int) {
+	t := m.tally()
+	return t.Members, t.Alive, t.Needed
+}
+
 // Votes reports whether a node is a live quorum member that [Machine.HandleApart] has not excluded.
 func (m *Machine) Votes(id types.NodeId) bool { return m.nodes[id] != nil && m.nodes[id].votes() }
 

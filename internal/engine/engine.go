@@ -105,6 +105,7 @@ func New(n *node.Node, cfg Config) *Engine {
 		cfg.Lock = new(sync.Mutex)
 	}
 	e := &Engine{cfg: cfg, began: time.Now(), node: n, mu: cfg.Lock}
+	e.refusals = map[string]report.Refusal{}
 	cfg.Streams.Member = e.IsMemberHost
 	e.streams = transport.NewStreams(cfg.Transport, cfg.Streams)
 	e.openNode()
@@ -126,7 +127,6 @@ func (e *Engine) openNode() {
 		e.cfg.Inspector.Attach(e)
 	}
 	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
-	e.refusals = map[string]report.Refusal{}
 	e.Responses.none = make(chan struct{}, 1)
 	e.keptInbound = semaphore.NewWeighted(maxKeptInbound)
 	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)

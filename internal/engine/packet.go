@@ -39,6 +39,8 @@ func (e *Engine) readPackets() {
 		}
 		if to != nil {
 			to.receive(buffer[:size], from, p, out)
+		} else if e.cfg.Layer.Private() { // see routeStream
+			e.reject(seal.DropUnauthenticated.String(), from)
 		}
 	}
 }

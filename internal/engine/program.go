@@ -45,6 +45,7 @@ type programState struct {
 func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 	cfg.Transport = e.cfg.Transport
 	other := &Engine{cfg: cfg, streams: e.streams, began: e.began, node: n, mu: e.mu, guest: true}
+	other.refusals = e.refusals // so that they outlast the guest
 	other.openNode()
 	return other
 }

@@ -48,6 +48,10 @@ func (e *Engine) routeStream(s *transport.Stream) error {
 		if other := e.cfg.Other(true); other != nil {
 			return other.serveFrames(s, conn)
 		}
+		if e.cfg.Layer.Private() { // the owner serves memberlist's wire protocol only for peers without keys
+			e.reject(seal.DropUnauthenticated.String(), s.Peer())
+			return nil
+		}
 	}
 	return e.serveFrames(s, conn)
 }

@@ -75,14 +75,7 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 			"PushPullInterval": protocol.PushPullInterval.String(),
 		},
 	}
-	for _, id := range n.Quorum.Nodes() { // sorted
-		if peer, _ := n.Quorum.Node(id); peer.QuorumMember {
-			a.Voters = append(a.Voters, string(id))
-			if !n.Quorum.Votes(id) {
-				a.MissingVoters = append(a.MissingVoters, string(id))
-			}
-		}
-	}
+	a.Voters, a.MissingVoters = Voters(n)
 	for m := range view.All() {
 		if m.State == member.Alive {
 			a.Alive++
@@ -99,6 +92,19 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 		}
 	}
 	return a
+}
+
+// Voters returns the quorum members of a node, and those whose votes do not count for it.
+func Voters(n *node.Node) (all, missing []string) {
+	for _, id := range n.Quorum.Nodes() { // sorted
+		if peer, _ := n.Quorum.Node(id); peer.QuorumMember {
+			all = append(all, string(id))
+			if !n.Quorum.Votes(id) {
+				missing = append(missing, string(id))
+			}
+		}
+	}
+	return all, missing
 }
 
 // foreignMembers returns the members that are not listed because they speak only memberlist's wire protocol.

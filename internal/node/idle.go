@@ -221,3 +221,6 @@ func (n *Node) applyIdle(now time.Duration, out idleOutcome) {
 		n.core.StreamEnded(now, out.closed)
 	}
 }
+
+// DisableIdleStreams sets Config.NoIdleStreams, for an owner that gets its transport after New. Call it before Open.
+func (n *Node) DisableIdleStreams() { n.cfg.NoIdleStreams = true }

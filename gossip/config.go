@@ -1,0 +1,120 @@
+package gossip
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
+	"github.com/nekton-go/nekton/types"
+)
+
+// A Config has the settings of [NewNode]. Only Name is required.
+type Config struct {
+	// Name is the node's ID, by which UpdateCluster names it: at most 255 bytes of printable UTF-8.
+	Name types.NodeId
+	// Domain is the node's cluster domain, until UpdateCluster or UpdateSelfClusterDomain sets another.
+	Domain string
+	// Generation orders the processes of one Name. The higher generation replaces the other, and with equal ones the later start does.
+	Generation uint64
+
+	// Cluster is the cluster ID. Nodes with another one are rejected.
+	Cluster string
+	// GossipVersion is a label that all nodes must share. The default is [types.DEFAULT_GOSSIP_VERSION].
+	GossipVersion string
+
+	// Listen is the bind address, for both TCP and UDP. The default is ":7946". Its port also applies to a peer's address without one.
+	Listen string
+	// Advertise is the address at which peers reach this node, as "host:port", or as "host" with the port of Listen. Set it behind NAT or
+	// port mapping. A DNS name is resolved when the node opens its sockets. The default is Listen or, if that is a wildcard, an address
+	// of the host.
+	Advertise string
+
+	// Keys encrypt and authenticate all traffic. Each key is 16, 24 or 32 random bytes. The first key encrypts, and all keys decrypt.
+	// The default is no encryption. See [nekton.ParseKeys] and [Node.SetKeys].
+	Keys [][]byte
+
+	// These are the fields of [types.GossipIntervals], but here zero selects the DEFAULT_ constant of package types. Durations must be at
+	// least a millisecond, and ProbeTimeout must be shorter than ProbeInterval.
+	GossipInterval   time.Duration
+	PushPullInterval time.Duration
+	ProbeInterval    time.Duration
+	ProbeTimeout     time.Duration
+	QuorumTimeout    time.Duration
+	SuspicionMult    int
+
+	// Network replaces the operating system's sockets. Package nektontest provides an in-memory Network for tests.
+	Network nekton.Network
+	// Logger receives the node's log messages. The default is [slog.Default]. A logger that blocks does not block the node.
+	Logger *slog.Logger
+}
+
+// Format prints the number of keys in place of the keys, for every verb, so that they do not leak into logs.
+func (c Config) Format(f fmt.State, _ rune) {
+	type plain Config // has no Format
+	count := fmt.Sprintf(" Keys:%d ", len(c.Keys))
+	c.Keys = nil
+	fmt.Fprint(f, strings.Replace(fmt.Sprintf("%+v", plain(c)), " Keys:[] ", count, 1))
+}
+
+// LogValue implements [slog.LogValuer]. It returns what Format prints.
+func (c Config) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(c)) }
+
+// intervals returns the intervals, with the defaults applied.
+func (c *Config) intervals() types.GossipIntervals {
+	return types.GossipIntervals{
+		GossipInterval:   cmp.Or(c.GossipInterval, types.DEFAULT_GOSSIP_INTERVAL),
+		PushPullInterval: cmp.Or(c.PushPullInterval, types.DEFAULT_PUSH_PULL_INTERVAL),
+		ProbeInterval:    cmp.Or(c.ProbeInterval, types.DEFAULT_PROBE_INTERVAL),
+		ProbeTimeout:     cmp.Or(c.ProbeTimeout, types.DEFAULT_PROBE_TIMEOUT),
+		QuorumTimeout:    cmp.Or(c.QuorumTimeout, types.DEFAULT_QUORUM_TIMEOUT),
+		SuspicionMult:    cmp.Or(c.SuspicionMult, types.DEFAULT_SUSPICION_MULTIPLIER),
+	}
+}
+
+// check reports what NewNode rejects beyond the problems of newNode.
+func (c *Config) check() error {
+	var errs []error
+	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if isPort(c.Listen) || !carrier.CanListen(c.Network, c.Listen) {
+		wrong(`invalid Listen address %q; use "host:port" or ":port", with a port from 0 to 65535`, c.Listen)
+	}
+	if c.Advertise != "" && !canAdvertise(c.Advertise) {
+		wrong(`invalid Advertise address %q; use the "host" or "host:port" at which peers reach this node`, c.Advertise)
+	}
+	switch i := c.intervals(); {
+	case shortest(i) < 0: // newNode reports it
+	case shortest(i) < time.Millisecond:
+		wrong("an interval is below 1ms; check for a missing unit: %+v", i)
+	case i.ProbeTimeout >= i.ProbeInterval:
+		wrong("ProbeTimeout (%v) must be shorter than ProbeInterval (%v)", i.ProbeTimeout, i.ProbeInterval)
+	}
+	return errors.Join(errs...)
+}
+
+func isPort(addr string) bool {
+	_, err := strconv.ParseUint(addr, 10, 16)
+	return err == nil
+}
+
+func canAdvertise(addr string) bool {
+	at, _ := netip.ParseAddrPort(carrier.WithPort(addr, carrier.DefaultPort)) // zero for a DNS name
+	return carrier.IsPeerAddress(addr) && !isPort(addr) && !at.Addr().IsUnspecified()
+}
+
+func checkNotNegative(i types.GossipIntervals) error {
+	if shortest(i) < 0 || i.SuspicionMult < 0 {
+		return fmt.Errorf("negative value in the intervals: %+v", i)
+	}
+	return nil
+}
+
+func shortest(i types.GossipIntervals) time.Duration {
+	return min(i.GossipInterval, i.PushPullInterval, i.ProbeInterval, i.ProbeTimeout, i.QuorumTimeout)
+}

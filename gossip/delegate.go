@@ -1,0 +1,100 @@
+package gossip
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// This file has what libopenstorage/gossip adds to memberlist's protocol: a node's metadata, and the state of a push-pull.
+
+// encodeMeta returns this node's metadata for memberlist's protocol. Bridge announces support for nekton's protocol.
+func (g *Node) encodeMeta() ([]byte, error) {
+	return gobwire.EncodeMeta(gobwire.Meta{NodeMetaInfo: g.meta, Bridge: types.GOSSIP_VERSION_2})
+}
+
+// maxMetas limits the cache of decoded metadata, which rarely changes and is read constantly.
+const maxMetas = 1 << 12
+
+func (g *Node) decodeMeta(b []byte) (gobwire.Meta, error) {
+	g.wires.Lock()
+	defer g.wires.Unlock()
+	if meta, known := g.metas[string(b)]; known {
+		return meta, nil
+	}
+	meta, err := gobwire.DecodeMeta(b)
+	if err == nil {
+		if len(g.metas) == maxMetas {
+			clear(g.metas)
+		}
+		g.metas[string(b)] = meta
+	}
+	return meta, err
+}
+
+// admit rejects members of other clusters. Its error texts are sent to the rejected peer.
+func (g *Node) admit(c *member.Claim) error {
+	meta, err := g.decodeMeta(c.Meta)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s has no valid libopenstorage/gossip metadata: %w", c.Name, err)
+	case meta.GossipVersion != g.meta.GossipVersion:
+		return fmt.Errorf("%s has gossip version %q, and %s has %q", c.Name, meta.GossipVersion, g.meta.Id, g.meta.GossipVersion)
+	case meta.ClusterId != g.meta.ClusterId:
+		return fmt.Errorf("%s has cluster id %q, and %s has %q", c.Name, meta.ClusterId, g.meta.Id, g.meta.ClusterId)
+	}
+	return nil
+}
+
+// unite refuses to merge with another cluster.
+func (g *Node) unite(table []member.Claim) (err error) {
+	for i := 0; i < len(table) && err == nil; i++ {
+		if table[i].State.Live() {
+			err = g.admit(&table[i])
+		}
+	}
+	return err
+}
+
+// state returns the user state for a push-pull on memberlist's protocol: the values of all nodes, as far as they are
+// known. Peers store values only if they are newer than their own copy, so values known to be current get the current
+// time.
+func (g *Node) state(bool) []byte {
+	nodes, now := types.NodeInfoMap{}, time.Now()
+	g.mu.Lock()
+	for _, id := range g.node.Quorum.Nodes() {
+		info, _ := g.info(id)
+		_, _, ours := g.node.Values.Version(id)
+		switch r := g.rows[id]; {
+		case id == g.self, ours && livesOn(g.node, string(id)):
+			info.Value, info.LastUpdateTs = g.published(id), now
+		case r.values != nil:
+			info.LastUpdateTs = r.said
+		default:
+			continue
+		}
+		nodes[id] = info
+	}
+	g.mu.Unlock()
+	for id, info := range nodes {
+		nodes[id] = g.decodeAll(info)
+	}
+	b, err := gobwire.EncodeState(nodes)
+	if err != nil { // the application passed Update a value that gob cannot encode
+		b, _ = gobwire.EncodeState(types.NodeInfoMap{g.self: nodes[g.self]})
+	}
+	return b
+}
+
+// merge stores the user state that a peer has sent.
+func (g *Node) merge(state []byte, _ bool) {
+	nodes, err := gobwire.DecodeState(state, 4*maxRecord)
+	if err != nil {
+		g.warn("", "cannot decode a peer's state; register all value types with gob on all nodes", "error", err)
+		return
+	}
+	g.take(nodes, true)
+}

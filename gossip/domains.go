@@ -1,0 +1,122 @@
+package gossip
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/types"
+)
+
+// UpdateClusterDomainsActiveMap is part of [Gossiper].
+func (g *Node) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActiveMap) error {
+	err := error(errNotRunning)
+	if g.running() {
+		g.do(func(now time.Duration, n *node.Node) {
+			n.Quorum.UpdateActiveMap(now, active)
+			g.noteActiveMap(active)
+		})
+		g.warnIfInactive(active)
+		var opened bool
+		if opened, err = g.activate(); opened {
+			err = g.join()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("gossip: update active domains: %w", err)
+	}
+	return nil
+}
+
+// UpdateSelfClusterDomain is part of [Gossiper].
+func (g *Node) UpdateSelfClusterDomain(selfFailureDomain string) {
+	g.do(func(now time.Duration, n *node.Node) { n.Quorum.SetSelfDomain(now, selfFailureDomain) })
+	if _, err := g.activate(); err != nil {
+		g.logger.Warn("gossip: cannot join after changing the failure domain", "error", err)
+	}
+}
+
+// activate opens the sockets of a node that was waiting for its domain, and adds the addresses of all known nodes to
+// its seeds.
+func (g *Node) activate() (opened bool, err error) {
+	g.phase.Lock()
+	defer g.phase.Unlock()
+	if g.engine != nil || !g.running() {
+		return false, nil
+	}
+	g.mu.Lock()
+	for _, r := range g.rows {
+		if r.addr != "" {
+			g.places = append(g.places, g.withPort(r.addr))
+		}
+	}
+	g.mu.Unlock()
+	err = g.open()
+	return g.engine != nil, err
+}
+
+// warnIfInactive logs an active map that leaves out this node's domain. A mistyped name would otherwise go unnoticed.
+func (g *Node) warnIfInactive(active types.ClusterDomainsActiveMap) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.isDeactivated() {
+		g.logger.Warn("gossip: this node has no quorum until its cluster domain is active",
+			"domain", g.node.Quorum.SelfDomain(), "map", fmt.Sprint(active))
+	}
+}
+
+// The remaining methods are called with mu held.
+
+func (g *Node) usesDomains() bool { return g.provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS }
+
+func (g *Node) isDeactivated() bool { return !g.node.Quorum.DomainActive(g.node.Quorum.SelfDomain()) }
+
+// activeDomains returns the domains that a map activates, sorted, or none if the provider ignores it.
+func (g *Node) activeDomains(states types.ClusterDomainsActiveMap) []string {
+	active := []string{} // in JSON, nil would be null
+	for _, name := range slices.Sorted(maps.Keys(states)) {
+		if g.usesDomains() && states[name] == types.CLUSTER_DOMAIN_STATE_ACTIVE {
+			active = append(active, name)
+		}
+	}
+	return active
+}
+
+// noteActiveMap records and logs a change of the active domains.
+func (g *Node) noteActiveMap(states types.ClusterDomainsActiveMap) {
+	if active := g.activeDomains(states); !slices.Equal(active, g.active) {
+		g.logger.Info("gossip: active map changed", "from", g.active, "to", active)
+		g.active = active
+	}
+}
+
+// domains describes the domains that are active or have a known node, sorted by name.
+func (g *Node) domains() (list []report.Domain) {
+	q := g.node.Quorum
+	byName := map[string]report.Domain{}
+	for _, name := range g.active {
+		byName[name] = report.Domain{}
+	}
+	for _, id := range q.Nodes() {
+		n, _ := q.Node(id)
+		d := byName[n.Domain]
+		d.Nodes = append(d.Nodes, string(id))
+		if n.QuorumMember {
+			d.Voters++
+		}
+		if q.Votes(id) {
+			d.VotersAlive++
+		}
+		byName[n.Domain] = d
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		d := byName[name]
+		d.Name = name
+		d.Active = q.DomainActive(name)
+		list = append(list, d)
+	}
+	return list
+}

@@ -1,0 +1,108 @@
+//go:build go1.25
+
+package gossip_test
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/types"
+)
+
+func testKey(name string) []byte {
+	sum := sha256.Sum256([]byte(name))
+	return sum[:]
+}
+
+func TestKeysAreIntroducedAndRotatedInARunningCluster(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.start(fiveNodes()...)
+		a, b := testKey("a"), testKey("b")
+		for step, keys := range [][][]byte{{nil, a}, {a, nil}, {a}, {a, b}, {b, a}, {b}} {
+			for name, g := range s.nodes {
+				s.must(g.SetKeys(keys...))
+				g.UpdateSelf("step", step)
+				time.Sleep(15 * time.Second)
+				s.allAreUp()
+				if got := s.nodes["e1"].GetStoreKeyValue("step")[g.NodeId()].Value; got != step {
+					s.Errorf("in step %d, %s publishes %v", step, name, got)
+				}
+			}
+		}
+		s.expect(s.log.String(), "accepting unencrypted", "!rejected", "!member failed")
+		client := nekton.Config{Network: s.Host("admin"), Join: []string{"e1"}, Keys: nekton.ReaderKeys(b)}
+		s.expect(s.doctor(client), "5 of 5 voters", "!problem")
+		for _, client.Keys = range [][][]byte{nil, {a}} {
+			if _, err := client.Inspect(s.Context(), "", report.Question{}); !errors.Is(err, nekton.ErrRefused) {
+				s.Errorf("a query without the key returns %v", err)
+			}
+		}
+	})
+}
+
+func TestMemberlistsProtocolIsNoWayAroundTheKeys(t *testing.T) {
+	for _, wasMember := range []bool{false, true} {
+		play(t, func(w *world) {
+			keys := [][]byte{testKey("a")}
+			if wasMember {
+				keys = [][]byte{nil, testKey("a")}
+			}
+			g, err := gossip.NewNode(gossip.Config{Name: "1", Listen: at("1"), Cluster: "cluster", GossipVersion: w.version, Keys: keys})
+			if err != nil {
+				w.Fatal(err)
+			}
+			w.nodes["1"] = gossip.On(w.network, g, &w.old)
+			w.start("1")
+			w.list("1", "9")
+			old := w.original("9", "1")
+			exchange := func(key types.StoreKey, want bool) {
+				g.UpdateSelf(key, 1)
+				old.set(key, 9)
+				time.Sleep(5 * time.Minute)
+				sent, read, listed := old.value("1", key) == 1, w.value("1", "9", key) == 9, len(g.GetNodes()) == 2
+				if sent != want || read != want || listed != want {
+					w.Errorf("%s, was a member: %v: sent %v, read %v, listed %v", key, wasMember, sent, read, listed)
+				}
+			}
+			exchange("before", wasMember)
+			time.Sleep(time.Millisecond) // between two exchanges
+			if err := g.SetKeys(testKey("a")); err != nil {
+				w.Fatal(err)
+			}
+			exchange("after", false)
+			if refused := g.Stats().Refused; refused["not encrypted"] == 0 || !wasMember && w.old.Load() > 0 {
+				w.Errorf("it has refused %v, and sent %d packets of memberlist", refused, w.old.Load())
+			}
+		})
+	}
+}
+
+func TestKeysAreNeverPrinted(t *testing.T) {
+	key := testKey("a")
+	c := gossip.Config{Name: "a", Keys: [][]byte{key}}
+	g, err := gossip.NewNode(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logged testkit.Log
+	slog.New(slog.NewJSONHandler(&logged, nil)).Info("start", "config", c)
+	if logged.Count("Keys:1") != 1 {
+		t.Errorf("logged %s", logged.String())
+	}
+	for _, verb := range []string{"%v", "%+v", "%s", "%x"} {
+		for _, x := range []any{c, &c, g} {
+			if strings.Contains(fmt.Sprintf(verb, x), fmt.Sprintf(verb, key)) {
+				t.Errorf("%s of a %T prints the key", verb, x)
+			}
+		}
+	}
+}

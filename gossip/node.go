@@ -1,0 +1,212 @@
+package gossip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
+	"github.com/nekton-go/nekton/internal/engine/seeds"
+	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/monitor"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/transport"
+	"github.com/nekton-go/nekton/types"
+)
+
+// A Node is a [Gossiper] that also has keys, events, metrics and diagnostic queries. Create one with [NewNode]. Its methods are safe for
+// concurrent use.
+type Node struct {
+	addr      string // listen address
+	advertise string
+	network   nekton.Network
+	listen    func(addr string) (transport.Transport, error)
+	meta      types.NodeMetaInfo
+	intervals types.GossipIntervals
+	problem   error // invalid arguments of New, returned by Start
+	seeksAll  bool  // see missingNames
+
+	logger *slog.Logger
+	lines  logs.Queue // buffers records for the application's logger
+
+	keys   seal.Keyring // of both wire protocols
+	keyLog monitor.KeyLog
+	client atomic.Pointer[nekton.Config] // sends queries, with the same keys
+
+	// Locks are acquired in the order in which they are declared.
+
+	phase sync.Mutex // held by Start and Stop
+	late  bool       // no peer acknowledged the last Stop, so a repeated Stop succeeds
+	group sync.WaitGroup
+
+	setting sync.Mutex // held by UpdateSelf and SetKeys
+
+	wires      sync.Mutex // guards the fields below; held while joining or leaving on memberlist's protocol
+	memberlist atomic.Pointer[engine.Engine]
+	wanted     time.Time               // when memberlist's protocol was last needed
+	metas      map[string]gobwire.Meta // cache of decoded metadata, keyed by its encoding
+
+	mu       sync.Mutex // guards the fields below, and both nodes
+	node     *node.Node // on nekton's protocol; holds the statuses
+	beside   *node.Node // on memberlist's protocol; nil while that is not in use
+	self     types.NodeId
+	rows     map[types.NodeId]*row
+	loops    []*loop
+	observed map[types.NodeId]observation // as the loops have been notified; nil without loops
+	told     map[string]bool              // warnings already logged
+	run
+}
+
+// A run is the state of a node from one Start to the next.
+type run struct {
+	ctx       context.Context // lasts until Stop; nil before the first Start
+	end       context.CancelFunc
+	stopped   bool // Stop has finished
+	hadQuorum bool
+
+	provider types.QuorumProvider
+	active   []string // the active domains, sorted
+
+	engine    *engine.Engine // nil while no sockets are open
+	inspector *inspect.Inspector
+	counters  func() monitor.Counters // nil until sockets are opened
+
+	changes    *logs.Summarizer
+	membership *monitor.Membership
+	members    map[types.NodeId]listing
+
+	seeds   *seeds.Seeds
+	places  []string         // seed addresses, "host:port"
+	found   []netip.AddrPort // what they resolve to
+	missing []netip.AddrPort // the addresses of the known nodes that are not members
+	here    []netip.AddrPort // join addresses for nekton's protocol
+}
+
+// NewNode returns a node that knows only itself, and is idle until Start. The error wraps [nekton.ErrConfig], and names all invalid
+// settings. The caller may modify the keys of c afterward.
+func NewNode(c Config) (*Node, error) {
+	c.Listen = cmp.Or(c.Listen, ":"+carrier.DefaultPort)
+	c.GossipVersion = cmp.Or(c.GossipVersion, types.DEFAULT_GOSSIP_VERSION)
+	invalid := c.check()
+	c.Listen = carrier.WithPort(c.Listen, carrier.DefaultPort)
+	g := newNode(c, c.intervals())
+	g.seeksAll = true
+	if err := errors.Join(invalid, g.problem, g.setKeys(c.Keys)); err != nil {
+		return nil, fmt.Errorf("gossip: %w: %w", nekton.ErrConfig, err)
+	}
+	if c.Keys != nil {
+		g.keyLog.Check(g.logger, c.Keys)
+	}
+	return g, nil
+}
+
+// newNode returns a node without keys. Its store is usable even if it has a problem.
+func newNode(c Config, intervals types.GossipIntervals) *Node {
+	g := &Node{
+		addr: c.Listen, advertise: c.Advertise, network: c.Network, intervals: intervals, self: c.Name,
+		meta:  types.NodeMetaInfo{Id: c.Name, GenNumber: c.Generation, GossipVersion: c.GossipVersion, ClusterId: c.Cluster},
+		metas: map[string]gobwire.Meta{}, rows: map[types.NodeId]*row{}, told: map[string]bool{},
+	}
+	g.listen = func(addr string) (transport.Transport, error) { return carrier.Listen(g.network, addr) }
+	g.logger = g.lines.Before(cmp.Or(c.Logger, slog.Default())).With("node", c.Name)
+	g.client.Store(&nekton.Config{Network: c.Network})
+
+	cfg := node.Config{
+		Name: string(c.Name), Domain: c.Domain, Protocol: node.Protocol(intervals),
+		Store: store.Config{MaxValue: maxRecord, MaxRecord: maxRecord},
+	}
+	core, badName := node.New(cfg)
+	if badName != nil {
+		badName = fmt.Errorf("invalid node name: %w", badName)
+		g.self = "invalid"
+		cfg.Name = string(g.self)
+		core, _ = node.New(cfg)
+	}
+	g.node = core
+	g.row(g.self).values = types.StoreMap{}
+
+	_, tooLong := g.encodeMeta()
+	g.problem = errors.Join(badName, tooLong, checkNotNegative(intervals))
+	return g
+}
+
+// maxRecord limits the total encoded size of a node's values, in bytes.
+const maxRecord = 16 << 20
+
+// do applies f to the node, and lets the engine send whatever results.
+func (g *Node) do(f func(now time.Duration, n *node.Node)) {
+	g.mu.Lock()
+	if e := g.engine; e != nil {
+		g.mu.Unlock()
+		e.Do(f)
+		return
+	}
+	defer g.mu.Unlock()
+	f(0, g.node)
+	events := g.node.Ready(0, new(swim.Ready), nil) // discard the output: no sockets are open
+	g.follow(0, g.node, events)
+}
+
+// NodeId is part of [GossipStore].
+func (g *Node) NodeId() types.NodeId { return g.meta.Id }
+
+// GossipInterval is part of [Gossiper].
+func (g *Node) GossipInterval() time.Duration { return g.intervals.GossipInterval }
+
+// MetaInfo is part of [GossipStore].
+func (g *Node) MetaInfo() types.NodeMetaInfo {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	meta := g.meta
+	meta.LastUpdateTs = g.row(g.self).updated
+	return meta
+}
+
+// warn logs a warning once per message and subject.
+func (g *Node) warn(about, message string, args ...any) {
+	g.mu.Lock()
+	again := g.told[message+about]
+	g.told[message+about] = true
+	g.mu.Unlock()
+	if !again {
+		g.logger.Warn("gossip: "+message, args...)
+	}
+}
+
+// Ping is part of [Gossiper].
+func (g *Node) Ping(nodeId types.NodeId, ipPort string) (took time.Duration, err error) {
+	g.mu.Lock()
+	e, ctx := g.engine, g.ctx
+	g.mu.Unlock()
+	var at []netip.AddrPort
+	if err = errNotRunning; e != nil {
+		at, err = g.resolve(ctx, ipPort)
+	}
+	for tries := 0; err == nil && tries < 3; tries++ {
+		if took, err = e.Ping(ctx, string(nodeId), at[0]); err == nil {
+			return took, nil
+		}
+		if old := g.memberlist.Load(); old != nil {
+			if took, err = old.Ping(ctx, string(nodeId)+g.meta.GossipVersion, at[0]); err == nil {
+				return took, nil
+			}
+		}
+		if errors.Is(err, engine.ErrNoAnswer) && tries < 2 {
+			err = nil
+		}
+	}
+	return 0, fmt.Errorf("gossip: ping %s at %s: %w", nodeId, ipPort, err)
+}

@@ -1,0 +1,79 @@
+package gossip
+
+import (
+	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// Stats holds a node's metrics. Module metrics exports them to Prometheus.
+type Stats struct {
+	// Stats has what a node of package nekton has, without requests, leases and shards. Its counters begin anew with each Start. The voters
+	// are the quorum members that the provider counts, so there are none with NOOP. A node without open sockets has no members.
+	nekton.Stats
+
+	// Status is the result of GetSelfStatus.
+	Status types.NodeStatus
+	// Peers counts the other known nodes by status.
+	Peers map[types.NodeStatus]int
+	// Domains is empty unless the node is running with a provider that uses domains.
+	Domains []report.Domain
+	// Deactivated reports that the node is running, and that its own domain is inactive.
+	Deactivated bool
+}
+
+// Stats returns the current values of the node's counters and gauges. It may be called at any time.
+func (g *Node) Stats() Stats {
+	s := Stats{Stats: g.readCounters(), Peers: map[types.NodeStatus]int{}}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	q := g.node.Quorum
+	s.Status = q.SelfStatus()
+	for _, id := range without(q.Nodes(), g.self) {
+		peer, _ := q.Node(id)
+		s.Peers[peer.Status]++
+	}
+	voters, alive, needed := q.Count()
+	if needed > 0 {
+		s.Voters = voters
+	}
+	if !g.runningLocked() {
+		return s
+	}
+	s.VotersAlive = min(alive, s.Voters)
+	s.InMajority = q.InQuorum() && s.Status != types.NODE_STATUS_DOWN // it is DOWN if another process has replaced it
+	s.Deactivated = g.isDeactivated()
+	if g.usesDomains() {
+		s.Domains = g.domains()
+	}
+	byState := map[member.State]int{}
+	for _, l := range g.members {
+		byState[l.state]++
+	}
+	s.Alive = byState[member.Alive]
+	s.Suspect = byState[member.Suspect]
+	s.Down = byState[member.Dead]
+	s.Gone = s.Down + byState[member.Left]
+	return s
+}
+
+func (g *Node) readCounters() nekton.Stats {
+	g.mu.Lock()
+	read := g.counters
+	g.mu.Unlock()
+	if read == nil {
+		return nekton.Stats{}
+	}
+	c := read()
+	return nekton.Stats{
+		Joined: c.Joined, Failed: c.Failed, Left: c.Left, Flapping: c.Flapping,
+		HealthScore: c.HealthScore, FalseAlarms: uint64(c.Protocol.FalseAlarms),
+		Answers: uint64(c.Protocol.Answers), AnswerTime: c.Protocol.AnswerTime,
+		RoundTrips:  nekton.Histogram{Counts: c.Protocol.AnswerTimes, Sum: c.Protocol.AnswerTime},
+		PacketsSent: c.UDP.PacketsOut, PacketsReceived: c.UDP.PacketsIn,
+		BytesSent: c.UDP.PacketBytesOut, BytesReceived: c.UDP.PacketBytesIn,
+		TCPBytesSent: c.TCPBytesSent, TCPBytesReceived: c.TCPBytesReceived,
+		KeyUses: c.KeyUses, KeyFingerprint: c.KeyFingerprint, Refused: c.Refused,
+	}
+}

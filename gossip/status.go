@@ -1,0 +1,73 @@
+package gossip
+
+import (
+	"maps"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/types"
+)
+
+// GetSelfStatus is part of [GossipStore].
+func (g *Node) GetSelfStatus() types.NodeStatus {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.node.Quorum.SelfStatus()
+}
+
+// UpdateSelfStatus is part of [GossipStore].
+func (g *Node) UpdateSelfStatus(status types.NodeStatus) {
+	g.do(func(_ time.Duration, n *node.Node) { _ = n.Quorum.SetStatus(g.self, status) })
+}
+
+// UpdateNodeStatus is part of [GossipStore].
+func (g *Node) UpdateNodeStatus(id types.NodeId, status types.NodeStatus) (err error) {
+	g.do(func(_ time.Duration, n *node.Node) {
+		if err = n.Quorum.SetStatus(id, status); err == nil {
+			g.row(id).updated = time.Now()
+		}
+	})
+	return err
+}
+
+// AddNode is part of [GossipStore].
+func (g *Node) AddNode(id types.NodeId, status types.NodeStatus, quorumMember bool, clusterDomain string) {
+	g.do(func(_ time.Duration, n *node.Node) {
+		n.Quorum.AddNode(id, status, quorumMember, clusterDomain)
+		g.notify(id)
+		g.row(id).updated = time.Now()
+	})
+}
+
+// RemoveNode is part of [GossipStore].
+func (g *Node) RemoveNode(id types.NodeId) (err error) {
+	g.do(func(_ time.Duration, n *node.Node) {
+		if err = n.Quorum.RemoveNode(id); err == nil {
+			delete(g.rows, id)
+			g.notify(id)
+		}
+	})
+	return err
+}
+
+// UpdateCluster is part of [Gossiper].
+func (g *Node) UpdateCluster(peers map[types.NodeId]types.NodeUpdate) {
+	g.do(func(now time.Duration, n *node.Node) {
+		n.SetVoters(now, peers)
+		maps.DeleteFunc(g.rows, func(id types.NodeId, _ *row) bool {
+			_, listed := peers[id]
+			return !listed && id != g.self
+		})
+		for id, p := range peers {
+			g.row(id).addr = p.Addr
+		}
+		g.notifyAll()
+	})
+}
+
+// ExternalNodeLeave is part of [Gossiper].
+func (g *Node) ExternalNodeLeave(nodeId types.NodeId) types.NodeId {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.node.Quorum.ExternalNodeLeave(nodeId)
+}
