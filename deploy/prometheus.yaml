@@ -10,27 +10,44 @@ groups:
       # Quorum. Releases before 0.3 do not export the number of voters. For them, a recent quorum or this alert itself shows that there are any.
       - alert: NektonOutsideMajority
         # A node with voters has had no quorum for a minute. Likely cause: a network partition, too many voters down, or conflicting voter
-        # lists.
+        # lists. A node of package gossip is exempt while its domain is inactive, unless no active domain has a voter.
         expr: |
           nekton_in_majority == 0
             and ignoring (alertname, alertstate)
-              (nekton_voters > 0 or max_over_time(nekton_in_majority[1d]) == 1 or ALERTS{alertname="NektonOutsideMajority"})
-            unless nekton_voters == 0
+              (nekton_voters > 0 or nekton_gossip_deactivated
+                or max_over_time(nekton_in_majority[1d]) == 1 or ALERTS{alertname="NektonOutsideMajority"})
+            unless (nekton_voters == 0 unless nekton_gossip_deactivated)
+            unless (nekton_gossip_deactivated == 1 and nekton_voters > 0)
         for: 1m
         annotations:
           summary: "{{ $labels.node }} has lost quorum and cannot hold a lease"
       - alert: NektonVoterDown
         # Every node has missed a voter for 15 minutes. Likely cause: the voter is down, was removed without `ChangeVoters`, or is
         # misspelled.
-        expr: min by (job) (nekton_voters - nekton_voters_alive) > 0
+        expr: min by (job) (nekton_voters - nekton_voters_alive unless nekton_gossip_deactivated == 1) > 0
         for: 15m
         annotations:
           summary: "every node of {{ $labels.job }} misses a voter, so the cluster tolerates fewer failures"
+      - alert: NektonActiveMapsDiffer
+        # For 5 minutes, a cluster domain of package gossip has been active on some nodes and not on others.
+        expr: |
+          group by (job) (
+            count by (job, domain) (nekton_gossip_domain_active == 1)
+              < on (job) group_left count by (job) (group without (domain) (nekton_gossip_domain_active))
+          )
+        for: 5m
+        annotations:
+          summary: "the nodes of {{ $labels.job }} have different active maps, so both sides of a partition can have quorum"
 
       # Membership. A rolling restart changes the counts for seconds, and nodes are scraped at different times. So these rules compare
       # the most members that a node has listed in five minutes with the fewest that there were.
       - record: job:nekton_nodes:count
         expr: count by (job) (nekton_members{state="alive"})
+      # A node of package gossip that starts in an inactive domain waits without sockets, and is no member.
+      - record: node:nekton_members_alive:unless_waiting
+        expr: nekton_members{state="alive"} unless (nekton_members == 0 and ignoring (state) nekton_gossip_deactivated == 1)
+      - record: job:nekton_nodes_unless_waiting:count
+        expr: count by (job) (node:nekton_members_alive:unless_waiting)
       - record: job:nekton_members_alive:max
         expr: max by (job) (nekton_members{state="alive"})
       # Without a scraped node there are no metrics, so every other rule is silent. A job is a cluster if it had nodes within a day, or
@@ -49,15 +66,16 @@ groups:
       - alert: NektonPartitioned
         # For about 7 minutes, more nodes were scraped than any of them lists. Likely cause: a partition, even into equal halves, or nodes
         # that never met: a firewall, wrong seeds or different keys.
-        expr: max_over_time(job:nekton_members_alive:max[5m]) < on (job) min_over_time(job:nekton_nodes:count[5m])
+        expr: max_over_time(job:nekton_members_alive:max[5m]) < on (job) min_over_time(job:nekton_nodes_unless_waiting:count[5m])
         for: 2m
         annotations:
           summary: "no node of {{ $labels.job }} lists all that are running; they are partitioned or have never met"
       - alert: NektonViewsDiffer
         # For about 7 minutes, one node has listed fewer members than another.
         expr: |
-          min by (job) (max_over_time(nekton_members{state="alive"}[5m]) and nekton_members offset 5m and nekton_members)
-            < on (job) min_over_time(job:nekton_members_alive:max[5m])
+          min by (job) (
+            max_over_time(nekton_members{state="alive"}[5m]) and nekton_members offset 5m and node:nekton_members_alive:unless_waiting
+          ) < on (job) min_over_time(job:nekton_members_alive:max[5m])
         for: 2m
         annotations:
           summary: "members of {{ $labels.job }} disagree on the number of live members; possible network partition"

@@ -69,6 +69,21 @@ tests:
           - exp_labels: {job: j}
             exp_annotations: {summary: members of j disagree on the number of live members; possible network partition}
 
+  - name: one node has activated a domain that the other does not know
+    interval: 1m
+    input_series:
+      - {series: 'nekton_gossip_domain_active{job="j",node="a",domain="east"}', values: 1x20}
+      - {series: 'nekton_gossip_domain_active{job="j",node="b",domain="east"}', values: 1x20}
+      - {series: 'nekton_gossip_domain_active{job="j",node="b",domain="north"}', values: 1x10 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: NektonActiveMapsDiffer, exp_alerts: []}
+      - eval_time: 6m
+        alertname: NektonActiveMapsDiffer
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations: {summary: "the nodes of j have different active maps, so both sides of a partition can have quorum"}
+      - {eval_time: 12m, alertname: NektonActiveMapsDiffer, exp_alerts: []}
+
   - name: a voter crashes and stays down
     interval: 1m
     input_series:

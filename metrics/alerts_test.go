@@ -36,7 +36,7 @@ func TestAlertsUseExportedSeries(t *testing.T) {
 }
 
 func expectExported(t *testing.T, file string, stats nekton.Stats, selectors [][]string) {
-	scrape := text(t, stats)
+	scrape := text(t, stats) + textOf(t, labeledGossip())
 	for _, s := range selectors {
 		series := strings.Join(regexp.MustCompile(`(?m)^`+s[1]+`\{.*`).FindAllString(scrape, -1), "\n")
 		if series == "" {
@@ -48,7 +48,7 @@ func expectExported(t *testing.T, file string, stats nekton.Stats, selectors [][
 				switch matcher[1] {
 				case "job", "instance":
 					continue
-				case "node", "key", "group": // any value
+				case "node", "key", "group", "domain": // any value
 					want = matcher[1] + "="
 				}
 				if !strings.Contains(series, want) {

@@ -26,7 +26,7 @@ func New(node *nekton.Node) prometheus.Collector { return collect(node.Name(), n
 
 // A collector reads the node's Stats once per scrape.
 type collector struct {
-	stats   func() nekton.Stats
+	stats   func() stats
 	metrics []metric
 	descs   []*prometheus.Desc // of metrics
 }
@@ -34,7 +34,7 @@ type collector struct {
 // A metric is one row of docs/metrics.md.
 type metric struct {
 	name, labels, help string // the labels are separated by spaces
-	read               func(s *nekton.Stats) value
+	read               func(s *stats) value
 }
 
 // A value is what a metric has at one scrape.
@@ -78,8 +78,12 @@ func (h histogram) export(_ metric, d *prometheus.Desc, ch chan<- prometheus.Met
 	ch <- prometheus.MustNewConstHistogram(d, count, h.Sum.Seconds(), buckets)
 }
 
-func collect(node string, stats func() nekton.Stats) *collector {
-	c := &collector{stats: stats, metrics: allMetrics()}
+func collect(node string, read func() nekton.Stats) *collector {
+	return newCollector(node, allMetrics(), func() stats { return stats{Stats: read()} })
+}
+
+func newCollector(node string, metrics []metric, read func() stats) *collector {
+	c := &collector{stats: read, metrics: metrics}
 	for _, m := range c.metrics {
 		c.descs = append(c.descs, prometheus.NewDesc("nekton_"+m.name, m.help, strings.Fields(m.labels), prometheus.Labels{"node": node}))
 	}

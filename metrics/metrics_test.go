@@ -18,8 +18,13 @@ import (
 
 func text(t *testing.T, s nekton.Stats) string {
 	t.Helper()
+	return textOf(t, collect("a", func() nekton.Stats { return s }))
+}
+
+func textOf(t *testing.T, c prometheus.Collector) string {
+	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collect("a", func() nekton.Stats { return s }))
+	registry.MustRegister(c)
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -10,14 +10,31 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/shard"
+	"github.com/nekton-go/nekton/types"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pages")
 
 func TestGeneratedMetricsOfANode(t *testing.T) {
+	generate(t, "node", tableOf(t, collect("a", labeled)))
+}
+
+func TestGeneratedMetricsOfPackageGossip(t *testing.T) {
+	generate(t, "gossip", tableOf(t, labeledGossip()))
+}
+
+// labeledGossip has a sample of each metric that only package gossip has.
+func labeledGossip() *collector {
+	return newCollector("a", gossipMetrics(), func() stats {
+		return stats{Status: types.NODE_STATUS_UP, Domains: []report.Domain{{Name: "east"}}}
+	})
+}
+
+func tableOf(t *testing.T, c prometheus.Collector) string {
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collect("a", labeled))
+	registry.MustRegister(c)
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +59,7 @@ func TestGeneratedMetricsOfANode(t *testing.T) {
 		kind := strings.ToLower(f.GetType().String())
 		table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.GetName(), kind, strings.Join(labels, ", "), f.GetHelp())
 	}
-	generate(t, "node", table)
+	return table
 }
 
 func TestGeneratedMetricsOfAShardGroup(t *testing.T) {

@@ -5,12 +5,14 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/gossip"
 )
 
-// allMetrics returns the exported metrics. Their names lack the prefix nekton_.
+// stats is what the metrics read. A node of package nekton has only the embedded fields.
+type stats = gossip.Stats
+
+// allMetrics returns the metrics of every node. Their names lack the prefix nekton_.
 func allMetrics() []metric {
-	type stats = nekton.Stats
 	return []metric{
 		{"members", "state", "Members by state, including this node. Gone members failed or left in the last 24 hours.", func(s *stats) value {
 			return samples{{"alive"}: uint64(s.Alive), {"suspect"}: uint64(s.Suspect), {"gone"}: uint64(s.Gone)}
@@ -27,12 +29,8 @@ func allMetrics() []metric {
 		{"left_total", "", "Members that left gracefully.", func(s *stats) value { return single(s.Left) }},
 		{"false_alarms_total", "", "Suspicions that the suspect refuted.", func(s *stats) value { return single(s.FalseAlarms) }},
 
-		{"in_majority", "", "1 if this node has quorum, otherwise 0. Always 0 without voters.", func(s *stats) value {
-			if s.InMajority {
-				return single(1)
-			}
-			return single(0)
-		}},
+		{"in_majority", "", "1 if this node has quorum, otherwise 0. Always 0 without voters.",
+			func(s *stats) value { return single(oneIf(s.InMajority)) }},
 		{"voters", "", "Names in this node's voter list.", func(s *stats) value { return single(s.Voters) }},
 		{"voters_alive", "", "Voters that count toward this node's quorum.", func(s *stats) value { return single(s.VotersAlive) }},
 
@@ -83,6 +81,13 @@ func allMetrics() []metric {
 	}
 }
 
+func oneIf(holds bool) uint64 {
+	if holds {
+		return 1
+	}
+	return 0
+}
+
 func directions(sent, received uint64) samples {
 	return samples{{"sent"}: sent, {"received"}: received}
 }
@@ -90,7 +95,7 @@ func directions(sent, received uint64) samples {
 // maxLeaseSeries bounds the series of nekton_lease_holder in one scrape. An application that uses leases as locks can hold thousands.
 const maxLeaseSeries = 32
 
-func leaseHolders(s *nekton.Stats) value {
+func leaseHolders(s *stats) value {
 	holders := samples{}
 	for _, hint := range s.Leases[:min(len(s.Leases), maxLeaseSeries)] {
 		holders[[2]string{labelValue(hint.Lease), labelValue(hint.Holder)}] = 1
@@ -98,7 +103,7 @@ func leaseHolders(s *nekton.Stats) value {
 	return holders
 }
 
-func overdueShards(s *nekton.Stats) value {
+func overdueShards(s *stats) value {
 	waits := samples{}
 	for group, wait := range s.OverdueShards {
 		waits[[2]string{labelValue(group)}] = uint64(wait.Seconds())

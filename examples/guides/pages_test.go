@@ -14,8 +14,12 @@ func TestTheCodeOfTheGuidesIsCompiled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	sites, err := filepath.Glob("../../metrics/examples/sites/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var code strings.Builder
-	for _, file := range files {
+	for _, file := range append(files, sites...) {
 		code.WriteString(unindented(t, file))
 	}
 	goBlock := regexp.MustCompile("(?s)\n```go(\n.*?\n)```")

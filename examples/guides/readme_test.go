@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/transport"
 )
 
 func TestTheOverviewElectsALeader(t *testing.T) {
@@ -36,4 +38,17 @@ func TestTheOverviewElectsALeader(t *testing.T) {
 	if nodes.Wait(); leaders.Load() != 1 {
 		t.Errorf("%d leaders, want 1", leaders.Load())
 	}
+}
+
+// freeAddrs returns loopback addresses whose ports were free a moment ago.
+func freeAddrs(t *testing.T, n int) (addrs []string) {
+	for range n {
+		socket, err := transport.Listen(t.Context(), nil, "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer socket.Close()
+		addrs = append(addrs, socket.LocalAddr().String())
+	}
+	return addrs
 }
