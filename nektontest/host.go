@@ -115,7 +115,7 @@ func (h *host) secondAddr() (netip.Addr, bool) {
 func (h *host) Listen(_, address string) (net.Listener, error) {
 	name, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, err
+		return nil, opError("listen", "tcp", err)
 	}
 	ip := h.addr
 	second, hasTwo := h.secondAddr()
@@ -124,7 +124,7 @@ func (h *host) Listen(_, address string) (net.Listener, error) {
 	}
 	t, err := h.network.links.Listen(net.JoinHostPort(ip.String(), port))
 	if err != nil {
-		return nil, err
+		return nil, opError("listen", "tcp", err)
 	}
 	s := &socket{Transport: t, host: h, addr: t.LocalAddr(), closed: make(chan struct{})}
 	if hasTwo && (name == "" || net.ParseIP(name).IsUnspecified()) {
@@ -156,20 +156,44 @@ func (h *host) ListenPacket(_, address string) (net.PacketConn, error) {
 func (h *host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	h.wait(ctx.Done())
 	if h.hasCrashed() {
-		return nil, net.ErrClosed
+		return nil, opError("dial", "tcp", net.ErrClosed)
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return nil, opError("dial", "tcp", err)
 	}
 	addrs, err := transport.Resolve(ctx, h, address)
 	if err != nil {
-		return nil, err
+		return nil, opError("dial", "tcp", err)
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pending := &pendingDial{cancel}
+	_ = h.keep(pending) // if the process has just crashed, that cancels the dial
+	defer h.forget(pending)
 	c, err := h.dialer.Dial(ctx, addrs[0])
+	if err != nil && h.hasCrashed() {
+		return nil, opError("dial", "tcp", net.ErrClosed)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return h.connect(c)
+}
+
+// A pendingDial ends with its process. Package net/http dials without a deadline, and would otherwise outlast the test.
+type pendingDial struct{ cancel context.CancelFunc }
+
+func (d *pendingDial) Close() error {
+	d.cancel()
+	return nil
+}
+
+// opError gives an error, unless it is nil, the type that package net returns.
+func opError(op, network string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &net.OpError{Op: op, Net: network, Err: err}
 }
 
 // connect hands a connection to the process.
@@ -202,7 +226,7 @@ func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }
 func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Transport.Accept()
 	if err != nil {
-		return nil, err
+		return nil, opError("accept", "tcp", err)
 	}
 	l.host.wait(l.closed)
 	return l.host.connect(c)
@@ -213,18 +237,18 @@ type packets struct{ *socket }
 func (p *packets) ReadFrom(b []byte) (int, net.Addr, error) {
 	n, from, err := p.ReadPacket(b)
 	p.host.wait(p.closed)
-	return n, net.UDPAddrFromAddrPort(from), err
+	return n, net.UDPAddrFromAddrPort(from), opError("read", "udp", err)
 }
 
 // WriteTo drops the packet while the host is paused, since a stopped process sends nothing.
 func (p *packets) WriteTo(b []byte, to net.Addr) (int, error) {
 	if p.host.hasCrashed() {
-		return 0, net.ErrClosed
+		return 0, opError("write", "udp", net.ErrClosed)
 	}
 	if p.host.network.pause(p.host.name) != nil {
 		return len(b), nil
 	}
-	return len(b), p.WritePacket(b, transport.AddrOf(to))
+	return len(b), opError("write", "udp", p.WritePacket(b, transport.AddrOf(to)))
 }
 
 func (p *packets) LocalAddr() net.Addr              { return net.UDPAddrFromAddrPort(p.addr) }
@@ -249,7 +273,7 @@ func (c *connection) Read(b []byte) (int, error) {
 func (c *connection) Write(b []byte) (int, error) {
 	c.host.wait(c.closed)
 	if c.host.hasCrashed() {
-		return 0, net.ErrClosed
+		return 0, opError("write", "tcp", net.ErrClosed)
 	}
 	return c.Conn.Write(b)
 }

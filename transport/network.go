@@ -94,7 +94,7 @@ func (n *Network) Listen(addr string) (Transport, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	m := &memNode{
-		network: n, packets: make(chan packet, networkQueue), accepted: make(chan *memConn, networkQueue), closed: make(chan struct{}),
+		network: n, packets: newQueue[packet](), accepted: newQueue[*memConn](), closed: make(chan struct{}),
 		dialing: map[*memConn]struct{}{},
 	}
 	for tries := 0; ; tries++ {

@@ -2,9 +2,9 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -79,7 +79,7 @@ func (c *memConn) dial(ctx context.Context) error {
 	if c.node.isClosed() {
 		return net.ErrClosed
 	}
-	return errors.Join(c.ended, ctx.Err())
+	return cmp.Or(c.ended, ctx.Err())
 }
 
 // Opened implements [network.Handler].
@@ -111,9 +111,9 @@ func (c *memConn) Read(b []byte) (int, error) {
 	for {
 		switch {
 		case c.closed:
-			return 0, c.failed("read from", net.ErrClosed)
+			return 0, c.failed("read", net.ErrClosed)
 		case c.readDeadline.passed():
-			return 0, c.failed("read from", os.ErrDeadlineExceeded)
+			return 0, c.failed("read", os.ErrDeadlineExceeded)
 		case len(b) == 0:
 			return 0, nil
 		case c.in.Len() > 0:
@@ -123,7 +123,7 @@ func (c *memConn) Read(b []byte) (int, error) {
 		case c.ended == io.EOF:
 			return 0, io.EOF
 		case c.ended != nil:
-			return 0, c.failed("read from", c.ended)
+			return 0, c.failed("read", c.ended)
 		}
 		c.changed.Wait()
 	}
@@ -135,13 +135,13 @@ func (c *memConn) Write(b []byte) (written int, err error) {
 	for {
 		switch room := pipeBuffer - c.out - c.peer().in.Len(); {
 		case c.closed:
-			return written, c.failed("write to", net.ErrClosed)
+			return written, c.failed("write", net.ErrClosed)
 		case c.ended == io.EOF:
-			return written, c.failed("write to", syscall.EPIPE)
+			return written, c.failed("write", syscall.EPIPE)
 		case c.ended != nil:
-			return written, c.failed("write to", c.ended)
+			return written, c.failed("write", c.ended)
 		case c.writeDeadline.passed():
-			return written, c.failed("write to", os.ErrDeadlineExceeded)
+			return written, c.failed("write", os.ErrDeadlineExceeded)
 		case written == len(b):
 			return written, nil
 		case room > 0:
@@ -155,8 +155,9 @@ func (c *memConn) Write(b []byte) (written int, err error) {
 	}
 }
 
-func (c *memConn) failed(doing string, err error) error {
-	return fmt.Errorf("transport: %s %v: %w", doing, c.remote, err)
+// failed returns an error as package net does. Callers such as net/http assert that it is a net.Error.
+func (c *memConn) failed(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }
 
 // Close closes both directions. The peer can still read the data that was written before.

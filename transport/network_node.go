@@ -21,12 +21,17 @@ type memNode struct {
 	host     *network.Host
 	also     []*network.Host       // its other addresses; guarded by the network's mu
 	dialing  map[*memConn]struct{} // its pending Dial calls; guarded by the network's mu
-	packets  chan packet
-	accepted chan *memConn
+	packets  func() chan packet    // see newQueue
+	accepted func() chan *memConn
 	counts   counters
 
 	close  sync.Once
 	closed chan struct{}
+}
+
+// newQueue returns a queue that is allocated on first use, because a node that only dials needs none.
+func newQueue[T any]() func() chan T {
+	return sync.OnceValue(func() chan T { return make(chan T, networkQueue) })
 }
 
 type packet struct {
@@ -43,7 +48,7 @@ type arrivals struct {
 // Packet implements [network.Server].
 func (a arrivals) Packet(from *network.Host, data []byte) {
 	select {
-	case a.packets <- packet{from.Addr, data}:
+	case a.packets() <- packet{from.Addr, data}:
 	default:
 		a.counts.packetsDropped.Add(1)
 	}
@@ -54,7 +59,7 @@ func (a arrivals) Accept(s *network.Stream) network.Handler {
 	c := newMemConn(a.memNode, a.at, s.Addr())
 	c.stream, c.open = s, true
 	select {
-	case a.accepted <- c:
+	case a.accepted() <- c:
 	default:
 		s.Reset()
 	}
@@ -82,7 +87,7 @@ func (m *memNode) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	select {
 	case <-m.closed:
 		return 0, netip.AddrPort{}, net.ErrClosed
-	case p := <-m.packets:
+	case p := <-m.packets():
 		n := copy(b, p.data)
 		if n == len(b) { // as Transport specifies: it may have been truncated
 			m.counts.packetsDropped.Add(1)
@@ -120,7 +125,7 @@ func (m *memNode) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 		return nil, net.ErrClosed
 	}
 	if err != nil {
-		return nil, fmt.Errorf("transport: connect to %v: %w", to, err)
+		return nil, c.failed("dial", err)
 	}
 	m.counts.streamsDialed.Add(1)
 	return c, nil
@@ -133,7 +138,7 @@ func (m *memNode) Accept() (net.Conn, error) {
 	select {
 	case <-m.closed:
 		return nil, net.ErrClosed
-	case c := <-m.accepted:
+	case c := <-m.accepted():
 		m.counts.streamsAccepted.Add(1)
 		return c, nil
 	}
@@ -148,8 +153,8 @@ func (m *memNode) Close() error {
 			h.Close()
 		}
 		close(m.closed)
-		for len(m.accepted) > 0 { // they will never be accepted
-			(<-m.accepted).stream.Reset()
+		for len(m.accepted()) > 0 { // they will never be accepted
+			(<-m.accepted()).stream.Reset()
 		}
 		for c := range m.dialing {
 			c.changed.Broadcast()

@@ -67,11 +67,11 @@ func TestANodeCanBeRestartedAtItsAddress(t *testing.T) {
 // arrives reports whether a packet from a gets to b.
 func arrives(t *testing.T, a, b Transport) bool {
 	t.Helper()
-	before := len(b.(*memNode).packets)
+	before := len(b.(*memNode).packets())
 	if err := a.WritePacket([]byte("x"), b.LocalAddr()); err != nil {
 		t.Fatal(err)
 	}
-	return len(b.(*memNode).packets) > before
+	return len(b.(*memNode).packets()) > before
 }
 
 func TestPacketsGetLostWhereTheRuleSaysAndStreamsDoNot(t *testing.T) {
