@@ -18,7 +18,7 @@ const lostAfter = 10
 
 // IsExhausted reports whether an error means that the process or the host lacks file descriptors or memory for a connection.
 func IsExhausted(err error) bool {
-	for _, sign := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
+	for _, sign := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, errNoSockets, errNoBuffers} {
 		if errors.Is(err, sign) {
 			return true
 		}

@@ -5,8 +5,11 @@ package transport
 import "syscall"
 
 const (
-	errReset   = syscall.ECONNRESET
-	errRefused = syscall.ECONNREFUSED
+	errReset     = syscall.ECONNRESET
+	errRefused   = syscall.ECONNREFUSED
+	errAborted   = syscall.EPIPE
+	errNoSockets = syscall.EMFILE
+	errNoBuffers = syscall.ENOBUFS
 )
 
 // isTooLong reports whether err means that a datagram was truncated. These systems return no such error; they fill the

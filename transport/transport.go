@@ -109,7 +109,7 @@ func IsRefused(err error) bool {
 
 // IsHangUp reports whether err means that the peer closed or reset the connection.
 func IsHangUp(err error) bool {
-	for _, sign := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, io.ErrClosedPipe, errReset} {
+	for _, sign := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, io.ErrClosedPipe, errReset, errAborted} {
 		if errors.Is(err, sign) {
 			return true
 		}

@@ -11,7 +11,11 @@ permissions:
 
 jobs:
   check:
-    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
@@ -21,7 +25,10 @@ jobs:
         with:
           go-version: "1.26" # not the latest: the staticcheck of make lint has to support it
           cache-dependency-path: "**/go.sum"
+      - name: Demo
+        run: go run ./cmd/nekton demo
       - name: Test
         run: go test -short -vet=off ./... ./memberlist/...
       - name: Lint
+        if: runner.os == 'Linux'
         run: make lint

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -54,7 +55,7 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 	switch {
 	case errors.Is(err, seal.ErrTooLarge) || f.Refusal == report.ErrTooLarge.Error():
 		return nil, report.ErrTooLarge
-	case errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH):
+	case isUnreachable(err):
 		return nil, report.ErrNoHost
 	case err != nil:
 		return nil, whyNoAnswer(ctx, connected, err)
@@ -66,4 +67,15 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 		return nil, report.ErrSilent
 	}
 	return f.State, nil
+}
+
+// Winsock's errors for a missing route. No other system uses these numbers.
+const (
+	winsockNetUnreachable  syscall.Errno = 10051
+	winsockHostUnreachable syscall.Errno = 10065
+)
+
+func isUnreachable(err error) bool {
+	signs := []error{syscall.ENETUNREACH, syscall.EHOSTUNREACH, winsockNetUnreachable, winsockHostUnreachable}
+	return slices.ContainsFunc(signs, func(sign error) bool { return errors.Is(err, sign) })
 }

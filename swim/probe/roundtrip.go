@@ -35,7 +35,7 @@ type roundTrip struct{ smoothed, variation float32 }
 
 func (t *timing) sample(name string, took time.Duration) {
 	key := member.Hash(name)
-	rtt := float32(took)
+	rtt := float32(max(took, time.Nanosecond)) // a coarse clock, as on Windows, can measure zero, which stands for no measurement
 	r := t.byHash[key]
 	if r.smoothed == 0 {
 		r = roundTrip{rtt, rtt / 2}

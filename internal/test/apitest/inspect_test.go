@@ -435,3 +435,13 @@ func TestAPathTestEndsWithItsQuery(t *testing.T) {
 		}
 	})
 }
+
+func TestARoundTripOfZeroCountsAsMeasured(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		time.Sleep(5 * time.Second)
+		a, err := c.nodes[0].Inspect(c.Context(), "", report.Question{})
+		if m, _ := a.Sees("n1"); err != nil || m.RoundTrip != time.Nanosecond {
+			c.Errorf("the round trip is %v, and the error %v", m.RoundTrip, err)
+		}
+	})
+}

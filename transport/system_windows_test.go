@@ -1,0 +1,18 @@
+package transport
+
+import (
+	"net"
+	"os"
+	"syscall"
+	"testing"
+)
+
+func TestWinsockErrorsAreRecognized(t *testing.T) {
+	for number, is := range map[syscall.Errno]func(error) bool{
+		10024: IsExhausted, 10055: IsExhausted, 10053: IsHangUp, 10054: IsHangUp, 10061: IsRefused,
+	} {
+		if err := (&net.OpError{Op: "dial", Err: os.NewSyscallError("connectex", number)}); !is(err) {
+			t.Errorf("not recognized: %v", err)
+		}
+	}
+}
