@@ -127,7 +127,7 @@ func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]
 			switch e.Kind {
 			case Joined, Updated:
 			case Gone:
-				there = false
+				value, there = nil, false
 			default:
 				continue
 			}

@@ -58,7 +58,7 @@ func (m Member) hasValues() bool {
 func (m Member) Failures() int { return m.failures.Count() }
 
 // Get decodes the member's metadata value for a key: see [Node.Set]. Numeric types need not match as long as the integer fits, so
-// reading 300 as a uint8 is an error.
+// reading 300 as a uint8 is an error. A float takes the integers that an int64 does. A float32 cannot be read from a float64.
 //
 // The error wraps [ErrNoValue] if the member has no such key, and [ErrTooLarge] if the decoded value would take more than 32 MiB of
 // memory. Any other error says why the value cannot be decoded as a T.

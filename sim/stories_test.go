@@ -2,6 +2,7 @@ package sim
 
 import (
 	"flag"
+	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -52,4 +53,14 @@ func TestStoriesMeetExpectations(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestCommandsAfterATraceRunWithAnyLineEnd(t *testing.T) {
+	lines := []string{"start a,b", "expect agreed within 5s", "----", "an old trace", "", "expect a hold b dead within 1s"}
+	for _, end := range []string{"\n", "\r\n"} {
+		err := New(LAN()).Play(strings.Join(lines, end), io.Discard)
+		if err == nil || !strings.HasPrefix(err.Error(), "line 6") {
+			t.Errorf("with %q: got %v, want the last expectation to fail", end, err)
+		}
+	}
 }

@@ -75,6 +75,7 @@ func (c *Cluster) PlayContext(ctx context.Context, story string, out io.Writer) 
 	if c.trace == nil {
 		c.Trace(&trace)
 	}
+	story = strings.ReplaceAll(story, "\r\n", "\n")
 	old := false // true while skipping a trace in the input
 	for i, line := range strings.Split(strings.TrimSuffix(story, "\n"), "\n") {
 		if old = old && line != ""; old {

@@ -84,6 +84,8 @@ func (s *scale) number(t reflect.Type, unsigned bool) {
 		fits = !t.OverflowInt(n) && (n >= 0 || !unsigned)
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
 		fits = !t.OverflowUint(uint64(n)) && (n >= 0 || unsigned)
+	case reflect.Float32, reflect.Float64: // msgpack converts through int64
+		fits = n >= 0 || !unsigned
 	}
 	switch {
 	case fits || decodesItself(t):

@@ -4,7 +4,9 @@ package apitest
 
 import (
 	"errors"
+	"math"
 	"testing"
+	"time"
 
 	"github.com/nekton-go/nekton"
 )
@@ -27,6 +29,30 @@ func TestSetAndStartRejectWhatCannotBeEncoded(t *testing.T) {
 		}
 		if self, _ := n.Member(n.Name()); len(self.Values()) > 0 {
 			c.Errorf("the node has published %v", self.Values())
+		}
+	})
+}
+
+func TestGetReturnsNoWrappedNumber(t *testing.T) {
+	const large = uint64(math.MaxUint64)
+	values := map[string]any{"one": large, "list": []uint64{large}, "key": map[uint64]bool{large: true}, "negative": -1, "float": 1e30}
+	virtual(t, 1, func(config *nekton.Config) { config.Values = values }, func(c *cluster) {
+		m := c.nodes[0].Members()[0]
+		expectError := func(value any, err error) {
+			c.Helper()
+			if err == nil {
+				c.Errorf("got %v", value)
+			}
+		}
+		expectError(nekton.Get[float64](m, "one"))
+		expectError(nekton.Get[*float32](m, "one"))
+		expectError(nekton.Get[time.Duration](m, "one"))
+		expectError(nekton.Get[[]float64](m, "list"))
+		expectError(nekton.Get[map[float64]bool](m, "key"))
+		expectError(nekton.Get[uint64](m, "negative"))
+		expectError(nekton.Get[int64](m, "float"))
+		if got, err := nekton.Get[float64](m, "negative"); got != -1 || err != nil {
+			c.Errorf("-1 reads as %v, %v", got, err)
 		}
 	})
 }

@@ -367,3 +367,19 @@ func TestAnEventHasTheTimeOfItsChange(t *testing.T) {
 		}
 	})
 }
+
+func TestWatchRemovesOnlyWhatItHasReported(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		time.AfterFunc(time.Second, func() { _ = c.nodes[0].Set("http", ":80") })
+		ctx, cancel := context.WithTimeout(c.Context(), 10*time.Second)
+		defer cancel()
+		for v := range nekton.Watch[string](ctx, c.nodes[0], "http") {
+			if v.Member.Name != "n0" {
+				c.Fatalf("it reports %s with the error %v", v.Member.Name, v.Err)
+			}
+			_ = c.nodes[1].Set("http", ":81") // while the loop is busy
+			_ = c.nodes[1].Close()
+			time.Sleep(time.Second)
+		}
+	})
+}
