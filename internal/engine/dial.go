@@ -44,6 +44,9 @@ func (e *Engine) dial(d swim.Dial) {
 		end = func(err error) { e.tcpPings.release(d.To); e.endDial(&d, err) }
 	}
 	run := func() {
+		if e.disturbsNeighbor(&d) {
+			return
+		}
 		err := e.runDial(context.Background(), &d)
 		if d.First.Kind == swim.FramePing && transport.IsHangUp(err) && (!e.cfg.Wire.Memberlist() || e.node.Protocol().DetectCrashes) {
 			err = e.runDial(context.Background(), &d) // an exiting process closes its listener last
@@ -106,6 +109,7 @@ func (e *Engine) endDial(d *swim.Dial, err error) {
 		e.noteStall(d.To)
 	}
 	e.input(func(now time.Duration, n *node.Node) { // also without an error, since a caller of Until may wait for it
+		e.neighbors.note(n.Core().View(), d, err)
 		if err != nil {
 			n.Broken(now, d, transport.IsRefused(err))
 		}

@@ -80,6 +80,7 @@ type Engine struct {
 	symptoms    symptoms
 	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
 	tcpPings    tcpPings
+	neighbors   neighbors
 	openJoins   sync.Map // has the addresses at which a join is connected
 	program     programState
 	pool        pool // of outbound connections for requests

@@ -630,3 +630,44 @@ func TestMembersThatRestartWithoutAReachableSeedAreTakenBack(t *testing.T) {
 		})
 	})
 }
+
+// The alert NektonRefuses fires if a node's refusals rise in every window of two minutes, for ten minutes.
+func TestANeighborAtACrashedMembersAddressGetsPauses(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for name, belongTo := range map[string]func(*nekton.Config, string){
+		"names": func(config *nekton.Config, cluster string) { config.Cluster = cluster },
+		"keys": func(config *nekton.Config, cluster string) {
+			config.Keys = [][]byte{[]byte(strings.Repeat(cluster, 8))}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, 6, func(config *nekton.Config) { belongTo(config, "shop") }, func(c *cluster) {
+				c.Delay(nektontest.Link{}, time.Millisecond, 20*time.Millisecond)
+				takeAddress := func(name, cluster string) *nekton.Node {
+					return c.start(func(config *nekton.Config) {
+						belongTo(config, cluster)
+						config.Name, config.Network, config.Join = name, c.Host("n5"), nil
+					})
+				}
+				c.nodes[5].Kill()
+				time.Sleep(time.Minute)
+				neighbor := takeAddress("mail-1", "mail")
+				lastPause := time.Now()
+				var samples []string // one every 30 s
+				for i := range 60 {
+					time.Sleep(30 * time.Second)
+					samples = append(samples, fmt.Sprint(neighbor.Stats().Refused))
+					if i >= 4 && samples[i] == samples[i-4] {
+						lastPause = time.Now()
+					}
+					if time.Since(lastPause) >= 10*time.Minute {
+						c.Fatal("the alert fires:", samples[i])
+					}
+				}
+				neighbor.Kill()
+				back := takeAddress("n5", "shop")
+				c.until(5*time.Minute, "the member is taken back without a seed", func() bool { return len(back.Members()) == 6 })
+			})
+		})
+	}
+}
