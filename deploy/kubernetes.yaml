@@ -132,6 +132,7 @@ metadata:
   name: nekton-worker
 spec:
   replicas: 3
+  minReadySeconds: 90 # keys take up to 20 s to arrive and 45 s to fail, and three probes have to notice
   strategy:
     rollingUpdate: {maxUnavailable: 0} # a pod that stops always has a successor
   selector:
@@ -175,7 +176,7 @@ spec:
           livenessProbe:
             httpGet: {path: /live, port: http}
           readinessProbe:
-            httpGet: {path: /serving, port: http} # a wrong -voters stops the rollout
+            httpGet: {path: "/serving?strict", port: http} # a wrong -voters stops the rollout, as does a version whose keys all fail
             periodSeconds: 5
           securityContext:
             allowPrivilegeEscalation: false

@@ -57,8 +57,11 @@ func (f failure) next(now time.Time, ran time.Duration, text string) failure {
 
 // isOutlasted reports whether a call that has run for some time will probably not fail like the previous one.
 func (f failure) isOutlasted(running time.Duration) bool {
-	return f.count < minSeries || running > 2*f.ran+minBackoff
+	return f.count < minSeries || running > f.recursWithin()
 }
+
+// recursWithin is how long the next call runs at most if it fails like the previous one.
+func (f failure) recursWithin() time.Duration { return 2*f.ran + minBackoff }
 
 func (f failure) wait(self string, now time.Time) *report.Wait {
 	age := now.Sub(f.first)

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -26,6 +27,9 @@ type monitor struct {
 	began   time.Time
 	overdue atomic.Int64 // the longest overdue wait, as a time.Duration
 
+	// timeToFail is not zero while all keys fail and none has ever worked: see sample.timeToFail.
+	timeToFail atomic.Int64
+
 	mu     sync.Mutex // guards latest; taken before all other locks of the package
 	latest *sample
 }
@@ -48,9 +52,12 @@ func (m *monitor) run() {
 		longest := s.longestOverdue()
 		m.overdue.Store(int64(max(longest.For, s.overdueElsewhere)))
 		o := s.outcome()
-		if o != s.own.Outcome || longest.Overdue != s.own.Overdue || s.ownsWholeList() != s.own.OwnsList {
+		hasWorked := s.own.HasWorked || s.hasCallOf(maxAttempt)
+		m.followFailures(s, hasWorked)
+		if o != s.own.Outcome || hasWorked != s.own.HasWorked || longest.Overdue != s.own.Overdue || s.ownsWholeList() != s.own.OwnsList {
 			g.publish(func(own *status) {
 				own.Outcome = o
+				own.HasWorked = hasWorked
 				own.OwnsList = s.ownsWholeList()
 				own.Overdue = longest.Overdue
 			})
@@ -65,6 +72,15 @@ func (m *monitor) run() {
 	}
 }
 
+// followFailures updates timeToFail. Only a call that outlasts that time resets it, because a member that is excluded has no key to fail.
+func (m *monitor) followFailures(s *sample, hasWorked bool) {
+	within := cmp.Or(s.timeToFail(), time.Duration(m.timeToFail.Load()))
+	if hasWorked || s.hasCallOf(within) {
+		within = 0
+	}
+	m.timeToFail.Store(int64(within))
+}
+
 func (m *monitor) sample() *sample {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -77,8 +93,35 @@ func (m *monitor) Overdue() (string, time.Duration) {
 	return m.group.config.Name, time.Duration(m.overdue.Load())
 }
 
-// AwaitsCheckIn is part of [attach.Group]. A voter does not wait, because the others may start only once it is ready.
-func (m *monitor) AwaitsCheckIn() bool {
+// WhyNotServing is part of [attach.Group].
+func (m *monitor) WhyNotServing(isStrict bool) string {
+	switch {
+	case isStrict && m.timeToFail.Load() != 0:
+		return "all keys of a shard group fail on this node, and none has ever worked here; the log has the errors"
+	case !m.awaitsCheckIn():
+		return ""
+	case m.doVotersLackGroup():
+		return "too few voters have joined one of this node's shard groups; roll out shard.Join to the voters before Serve"
+	}
+	return "no quorum of voters has accepted this shard member yet: check Config.Voters, and that SetKeys is called"
+}
+
+// doVotersLackGroup reports whether the node has quorum, but not among the voters that have joined the group.
+func (m *monitor) doVotersLackGroup() bool {
+	node, peers := m.group.node, m.group.view.Load().peers
+	voters := node.VoterList().Names
+	joined := 0
+	for _, name := range voters {
+		if _, hasJoined := peers[name]; hasJoined {
+			joined++
+		}
+	}
+	return node.InMajority() && 2*joined <= len(voters)
+}
+
+// awaitsCheckIn reports whether the node calls Serve or may be about to, and has had no check-in accepted yet. A voter does not wait,
+// because the others may start only once it is ready.
+func (m *monitor) awaitsCheckIn() bool {
 	g := m.group
 	mayServe := g.hasCalledServe.Load() || time.Since(m.began) < serveExpected
 	return mayServe && !g.hasCheckedIn.Load() && !g.isVoter(g.node.Name())

@@ -47,10 +47,30 @@ func (s *sample) outcome() outcome {
 	switch {
 	case s.runner.serves && broken > 1 && broken == len(own):
 		return failing
-	case 2*failed < len(own) && s.runner.hasCallSince(s.at.Add(-maxAttempt)):
+	case 2*failed < len(own) && s.hasCallOf(maxAttempt):
 		return working
 	}
 	return undecided
+}
+
+// hasCallOf reports whether a call has run for at least some time.
+func (s *sample) hasCallOf(age time.Duration) bool {
+	return s.runner != nil && s.runner.hasCallSince(s.at.Add(-age))
+}
+
+// timeToFail returns within which time the calls of Serve fail, if every key of this member has failed recently, and otherwise zero.
+func (s *sample) timeToFail() (longest time.Duration) {
+	if s.runner == nil || !s.runner.serves {
+		return 0
+	}
+	for _, key := range s.shares[s.self] {
+		f, hasFailed := s.failures[key]
+		if !hasFailed {
+			return 0
+		}
+		longest = max(longest, f.recursWithin())
+	}
+	return longest
 }
 
 func (r *runner) hasCallSince(t time.Time) bool {
@@ -83,10 +103,34 @@ func (j *judge) followOutcomes(v *view) {
 		return v.peers[r.Name].Outcome
 	}
 	isAnyWorking := j.anyPlaced(func(r *record) bool { return outcomeOf(r) == working })
+	isShared := isFailureShared(v)
 	for _, r := range j.records {
+		if isShared && v.peers[r.Name].HasWorked {
+			r.keys = keyHistory{hasWorked: true} // which also ends an exclusion
+			continue
+		}
 		r.noteOutcome(outcomeOf(r), isAnyWorking)
 		r.keys.noteExclusion(v.Excluded[r.Name] == keysFail)
 	}
+}
+
+// isFailureShared reports whether the keys fail on most members on which they have worked. The others may just not have noticed yet. A
+// bad version has never worked, so it does not count however many members run it.
+func isFailureShared(v *view) bool {
+	var failingNow, excluded, others int
+	for name, p := range v.peers {
+		isPlaced := v.placement.has(name)
+		switch {
+		case !p.HasWorked && p.Outcome != working:
+		case isPlaced && p.Outcome == failing:
+			failingNow++
+		case isPlaced:
+			others++
+		case v.Excluded[name] == keysFail:
+			excluded++
+		}
+	}
+	return failingNow > 0 && failingNow+excluded > max(others, 1)
 }
 
 func (r *record) noteOutcome(o outcome, isAnyWorking bool) {

@@ -3,6 +3,7 @@
 package shard
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -105,4 +106,62 @@ func TestAGracefulRestartErasesNoFault(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The member d never notices the outage.
+func TestASharedOutageLeavesNoMemberExcluded(t *testing.T) {
+	for _, gap := range []time.Duration{0, 2 * defaultGrace} {
+		t.Run(gap.String(), func(t *testing.T) {
+			playWorking(t, func(w *world) {
+				own := len(w.keysOf("d"))
+				w.setBroken(true, "f")
+				time.Sleep(gap)
+				if gap > 0 && !w.isExcluded("f") {
+					w.t.Error("a lone failing member is not excluded")
+				}
+				w.setBroken(true, "e")
+				time.Sleep(3 * ttl)
+				hint, _ := w.Running()["d"].LeaseHint(w.group("d").config.key("coordinator"))
+				w.Restart(hint.Holder)
+				for second := range 200 {
+					w.setBroken(second < 120, "e", "f")
+					if got := len(w.keysOf("d")); got != own {
+						w.t.Fatalf("with a gap of %v, d has %d keys instead of %d after %d s", gap, got, own, second)
+					}
+					time.Sleep(time.Second)
+				}
+				w.await("all keys", 0, w.allRun)
+			})
+		})
+	}
+}
+
+// The voters that have just restarted hold nothing against the worker, but the third does. Any of them may coordinate next.
+func TestANewCoordinatorExcludesNoMemberThatHasLongBeenHealthy(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for run := range 8 {
+		t.Run(fmt.Sprint(run), func(t *testing.T) {
+			play(t, setup{members: 6, serves: true}, func(w *world) {
+				coordinator := func() string {
+					hint, _ := w.Running()["d"].LeaseHint(w.group("d").config.key("coordinator"))
+					return hint.Holder
+				}
+				first := coordinator()
+				for _, voter := range []string{map[string]string{"a": "b", "b": "c", "c": "a"}[first], first} {
+					w.Crash(voter)
+					w.Start(voter)
+				}
+				w.Crash("f")
+				time.Sleep(2 * time.Second)
+				w.Start("f")
+				time.Sleep(50 * time.Second)
+				wasExcluded := w.isExcluded("f")
+				w.Restart(coordinator())
+				time.Sleep(3 * ttl)
+				if w.isExcluded("f") && !wasExcluded {
+					w.t.Error("the member has lost its keys")
+				}
+			})
+		})
+	}
 }

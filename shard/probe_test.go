@@ -9,16 +9,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/lease"
 	probes "github.com/nekton-go/nekton/status"
 )
 
-func (w *world) expectProbe(name, path string, want bool) {
+func (w *world) expectProbe(name, path string, want bool) (body string) {
 	w.t.Helper()
 	response := httptest.NewRecorder()
 	probes.Handler(w.Running()[name].Node).ServeHTTP(response, httptest.NewRequest("GET", path, nil))
 	if got := response.Code == http.StatusOK; got != want {
 		w.t.Errorf("%s of %s: %d %s", path, name, response.Code, response.Body)
 	}
+	return response.Body.String()
 }
 
 func TestAWorkerWithWrongVotersIsNotServing(t *testing.T) {
@@ -64,5 +66,43 @@ func TestAProbeDoesNotOvertakeServe(t *testing.T) {
 		go g.Serve(w.t.Context(), idle)
 		time.Sleep(ttl)
 		w.expectProbe("typo", "/serving", false)
+	})
+}
+
+func TestTheStrictProbeFailsOnlyWhereNoKeyHasEverWorked(t *testing.T) {
+	playWorking(t, func(w *world) {
+		w.setBroken(true, "f", "g")
+		w.Start("g")
+		time.Sleep(2 * maxSettle)
+		for range 200 { // through its exclusion and the next attempt
+			w.expectProbe("g", "/serving?strict", false)
+			w.expectProbe("g", "/serving", true)
+			w.expectProbe("f", "/serving?strict", true)
+			time.Sleep(time.Second)
+		}
+		w.setBroken(false, "g")
+		w.await("its return", 2*probation, func() bool { return !w.isExcluded("g") })
+		time.Sleep(ttl)
+		w.expectProbe("g", "/serving?strict", true)
+	})
+}
+
+func TestTheProbeSaysThatTheVotersLackAGroup(t *testing.T) {
+	play(t, setup{members: 4, serves: true}, func(w *world) {
+		joinInvoices := func(name string) *Group {
+			node := w.Running()[name].Node
+			return join(w.t, node, lease.New(node), Config{Name: "invoices"})
+		}
+		g := joinInvoices("d")
+		_ = g.SetKeys(w.keys)
+		go g.Serve(w.t.Context(), idle)
+		time.Sleep(ttl)
+		if why := w.expectProbe("d", "/serving", false); !strings.Contains(why, "too few voters have joined") {
+			w.t.Errorf("the probe says %q", why)
+		}
+		joinInvoices("a")
+		joinInvoices("b")
+		time.Sleep(ttl)
+		w.expectProbe("d", "/serving", true)
 	})
 }

@@ -8,6 +8,8 @@ const (
 	// minLossy is how long a member's health score must be high to count as a fault. Probes of failed members raise the scores of
 	// healthy ones too, until the failures have been detected.
 	minLossy = 3 * ttl
+	// maxVerdictDelay is the time within which a coordinator excludes a member that it finds unfit.
+	maxVerdictDelay = (maxDefer + 1) * maxSettle
 )
 
 // A record is a member's recent history, as one voter has seen it.
@@ -88,8 +90,9 @@ func (r *record) standingWhileAbsent() standing {
 func (r *record) examine(v *view, seen checkIns) {
 	p := v.peers[r.Name]
 	isPlaced := v.placement.has(r.Name)
-	if isPlaced && !r.isPlaced && r.downtime >= r.grace {
-		r.downtime = 0 // the coordinator has ended its probation, which may have begun later on this voter
+	isKept := r.fault == "" && r.well > maxVerdictDelay
+	if isPlaced && (!r.isPlaced || isKept) && r.downtime >= r.grace {
+		r.downtime = 0 // the coordinator has ended its probation, or has never begun one
 	}
 	r.isPlaced = isPlaced
 	r.isDraining = p.Draining

@@ -35,7 +35,7 @@ func (r *refusedGroup) Overdue() (string, time.Duration) {
 	return r.name, 0
 }
 
-// AwaitsCheckIn is part of [attach.Group].
-func (r *refusedGroup) AwaitsCheckIn() bool { return false }
+// WhyNotServing is part of [attach.Group].
+func (r *refusedGroup) WhyNotServing(bool) string { return "" }
 
 var errTooManyGroups = fmt.Errorf("it already votes for %d groups, which is the limit", MaxGroups)

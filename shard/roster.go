@@ -60,6 +60,9 @@ type status struct {
 	FailedToken int64   `msgpack:",omitempty"` // the highest token with which a call has returned an error
 	OwnsList    bool    `msgpack:",omitempty"` // it owns every key of its list, for diagnosis only
 	Outcome     outcome `msgpack:",omitempty"`
+
+	// Release 0.6 neither sends nor reads what follows.
+	HasWorked bool `msgpack:",omitempty"` // a call has run for maxAttempt since the member joined the group
 }
 
 func (s status) policy() policy { return policy{Serves: s.Serves, Grace: s.Grace} }

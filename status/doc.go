@@ -35,6 +35,9 @@
 // the first time. So a wrong Config.Voters stops a rollout. A later loss of quorum does not matter, and voters do not wait. Serve has to
 // follow shard.Join within a second, for which any node waits. The handler's source must be the node itself.
 //
+// serving?strict also returns 503 while all of the node's keys in a group fail, unless one has ever run there for 45 s. So a version with
+// a wrong password stops a rollout, and an outage takes no working member out of service. It passes until the first keys have failed.
+//
 // # Security
 //
 // The handler does no authentication: any client that reaches the server can read the members' metadata. Scripts on other websites

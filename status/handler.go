@@ -167,15 +167,18 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) serving(w http.ResponseWriter, r *http.Request) {
-	node, isLocal := h.all.from.(interface{ AttachPoint() attach.Point })
-	switch {
-	case !isLocal:
+	node, isNode := h.all.from.(interface{ AttachPoint() attach.Point })
+	if !isNode {
 		health(w, false, "this probe needs a status.Handler of the node itself")
-	case slices.ContainsFunc(attach.Groups(node.AttachPoint()).All(), attach.Group.AwaitsCheckIn):
-		health(w, false, "no quorum of voters has accepted this shard member yet: check Config.Voters, and that SetKeys is called")
-	default:
-		h.ready(w, r)
+		return
 	}
+	for _, group := range attach.Groups(node.AttachPoint()).All() {
+		if why := group.WhyNotServing(r.URL.Query().Has("strict")); why != "" {
+			health(w, false, why)
+			return
+		}
+	}
+	h.ready(w, r)
 }
 
 func health(w http.ResponseWriter, ok bool, otherwise string) {

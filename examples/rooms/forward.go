@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/shard"
@@ -21,12 +22,17 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, body []byte) er
 		if err != nil {
 			return fmt.Errorf("%w: %w", shard.ErrNotRunning, err)
 		}
+		var mayBeSent atomic.Bool
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			GetConn: func(string) { mayBeSent.Store(false) }, // the client starts over only if that is safe
+			GotConn: func(httptrace.GotConnInfo) { mayBeSent.Store(true) },
+		})
 		request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+address+"/owner"+r.URL.RequestURI(), bytes.NewReader(body))
 		if err != nil {
 			return err
 		}
 		response, err := s.client.Do(request)
-		if failed := new(net.OpError); errors.As(err, &failed) && failed.Op == "dial" {
+		if err != nil && !mayBeSent.Load() {
 			return fmt.Errorf("%w: %w", shard.ErrNotRunning, err)
 		} else if err != nil {
 			return err

@@ -4,8 +4,8 @@ package main
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
-	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -29,6 +29,14 @@ type table struct {
 	rooms map[string]*room
 }
 
+// unload removes a room from memory, and ends its streams. It is called with mu held.
+func (t *table) unload(name string) {
+	if r := t.rooms[name]; r != nil {
+		r.end()
+		delete(t.rooms, name)
+	}
+}
+
 func (s *server) serveKeys(ctx context.Context) error {
 	var keys []string
 	for i := range keyCount {
@@ -40,7 +48,7 @@ func (s *server) serveKeys(ctx context.Context) error {
 	return s.group.Serve(ctx, s.own)
 }
 
-// own is the call for one key. It evicts idle rooms until the key moves, or storage fails.
+// own is the call for one key. It evicts idle rooms until the key moves, or storage rejects its token.
 func (s *server) own(ctx context.Context, key string, _ int64) error {
 	t := &table{rooms: map[string]*room{}}
 	t.ctx, t.fail = context.WithCancelCause(ctx)
@@ -53,7 +61,11 @@ func (s *server) own(ctx context.Context, key string, _ int64) error {
 		case <-time.After(idleAfter / 2):
 		}
 		t.mu.Lock()
-		maps.DeleteFunc(t.rooms, func(_ string, r *room) bool { return r.isIdleFor(idleAfter) })
+		for name, r := range t.rooms {
+			if r.isIdleFor(idleAfter) {
+				t.unload(name)
+			}
+		}
 		t.mu.Unlock()
 	}
 }
@@ -80,8 +92,10 @@ func (s *server) use(ctx context.Context, name string, f func(*room) error) erro
 			r.touch()
 			err = f(r)
 		}
-		if err != nil {
-			t.fail(err)
+		if errors.Is(err, errFenced) {
+			t.fail(err) // all rooms of the key share the token
+		} else if err != nil {
+			t.unload(name) // the next request loads it again
 		}
 		return err
 	})

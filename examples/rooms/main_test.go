@@ -4,9 +4,12 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -52,7 +55,7 @@ func (c *chat) start(config nekton.Config) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := newServer(node, &http.Client{Transport: &http.Transport{DialContext: config.Network.Dial, DisableKeepAlives: true}}, c.data)
+	s, err := newServer(node, &http.Client{Transport: &http.Transport{DialContext: config.Network.Dial}}, c.data)
 	if err != nil {
 		return nil, err
 	}
@@ -146,5 +149,36 @@ func TestARoomRecoversFromARejectedToken(t *testing.T) {
 				c.t.Fatal("the room stays fenced")
 			}
 		}
+	})
+}
+
+func TestABrokenRoomStopsNoOther(t *testing.T) {
+	play(t, func(c *chat) {
+		healthy, broken := c.roomOn("d"), ""
+		for i := 0; broken == "" || keyOf(broken) != keyOf(healthy); i++ {
+			broken = fmt.Sprint("broken-", i)
+		}
+		if err := os.Mkdir(filepath.Join(string(c.data), fmt.Sprintf("%x", sha256.Sum256([]byte(broken)))), 0o700); err != nil {
+			c.t.Fatal(err)
+		}
+		began := time.Now()
+		for number := 1; number <= 10; number++ {
+			if got := c.request("POST", broken, "post"); !strings.HasPrefix(got, "open ") {
+				c.t.Errorf("a post to the broken room: %q", got)
+			}
+			c.expectPost(healthy, number)
+		}
+		if took := time.Since(began); took > time.Second {
+			c.t.Errorf("the posts took %v", took)
+		}
+	})
+}
+
+func TestAPostThatWasNeverSentIsRetried(t *testing.T) {
+	play(t, func(c *chat) {
+		room := c.roomOn("d")
+		c.Cut(nektontest.Link{To: "d"})
+		c.Crash("d")
+		c.expectPost(room, 1)
 	})
 }

@@ -12,6 +12,7 @@ import (
 // A room is a list of posts, numbered from 1.
 type room struct {
 	ctx     context.Context // ends when the room must no longer be used
+	end     context.CancelFunc
 	storage storage
 	name    string
 	token   int64
@@ -28,7 +29,8 @@ func loadRoom(ctx context.Context, storage storage, name string, token int64) (*
 	if err != nil {
 		return nil, err
 	}
-	return &room{ctx: ctx, storage: storage, name: name, token: token, posts: posts, changed: make(chan struct{})}, nil
+	ctx, end := context.WithCancel(ctx)
+	return &room{ctx: ctx, end: end, storage: storage, name: name, token: token, posts: posts, changed: make(chan struct{})}, nil
 }
 
 func (r *room) touch() {

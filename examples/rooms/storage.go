@@ -14,6 +14,8 @@ import (
 // one has a higher fencing token.
 type storage string
 
+var errFenced = errors.New("fenced")
+
 type record struct {
 	Token int64
 	Post  *string `json:",omitempty"` // nil if the record only stores the token
@@ -58,7 +60,7 @@ func (s storage) write(room string, r record) (posts []string, err error) {
 		}
 	}
 	if highest > r.Token {
-		return nil, fmt.Errorf("token %d of room %q is fenced by %d", r.Token, room, highest)
+		return nil, fmt.Errorf("token %d of room %q is %w by %d", r.Token, room, errFenced, highest)
 	}
 	return posts, nil
 }

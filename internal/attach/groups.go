@@ -14,8 +14,8 @@ type Group interface {
 	Describe(report.Question) report.ShardView
 	// Overdue returns the group's name, and its longest overdue wait or zero.
 	Overdue() (name string, wait time.Duration)
-	// AwaitsCheckIn reports whether the node is no voter, calls Serve or may be about to, and has had no check-in accepted yet.
-	AwaitsCheckIn() bool
+	// WhyNotServing returns why the probe /serving fails for this group, or "". The text is for any client.
+	WhyNotServing(isStrict bool) string
 }
 
 // A GroupList has the shard groups that a node has joined, for its reports, metrics and probes: package nekton cannot import package
