@@ -16,19 +16,6 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// invalidSeeds returns the invalid addresses in Join, and whether the node has another way to join.
-func (c *Config) invalidSeeds() (list []string, joins bool) {
-	joins = c.Discover != nil
-	for _, addr := range c.Join {
-		if addr != "" && c.Network == nil && !carrier.IsPeerAddress(addr) {
-			list = append(list, addr)
-		} else if addr != "" {
-			joins = true
-		}
-	}
-	return list, joins
-}
-
 // lookUpSeed resolves a peer's address, and drops the results outside Config.Networks.
 func (n *Node) lookUpSeed(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	addrs, err := carrier.LookUp(ctx, n.config.Network, carrier.WithPort(addr, carrier.DefaultPort))

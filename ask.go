@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine"
-	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -56,14 +54,6 @@ func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []by
 		return nil, &AnswerError{Member: name, Text: r.Err.Error(), noHandler: r.Err.Error() == requests.NoHandler(topic)}
 	}
 	return r.Body, nil
-}
-
-// withEnd adds the context's error to a custom cause, because callers test for [context.Canceled].
-func withEnd(ctx context.Context, err error) error {
-	if end := ctx.Err(); end != nil && !errors.Is(err, end) && errors.Is(err, context.Cause(ctx)) {
-		return fmt.Errorf("%w: %w", err, end)
-	}
-	return err
 }
 
 // ask gets the response of a member. The error says why there is none.
@@ -136,26 +126,6 @@ func (n *Node) send(ctx context.Context, name string, text []byte) (requests.Rep
 	}
 }
 
-// withDeadline adds context.DeadlineExceeded to the timeout of a connection, which has the same time limit as its request and may
-// notice first.
-func withDeadline(err error) error {
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
-	}
-	return err
-}
-
-// ErrMaybeHandled means that a request may have reached its handler: its response is missing, or is the handler's error. Retry such a
-// request only if it is idempotent. After any other error of [Node.Ask], the request was not handled and never will be.
-var ErrMaybeHandled = errors.New("the request may have been handled")
-
-func maybeHandled(err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%w; %w", err, ErrMaybeHandled)
-}
-
 // whyUnsent is the error of a request that was still held back, for the given reason, when ctx ended.
 func whyUnsent(ctx context.Context, reason error) error {
 	if context.Cause(ctx) == errMemberGone {
@@ -187,46 +157,8 @@ func (n *Node) whileMember(parent context.Context, name string) (context.Context
 	return ctx, func() { cancel(nil); timer.Stop() }
 }
 
-// goneFor returns how long ago a member failed or left, or zero if it is live.
-func (c *cluster) goneFor(name string) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if m := cmp.Or(c.goneByName[name], c.leaving[name].left); m != nil {
-		return time.Since(m.Since)
-	}
-	return 0
-}
-
 // askAgain is the pause between attempts to reach a member that may be restarting.
 const askAgain = 100 * time.Millisecond
-
-// restartTime is how long Ask waits for a failed member to restart.
-const restartTime = 2 * time.Second
-
-// An AnswerError is a remote error: the member's handler returned an error, or its response was too large, or the member has no
-// handler for the topic. In the last case it wraps [ErrNoHandler]. Only the text of a handler's error crosses the network.
-type AnswerError struct {
-	Member string // the name of the member that responded
-	Text   string // the error text, exactly as the member sent it
-
-	noHandler bool
-}
-
-// Error returns the member's name and the text. A long text is truncated, and one with unprintable characters is quoted.
-func (e *AnswerError) Error() string {
-	return fmt.Sprintf("nekton: error from %s: %s", logs.Word(e.Member), logs.Sentence(e.Text))
-}
-
-// Unwrap returns [ErrNoHandler] if there was no handler, and otherwise nil.
-func (e *AnswerError) Unwrap() error {
-	if e.noHandler {
-		return ErrNoHandler
-	}
-	return nil
-}
-
-// Is reports whether target is [ErrMaybeHandled] and the member has a handler.
-func (e *AnswerError) Is(target error) bool { return target == ErrMaybeHandled && !e.noHandler }
 
 // An Answer is one member's response to [Node.AskAll].
 type Answer struct {

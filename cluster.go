@@ -2,7 +2,8 @@ package nekton
 
 import (
 	"cmp"
-	"log/slog"
+	"context"
+	"iter"
 	"maps"
 	"slices"
 	"sort"
@@ -10,14 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/attach/hints"
 	"github.com/nekton-go/nekton/internal/inspect"
-	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/tree"
-	"github.com/nekton-go/nekton/report"
-	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/types"
 )
 
 // A cluster is a copy of the protocol's membership list, for the methods of [Node]. It is written under the engine's lock, and read
@@ -40,13 +36,6 @@ type cluster struct {
 	ended      bool
 }
 
-// A snapshot is an immutable list of the live members.
-type snapshot struct {
-	members tree.Map[*Member] // by name
-	count   int
-	hashed  *hashedNames // shared with later snapshots until a member joins or goes
-}
-
 // A leaver is no longer a live member, but its Gone event and its entry among the departed have to wait.
 type leaver struct {
 	live *Member // as it was last listed
@@ -58,22 +47,6 @@ func newCluster(maxGone int) *cluster {
 		leaving: map[string]leaver{}, goneByName: map[string]*Member{}, excerpts: map[string]inspect.Excerpt{},
 		loops: map[*loop]struct{}{}, maxGone: maxGone,
 	}
-}
-
-func (s *snapshot) with(m *Member) *snapshot {
-	next := &snapshot{members: s.members.With(m.Name, m), count: s.count, hashed: s.hashed}
-	if s.members.Get(m.Name) == nil {
-		next.count++
-		next.hashed = new(hashedNames)
-	}
-	return next
-}
-
-func (s *snapshot) without(name string) *snapshot {
-	if s.members.Get(name) == nil {
-		return s
-	}
-	return &snapshot{members: s.members.Without(name), count: s.count - 1, hashed: new(hashedNames)}
 }
 
 // find returns a live or departed member, which is immutable. Its state is zero if there is none. It is called with the lock held.
@@ -227,14 +200,6 @@ func (c *cluster) failed(name string) Member {
 	return Member{}
 }
 
-// failedLately reports whether a member failed so recently that it may be restarting.
-func (c *cluster) failedLately(name string) bool {
-	m := c.failed(name)
-	return m.State == Failed && time.Since(m.Since) < restartTime
-}
-
-func living(m Member) bool { return m.State == Alive || m.State == Suspect }
-
 // list returns the live members, sorted by name.
 func (c *cluster) list() tree.Map[*Member] { return c.snapshot().members }
 
@@ -243,11 +208,6 @@ func (c *cluster) snapshot() *snapshot {
 		return live
 	}
 	return &snapshot{hashed: new(hashedNames)}
-}
-
-// stateOf converts a state of the protocol core.
-func stateOf(s member.State) State {
-	return map[member.State]State{member.Alive: Alive, member.Suspect: Suspect, member.Dead: Failed, member.Left: Left}[s]
 }
 
 // rememberGone is how long members that failed or left are listed.
@@ -310,85 +270,176 @@ func (c *cluster) departedBy(t time.Time) int {
 	return sort.Search(len(c.departed), func(i int) bool { return c.departed[i].Since.After(t) })
 }
 
-// follow handles events of the engine, which calls it with its lock held.
-func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
-	n.cluster.applying.Lock()
-	defer n.cluster.applying.Unlock()
-	for _, e := range events {
-		switch e.Kind {
-		case node.Changed:
-			m := e.Change.Member
-			if e.Change.Replaced {
-				n.log(slog.LevelError, "duplicate node name: replaced by a newer process, shutting down; Config.Name must be unique",
-					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
-				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
+// restartTime is how long Ask waits for a failed member to restart.
+const restartTime = 2 * time.Second
+
+// failedLately reports whether a member failed so recently that it may be restarting.
+func (c *cluster) failedLately(name string) bool {
+	m := c.failed(name)
+	return m.State == Failed && time.Since(m.Since) < restartTime
+}
+
+// goneFor returns how long ago a member failed or left, or zero if it is live.
+func (c *cluster) goneFor(name string) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := cmp.Or(c.goneByName[name], c.leaving[name].left); m != nil {
+		return time.Since(m.Since)
+	}
+	return 0
+}
+
+// down returns the number of listed departures that were failures.
+func (c *cluster) down() (count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.departed {
+		if r.State == Failed {
+			count++
+		}
+	}
+	return count
+}
+
+// tell notes in all loops that a member has changed from was to m, and wakes them. It is called with the lock held.
+func (c *cluster) tell(was, m *Member) {
+	now := time.Now()
+	for l := range c.loops {
+		c.tellLoop(l, was, m, now)
+	}
+}
+
+func (c *cluster) tellLoop(l *loop, was, m *Member, now time.Time) {
+	l.add(was, m, now)
+	c.prune(l)
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// liveFor returns a member unless it is gone for a loop. It is called with the lock held.
+func (c *cluster) liveFor(l *loop, name string) *Member {
+	if m := c.list().Get(name); m != nil || l.isPrompt {
+		return m
+	}
+	return c.leaving[name].live
+}
+
+// prune bounds the backlog of a stalled loop. It drops the members that joined and went without an event.
+func (c *cluster) prune(l *loop) {
+	if len(l.waiting) <= 2*max(l.pruned, c.snapshot().count) {
+		return
+	}
+	l.waiting = slices.DeleteFunc(l.waiting, func(name string) bool {
+		if name == "" || l.changes[name].told != nil || c.liveFor(l, name) != nil {
+			return false
+		}
+		delete(l.changes, name)
+		return true
+	})
+	l.pruned = len(l.waiting)
+}
+
+// events implements Node.Events.
+func (c *cluster) events(ctx context.Context, self string, isPrompt bool) iter.Seq[Event] {
+	return func(yield func(Event) bool) {
+		l := c.enter(isPrompt)
+		defer c.exit(l)
+		for {
+			for e, ok := c.next(l, self); ok; e, ok = c.next(l, self) {
+				if ctx.Err() != nil || !yield(e) {
+					return
+				}
 			}
-			if _, listed := n.Member(m.Name); listed && e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
-				n.cluster.restarted(m.Name, e.Left, n.inspector.Failures(m.Name))
-				n.membership.NoteRestart(m.Claim, e.Left)
-			}
-			n.show(us, m.Name)
-		case node.Leaving:
-			if m := n.cluster.beginLeave(e.Name); m != nil {
-				n.hints.Update(e.Name, m.values, false)
-				n.membership.NoteState(true, member.Claim{Name: m.Name, Addr: m.Addr, State: member.Left}, nil)
-			}
-		case node.Published:
-			n.show(us, e.Name)
-		case node.Missed:
-			if d, ok := us.Missed(e.Name); ok {
-				n.cluster.setMissed(missedMember(now, d))
-			}
-		case node.Status:
-			n.logQuorum(us)
-			n.cluster.setMajority(us.Quorum.InQuorum())
-		case node.NewVoters:
-			attach.NoteNewVoters(n.attached)
-		case node.Message:
-			n.server.EnqueueBroadcast(e.Name, e.Text)
-		case node.Skipped:
-			n.server.NoteLostBroadcasts(e.Name, e.Count)
-		case node.Conflict:
-			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
-			if n.pace.Due(message) {
-				self, _ := n.Member(n.name)
-				n.log(slog.LevelWarn, message, "name", n.name, "addr", self.Addr, "other", e.Rival.Addr)
-			}
-		case node.Rejected:
-			if message := "dropped metadata or a broadcast from a member"; n.pace.Due(message) {
-				n.log(slog.LevelWarn, message, "member", e.Name, "error", e.Err)
+			select {
+			case _, open := <-l.wake:
+				if !open {
+					return
+				}
+			case <-ctx.Done():
+				return
 			}
 		}
 	}
 }
 
-// show copies a member's current state to n.cluster.
-func (n *Node) show(us *node.Node, name string) {
-	m := us.Core().View().Get(name)
-	if m.State == member.Unknown {
-		return
+// enter registers a loop. Its first events are Joined for the current members.
+func (c *cluster) enter(isPrompt bool) *loop {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := &loop{isPrompt: isPrompt, wake: make(chan struct{}, 1)}
+	if c.ended {
+		close(l.wake)
+		return l
 	}
-	_, listed := n.Member(name)
-	if _, missed := us.Missed(name); missed && !listed {
-		return // the row is about an earlier process
+	var none Member
+	now := time.Now()
+	for m := range c.list().All() {
+		l.add(&none, m, now)
 	}
-	if name == n.name && m.Addr.Addr().IsUnspecified() {
-		m.Addr = n.likely
+	for _, name := range slices.Sorted(maps.Keys(c.leaving)) { // their Gone is still to come
+		l.add(&none, c.leaving[name].live, now)
 	}
-	shown := Member{
-		Name: name, Addr: m.Addr, State: stateOf(m.State), Since: time.Now(), Instance: m.Stamp.Boot, Release: us.Release(name),
-		Zone: us.Zone(name), Why: inspect.Why(us, &m), values: us.Values.Map(types.NodeId(name)), failures: n.inspector.Failures(name),
-	}
-	n.hints.Update(name, shown.values, shown.State == Alive && !us.Voting.IsOutranked(name))
-	n.cluster.set(shown)
-	n.membership.NoteState(listed, m.Claim, shown.Why)
+	l.add(&none, &none, now)
+	c.loops[l] = struct{}{}
+	return l
 }
 
-// missedMember describes a member whose departure this node has learned from a peer.
-func missedMember(now time.Duration, d node.Departure) Member {
-	m := Member{Name: d.Name, Addr: d.Addr, State: stateOf(d.State), Since: time.Now().Add(d.Since - now), Instance: d.Life.Boot}
-	if m.State == Failed {
-		m.Why = &report.Why{Told: true}
+func (c *cluster) exit(l *loop) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.loops, l)
+}
+
+// end ends all loops.
+func (c *cluster) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+	c.majority.Store(false) // a closed node has no quorum
+	for l := range c.loops {
+		close(l.wake)
+		delete(c.loops, l)
 	}
-	return m
+}
+
+// next returns a loop's next event: the difference between the state that it has delivered and the current one.
+func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
+	c.applying.Lock()
+	defer c.applying.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(l.waiting) > 0 {
+		name := l.waiting[0]
+		pending := l.changes[name]
+		if pending.gone != nil {
+			l.changes[name] = change{at: pending.at} // it may have rejoined
+			return Event{Kind: Gone, Member: *pending.gone, Time: pending.gone.Since}, true
+		}
+		l.done()
+		switch m := c.liveFor(l, name); {
+		case name == "" && l.inMajor != c.majority.Load():
+			l.inMajor = !l.inMajor
+			return c.quorumEvent(l.inMajor, self, pending.at), true
+		case m == nil: // it joined and went between two events, or Gone was delivered already
+		case pending.told == nil:
+			return Event{Kind: Joined, Member: *m, Time: pending.at}, true
+		case !isSame(pending.told, m): // not if it was only Suspect in between, for example
+			return Event{Kind: Updated, Member: *m, Time: pending.at, Was: *pending.told}, true
+		}
+	}
+	return Event{}, false
+}
+
+// quorumEvent is called with the lock held.
+func (c *cluster) quorumEvent(gained bool, self string, at time.Time) Event {
+	e := Event{Kind: MajorityLost, Member: *c.find(self), Time: at}
+	if gained {
+		e.Kind = MajorityGained
+	}
+	if e.Member.State == 0 { // a closed node is forgotten like any other
+		e.Member = Member{Name: self, State: Left}
+	}
+	return e
 }

@@ -1,17 +1,36 @@
 package nekton
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/node"
 )
+
+// WaitJoined waits until the node has contacted another member, and has learned the members and metadata that this peer knew. From
+// then on it always returns nil, even if the node is isolated later. It also returns nil at once if [Config.Join] and
+// [Config.Discover] name no other node. Few applications need it, because [Node.Events] reports each member when it is found.
+//
+// If ctx ends first, the error describes what went wrong at each seed. It wraps the error of ctx, and [ErrRefused] if a peer
+// rejected this node. The node keeps trying.
+func (n *Node) WaitJoined(ctx context.Context) error {
+	err := n.engine.Until(ctx, n.joined)
+	if err == nil {
+		return nil
+	}
+	var why error
+	n.engine.Do(func(now time.Duration, us *node.Node) { why = n.whyAlone(now, us) })
+	if err = cmp.Or(n.CloseCause(), withEnd(ctx, err)); n.CloseCause() == nil && why != nil {
+		err = fmt.Errorf("%w; %w", why, err)
+	}
+	return fmt.Errorf("nekton: not joined yet: %w", err)
+}
 
 // keepJoining passes the addresses of the seeds to the protocol, until the node closes.
 func (n *Node) keepJoining() {
@@ -23,8 +42,6 @@ func (n *Node) keepJoining() {
 		n.engine.Do(func(now time.Duration, us *node.Node) { us.Join(now, addrs) })
 	})
 }
-
-func (n *Node) alone() bool { return n.cluster.snapshot().count <= 1 }
 
 // names returns the addresses of Join and Discover.
 func (n *Node) names(ctx context.Context) (names []string, err error) {
@@ -65,23 +82,6 @@ func (n *Node) whyAlone(now time.Duration, us *node.Node) error {
 		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise, and firewalls on the way")
 	}
 	return errors.New("a peer responded but is not a member yet")
-}
-
-const (
-	discoverTimeout = 10 * time.Second // for one call of Config.Discover
-	discoverWait    = time.Second      // how long that call may delay the seeds of Config.Join
-)
-
-var errDiscoverPending = errors.New("discover: no result yet")
-
-// A discovery holds the results of Config.Discover. It runs in a goroutine of its own, so that a call that hangs holds up nothing else.
-type discovery struct {
-	mu        sync.Mutex    // guards what follows
-	pending   chan struct{} // closed when the current call returns; nil if there is none
-	began     time.Time     // of the latest call
-	hasResult bool
-	addrs     []string
-	err       error
 }
 
 // discover calls Config.Discover unless a call is in progress, waits for it for a while, and returns the latest result.
@@ -125,21 +125,4 @@ func (n *Node) callDiscover() {
 	d.hasResult, d.addrs, d.err = true, slices.DeleteFunc(slices.Clone(addrs), isEmpty), err
 	close(d.pending)
 	d.pending = nil
-}
-
-func isEmpty(addr string) bool { return addr == "" }
-
-// hangs reports whether the latest call has used up its time.
-func (d *discovery) hangs() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	isOverdue := d.pending != nil && time.Since(d.began) >= discoverTimeout
-	return isOverdue || errors.Is(d.err, context.DeadlineExceeded)
-}
-
-// findsNothing reports whether the latest result has neither an address nor an error.
-func (d *discovery) findsNothing() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.hasResult && len(d.addrs) == 0 && d.err == nil
 }

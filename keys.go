@@ -11,17 +11,6 @@ import (
 	"github.com/nekton-go/nekton/internal/seal"
 )
 
-// SetKeys replaces [Config.Keys] on this node. To rotate a key in a running cluster, apply three lists in turn, each on all nodes
-// before the next: (old, new), (new, old) and (new). To enable encryption, do the same with an empty old key, which stands for
-// plaintext. The node logs a warning if the new list makes it accept or send unencrypted traffic.
-func (n *Node) SetKeys(keys ...[]byte) error {
-	if err := n.keys.SetList(keys); err != nil {
-		return fmt.Errorf("nekton: set keys: %w", err)
-	}
-	n.keyLog.Check(n.config.Logger, keys)
-	return nil
-}
-
 // ParseKeys parses a key file for [Config.Keys] and [Node.SetKeys]. The file has one key per line, in standard or URL-safe base64,
 // with or without padding. A # starts a comment. The word none stands for plaintext: beside other keys it becomes an empty key, and
 // on its own it yields an empty list. The command nekton agent uses the same format.
@@ -96,4 +85,16 @@ func isUTF16(s string) bool {
 // isText reports whether s has no control characters and is valid UTF-8.
 func isText(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' })
+}
+
+// ReaderKeys derives a read-only key from each cluster key. With a read-only key, [Config.Inspect] and the commands nekton members,
+// why and doctor can query every node, but its holder cannot join or change anything. Use them on workstations and in monitoring
+// tools.
+func ReaderKeys(keys ...[]byte) (readers [][]byte) {
+	for _, key := range keys {
+		if len(key) > 0 {
+			readers = append(readers, seal.ReaderKey(key))
+		}
+	}
+	return readers
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"net/netip"
 	"reflect"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -43,11 +45,13 @@ type Member struct {
 	failures *inspect.Failures
 }
 
-func (m Member) hasValues() bool {
-	for range m.values.All() {
-		return true
+// Problem returns why the member's [Config.Check] is failing. It is empty if the latest Check passed, or the member has no Check.
+// A member with a Check has a problem from its start until its first Check has passed.
+func (m Member) Problem() (text string) {
+	if b, ok := m.values.Get(checkKey); ok {
+		text, _ = codec.Decode[string](b)
 	}
-	return false
+	return text
 }
 
 // Failures returns how often this node has seen the member fail in the last 30 minutes, up to 100. From three on, the diagnostics call
@@ -56,35 +60,6 @@ func (m Member) hasValues() bool {
 // A restart without [Node.Close] counts, even if it was too fast for the member to be declared [Failed]. A graceful restart does not,
 // nor does the loss of all peers while this node is isolated. A node knows of no failures from before its start, and none of its own.
 func (m Member) Failures() int { return m.failures.Count() }
-
-// Get decodes the member's metadata value for a key: see [Node.Set]. Numeric types need not match as long as the integer fits, so
-// reading 300 as a uint8 is an error. A float takes the integers that an int64 does. A float32 cannot be read from a float64.
-//
-// The error wraps [ErrNoValue] if the member has no such key, and [ErrTooLarge] if the decoded value would take more than 32 MiB of
-// memory. Any other error says why the value cannot be decoded as a T.
-func Get[T any](m Member, key string) (value T, err error) {
-	b, ok := m.values.Get(types.StoreKey(key))
-	if !ok {
-		return value, &noValue{key, m.Name}
-	}
-	value, err = codec.Decode[T](b)
-	if errors.Is(err, codec.ErrTooLarge) {
-		err = fmt.Errorf("%w: %w", ErrTooLarge, err)
-	}
-	if err != nil {
-		return value, fmt.Errorf("nekton: cannot decode %q of %s as %v: %w", key, logs.Word(m.Name), reflect.TypeFor[T](), err)
-	}
-	return value, nil
-}
-
-// A noValue is ErrNoValue with the key and the member. It formats its text lazily, because applications often look up keys that few
-// members have.
-type noValue struct{ key, member string }
-
-func (e *noValue) Error() string {
-	return fmt.Sprintf("nekton: %q of %s: %v", e.key, logs.Word(e.member), ErrNoValue)
-}
-func (e *noValue) Unwrap() error { return ErrNoValue }
 
 // Values returns all of the member's metadata by key, for status pages and similar uses. Structs become maps, and map keys become
 // strings. Use [Get] if you know the type. A value that cannot be decoded, or would take more than 32 MiB of memory, is returned in
@@ -115,6 +90,13 @@ func (m Member) shown() map[string]any {
 	return values
 }
 
+func (m Member) hasValues() bool {
+	for range m.values.All() {
+		return true
+	}
+	return false
+}
+
 // MarshalJSON encodes the member with its metadata. A value that JSON cannot represent, such as NaN, becomes a string.
 func (m Member) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
@@ -137,6 +119,38 @@ func (m Member) String() string {
 	return fmt.Sprintf("%s at %v, %v", logs.Word(m.Name), m.Addr, m.State)
 }
 
+// Get decodes the member's metadata value for a key: see [Node.Set]. Numeric types need not match as long as the integer fits, so
+// reading 300 as a uint8 is an error. A float takes the integers that an int64 does. A float32 cannot be read from a float64.
+//
+// The error wraps [ErrNoValue] if the member has no such key, and [ErrTooLarge] if the decoded value would take more than 32 MiB of
+// memory. Any other error says why the value cannot be decoded as a T.
+func Get[T any](m Member, key string) (value T, err error) {
+	b, ok := m.values.Get(types.StoreKey(key))
+	if !ok {
+		return value, &noValue{key, m.Name}
+	}
+	value, err = codec.Decode[T](b)
+	if errors.Is(err, codec.ErrTooLarge) {
+		err = fmt.Errorf("%w: %w", ErrTooLarge, err)
+	}
+	if err != nil {
+		return value, fmt.Errorf("nekton: cannot decode %q of %s as %v: %w", key, logs.Word(m.Name), reflect.TypeFor[T](), err)
+	}
+	return value, nil
+}
+
+func shownValues(m *Member) iter.Seq2[string, inspect.Value] {
+	return func(yield func(string, inspect.Value) bool) {
+		for key, b := range m.values.All() {
+			if !isHiddenKey(key) && !yield(string(key), lazyValue(b)) {
+				return
+			}
+		}
+	}
+}
+
+func living(m Member) bool { return m.State == Alive || m.State == Suspect }
+
 // A State is the failure detector's view of a member. Alive and Suspect members are live.
 type State int
 
@@ -156,4 +170,9 @@ func name(i int, names ...string) string {
 		return fmt.Sprintf("unknown (%d)", i)
 	}
 	return names[i-1]
+}
+
+// stateOf converts a state of the protocol core.
+func stateOf(s member.State) State {
+	return map[member.State]State{member.Alive: Alive, member.Suspect: Suspect, member.Dead: Failed, member.Left: Left}[s]
 }

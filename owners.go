@@ -3,9 +3,7 @@ package nekton
 import (
 	"cmp"
 	"slices"
-	"sync"
 
-	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -83,22 +81,4 @@ func rank(best []bid, count int, b bid) (ranked []bid, least uint64) {
 		least = best[count-1].weight
 	}
 	return best, least
-}
-
-// hashedNames holds the names of the live members and their hashes. It is filled on first use, so that a node that never calls
-// [Node.Owners] does not pay for it.
-type hashedNames struct {
-	once   sync.Once
-	names  []string
-	hashes []uint64
-}
-
-// of returns the names of members and their hashes. Every call must pass members with the same names.
-func (h *hashedNames) of(members tree.Map[*Member]) ([]string, []uint64) {
-	h.once.Do(func() {
-		for m := range members.All() {
-			h.names, h.hashes = append(h.names, m.Name), append(h.hashes, member.Hash(m.Name))
-		}
-	})
-	return h.names, h.hashes
 }

@@ -25,6 +25,21 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
+// Start starts a node. It does not wait for peers: the node joins in the background, and keeps trying its seeds for as long as it
+// runs. So nodes can start in any order, and a partitioned cluster heals by itself.
+//
+// Start returns [ErrConfig] if c is invalid, and another error if the address cannot be bound. Unreachable seeds are not an error: the
+// node logs a warning after five seconds, and [Node.WaitJoined] waits for a peer.
+//
+// A process may run several nodes. Call [Node.Close] on each. The caller may modify the slices and keys of c after Start returns.
+func Start(c Config) (*Node, error) {
+	n, err := start(c, c.Timing.protocol())
+	if err != nil {
+		return nil, fmt.Errorf("nekton: start: %w", err)
+	}
+	return n, nil
+}
+
 func start(c Config, protocol swim.Config) (*Node, error) {
 	values, err := c.initialValues()
 	if err := errors.Join(c.check(), err); err != nil {
@@ -119,17 +134,4 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 		n.spawn(n.check)
 	}
 	return nil
-}
-
-func storeLimits() store.Config {
-	return store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue}
-}
-
-// lengthOfValue is the size in bytes of the msgpack header before a string or []byte of MaxValue.
-const lengthOfValue = 5
-
-// spawn runs f in a goroutine that Close waits for.
-func (n *Node) spawn(f func()) {
-	n.group.Add(1)
-	go func() { defer n.group.Done(); f() }()
 }

@@ -5,22 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/types"
 )
-
-// InMajority reports whether this node has quorum: more than half of [Config.Voters] are alive, can reach this node and have the
-// same voter list. The node counts itself if it is a voter. It is false without voters, and during a conflict with another voter
-// list: see [VoterList.Conflict]. It is cheap enough to call for every request.
-//
-// It is not a lock. After a network partition, the minority side takes seconds to notice, and longer in a larger cluster, while the
-// majority side carries on; [the benchmarks] have the measured times. If a split brain of that length would do lasting harm, use
-// package lease.
-//
-// [the benchmarks]: https://github.com/nekton-go/nekton/blob/main/docs/reference/benchmarks.md#detection-and-quorum-loss-times
-func (n *Node) InMajority() bool { return n.cluster.majority.Load() }
 
 // A VoterList is a node's voter list at one moment.
 type VoterList struct {
@@ -91,26 +82,6 @@ func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// initialVoters returns the voter list with which the node of that name starts.
-func (c *Config) initialVoters(name string) ([]string, error) {
-	if !c.SingleProcess {
-		return c.Voters, nil
-	}
-	for _, voter := range c.Voters {
-		if voter != "" && voter != name {
-			return nil, fmt.Errorf("SingleProcess makes %q the only voter, but Voters has %q", name, voter)
-		}
-	}
-	return []string{name}, nil
-}
-
-// hasSeeds reports whether the node would look for peers. An empty address, as from an unset variable, is no seed.
-func (c *Config) hasSeeds() bool { return c.Discover != nil || c.hasJoin() }
-
-func (c *Config) hasJoin() bool {
-	return slices.ContainsFunc(c.Join, func(addr string) bool { return addr != "" })
-}
-
 // mayVoteFor implements attach.MayVoteFor. The sender's name is enough to tell this node from a peer, because no node sends a request
 // for its own name over the network.
 func (n *Node) mayVoteFor(sender string) error {
@@ -126,4 +97,25 @@ func (n *Node) mayVoteFor(sender string) error {
 		return errors.New("this voter runs with Config.SingleProcess, and its voter list has changed; restart it without that setting")
 	}
 	return nil
+}
+
+// votersOf returns the sorted names of the voters that count for a node, and of the others.
+func votersOf(us *node.Node) (alive, missing []string) {
+	alive, missing = []string{}, []string{} // in JSON, nil would be null
+	for _, name := range us.Voting.List() {
+		if us.Quorum.Votes(types.NodeId(name)) {
+			alive = append(alive, name)
+		} else {
+			missing = append(missing, name)
+		}
+	}
+	return alive, missing
+}
+
+// warnOfVoters logs a voter that no member can be. Such a voter still counts towards the size of the list; empty names do not.
+func (n *Node) warnOfVoters(names []string) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if err := node.CheckVoters(names); err != nil {
+		n.log(slog.LevelWarn, "invalid voter name; that voter always counts as missing", "error", err)
+	}
 }

@@ -43,7 +43,7 @@ var engineMutants = []mutant{
 		"now.Sub(m.needed) > r.timeout()", "false"},
 	{"Close cuts off requests in transit", "apitest.TestCloseLeavesNoRequestInDoubt", "internal/requests/request.go",
 		"s.received.Add(1)", ""},
-	{"a handler has one goroutine", "apitest.TestAHandlerRunsConcurrentlyUpToItsLimit", "message.go", "max(1, h.Concurrency)", "1"},
+	{"a handler has one goroutine", "apitest.TestAHandlerRunsConcurrentlyUpToItsLimit", "messaging.go", "max(1, h.Concurrency)", "1"},
 	{"only the first frame is checked for replay", "internal/seal.TestTheFirstEncryptedFrameIsAcceptedOnceEvenAfterPlaintext",
 		"internal/seal/v2_stream.go", "s.before == [tagLen]byte{}", "s.number == 0"},
 }

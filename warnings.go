@@ -1,7 +1,6 @@
 package nekton
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -13,46 +12,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/types"
 )
-
-// log writes a log record. It does not block, and may be called with locks held.
-func (n *Node) log(level slog.Level, message string, facts ...any) {
-	n.config.Logger.Log(context.Background(), level, "nekton: "+message, facts...)
-}
-
-// Logger returns the node's logger, for packages that build on the node. It writes to [Config.Logger] through the node's queue, so it
-// never blocks. The handler gets the values of the caller's context, and the attributes as they were at the call: maps and slices are
-// copied, and a value that contains a pointer is formatted at once.
-func (n *Node) Logger() *slog.Logger { return logs.Snapshots(n.config.Logger) }
-
-// logQuorum logs a change of quorum. It is called with the engine's lock held, before the change is recorded. A node that shuts down
-// does not log the loss.
-func (n *Node) logQuorum(us *node.Node) {
-	has := us.Quorum.InQuorum()
-	if has == n.InMajority() || !us.IsOpen() {
-		return
-	}
-	alive, missing := votersOf(us)
-	if has {
-		n.changes.Info("nekton: quorum gained", n.name, "alive", alive, "missing", missing)
-	} else {
-		n.changes.Info("nekton: quorum lost", n.name, "alive", alive, "missing", missing)
-	}
-}
-
-// votersOf returns the sorted names of the voters that count for a node, and of the others.
-func votersOf(us *node.Node) (alive, missing []string) {
-	alive, missing = []string{}, []string{} // in JSON, nil would be null
-	for _, name := range us.Voting.List() {
-		if us.Quorum.Votes(types.NodeId(name)) {
-			alive = append(alive, name)
-		} else {
-			missing = append(missing, name)
-		}
-	}
-	return alive, missing
-}
 
 // warnOfConfig logs settings that are accepted but have no effect, and are probably mistakes.
 func (n *Node) warnOfConfig() {
@@ -63,14 +23,6 @@ func (n *Node) warnOfConfig() {
 		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
 	}
 	n.warnOfVoters(n.config.Voters)
-}
-
-// warnOfVoters logs a voter that no member can be. Such a voter still counts towards the size of the list; empty names do not.
-func (n *Node) warnOfVoters(names []string) {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
-	if err := node.CheckVoters(names); err != nil {
-		n.log(slog.LevelWarn, "invalid voter name; that voter always counts as missing", "error", err)
-	}
 }
 
 // A warning is a log message about a lasting condition, with its attributes.

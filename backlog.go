@@ -1,0 +1,58 @@
+package nekton
+
+import (
+	"time"
+)
+
+// A loop is one iteration over Node.Events. It keeps only the members that have changed since it last reported them, and it has
+// reported all others as they are. So at most two events are pending per member: Gone, and then Joined.
+type loop struct {
+	backlog
+	isPrompt bool // see attach.PromptEvents
+	inMajor  bool
+	wake     chan struct{} // capacity 1
+}
+
+// A backlog is what a loop has yet to report. The zero value is empty.
+type backlog struct {
+	waiting []string // the names in order; "" stands for a change of quorum
+	changes map[string]change
+	pruned  int // the length of waiting after the last call of prune
+}
+
+// A change is what a loop needs besides the current state of a member.
+type change struct {
+	told *Member   // as it was last reported; nil unless it was live
+	gone *Member   // if it has failed or left since then, as it was at that time
+	at   time.Time // of the join that is still to be reported, or else of the latest change
+}
+
+func (b *backlog) add(was, m *Member, now time.Time) {
+	if b.changes == nil {
+		b.changes = map[string]change{}
+	}
+	pending, waits := b.changes[m.Name]
+	if !waits {
+		b.waiting = append(b.waiting, m.Name)
+	}
+	followsJoin := waits && living(*was) && (pending.told == nil || pending.gone != nil)
+	if !followsJoin {
+		pending.at = now
+	}
+	if !waits && living(*was) {
+		pending.told = was
+	}
+	if pending.told != nil && !living(*m) {
+		pending.gone = m
+	}
+	b.changes[m.Name] = pending
+}
+
+// done takes the first name off the list.
+func (b *backlog) done() {
+	delete(b.changes, b.waiting[0])
+	b.waiting = b.waiting[1:]
+	if len(b.waiting) == 0 {
+		*b = backlog{} // a map never shrinks, and this one starts with all members
+	}
+}

@@ -1,0 +1,98 @@
+package nekton
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node"
+)
+
+// Close shuts the node down gracefully. It announces the departure, so that peers see the member as [Left] instead of detecting a
+// failure, and waits up to a second for a few of them to acknowledge. If none does, Close returns an error, but the node is closed
+// anyway. To rejoin, call [Start] again. Later calls return an error that wraps [net.ErrClosed] and says why the node was closed.
+//
+// Peers have the result of the last [Node.Set] or [Node.Delete] before they report the member as [Gone], provided that it can reach one
+// of them within that second. Changes fail from the moment that the departure is announced.
+//
+// Within that second Close also sends queued broadcasts, at the rate described at [Node.Broadcast]. It logs the number that it could
+// not send. It delivers the responses of the handlers that return in that second, and then ends the [Message.Context] of the others.
+// Queued and new requests fail with [ErrBusy], so their callers can retry at another member. Within that second, connections stay open
+// until no request has arrived for five round trips to the most distant member, so that all callers have learned of the leave.
+//
+// Close waits for running message handlers and for [Config.Discover], so those must not call Close or [Node.Kill]. It waits up to a
+// second for the logger.
+//
+// After Close, members and their metadata can still be read. Methods that publish or send return [net.ErrClosed].
+func (n *Node) Close() error {
+	if err := n.CloseCause(); err != nil {
+		n.stop(false, err) // waits for a shutdown that is already in progress
+		return fmt.Errorf("nekton: close: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, time.Second)
+	defer cancel()
+	n.server.RefuseRequests()
+	roundTrip := n.longestRoundTrip()
+	began := time.Now()
+	heard, missed := n.engine.Leave(ctx)
+	n.server.Linger(ctx, max(roundTrip, time.Since(began)))
+	n.engine.Responses.Wait(ctx)
+	n.stop(true, net.ErrClosed)
+	if missed > 0 && heard == 0 {
+		return errors.New("nekton: close: no member acknowledged the leave message")
+	}
+	return nil
+}
+
+// Kill stops the node without announcing it, as a crash would. It is meant for tests. It also interrupts a Close that is waiting
+// for peers.
+func (n *Node) Kill() { n.stop(false, net.ErrClosed) }
+
+// maxFlush is how long Close waits for a logger that blocks, or that has itself called Close.
+const maxFlush = time.Second
+
+// stop stops all of the node's goroutines. Every caller waits until they have exited.
+func (n *Node) stop(left bool, why error) {
+	n.mu.Lock() // or Handle might start a goroutine afterwards
+	if n.CloseCause() == nil {
+		n.end(why)
+		n.spawn(func() {
+			_ = n.engine.Close(left)
+			if left {
+				n.warnOfUnsent()
+			}
+			n.changes.Close()
+			n.hints.Clear()
+			n.cluster.end() // handlers may wait for it
+		})
+	}
+	n.mu.Unlock()
+	n.group.Wait()
+	n.lines.Flush(maxFlush)
+}
+
+// longestRoundTrip returns the round-trip time to the most distant live member. The acks of a leave come from the nearest ones.
+func (n *Node) longestRoundTrip() (longest time.Duration) {
+	n.engine.Do(func(_ time.Duration, us *node.Node) {
+		for m := range n.EachMember() {
+			longest = max(longest, us.Core().RoundTrip(m.Name))
+		}
+	})
+	return longest
+}
+
+// warnOfUnsent logs what a closed node has never sent.
+func (n *Node) warnOfUnsent() {
+	var unsent int
+	var isHandedOver bool
+	n.engine.Do(func(_ time.Duration, node *node.Node) { unsent, isHandedOver = node.Unsent(), node.IsHandedOver() })
+	if !isHandedOver {
+		n.log(slog.LevelWarn, "no member confirmed this node's final metadata before Close ended")
+	}
+	if unsent > 0 {
+		n.log(slog.LevelWarn, "dropped broadcasts that Close could not send in time", "unsent", unsent)
+	}
+}

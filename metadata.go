@@ -1,0 +1,122 @@
+package nekton
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"net"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/encoding/codec"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/types"
+)
+
+// Set publishes a metadata value for this node, replacing the key's previous value. All members, including those that join later,
+// can read it with [Get]. Setting an equal value sends nothing. Peers may see changes to different keys in any order, so set
+// related values as one struct.
+//
+// The value may have any type that msgpack can encode, and a []byte stays a []byte. Only exported struct fields are sent, under
+// their Go names or msgpack tags; json tags are ignored. The reader's struct may have more or fewer fields. A value that contains itself
+// is an error. So are msgpack's extension types other than [time.Time]: those of msgpack.RegisterExt, and strings with the tag "intern".
+//
+// The error wraps [ErrTooLarge], [ErrReservedKey] or [net.ErrClosed], or says why the value cannot be encoded. The metadata is then
+// unchanged.
+func (n *Node) Set(key string, value any) error {
+	if err := validateKey(key); err != nil {
+		return fmt.Errorf("nekton: set %.256q: %w", key, err)
+	}
+	return n.set(key, value)
+}
+
+// set is Set for any key, even a reserved one.
+func (n *Node) set(key string, value any) error {
+	b, err := encodeValue(value) // without a lock, since it may call the application's encoder
+	if err != nil {
+		return fmt.Errorf("nekton: set %.256q: %w", key, err)
+	}
+	self, _ := n.Member(n.name)
+	if was, _ := self.values.Get(types.StoreKey(key)); n.CloseCause() == nil && codec.Equal(was, b) {
+		return nil
+	}
+	return n.change("set", key, func(values *store.Store) error { return values.Set(time.Now(), types.StoreKey(key), b) })
+}
+
+// Delete removes a key from this node's metadata. Deleting a missing key is not an error. The error wraps [ErrReservedKey] or
+// [net.ErrClosed].
+func (n *Node) Delete(key string) error {
+	if err := validateKey(key); err != nil {
+		return fmt.Errorf("nekton: delete %q: %w", key, err)
+	}
+	return n.delete(key)
+}
+
+// delete is Delete for any key, even a reserved one.
+func (n *Node) delete(key string) error {
+	return n.change("delete", key, func(values *store.Store) error { values.Delete(time.Now(), types.StoreKey(key)); return nil })
+}
+
+// change applies f to this node's metadata, and publishes the result.
+func (n *Node) change(what, key string, f func(*store.Store) error) (err error) {
+	if err := n.CloseCause(); err != nil {
+		return fmt.Errorf("nekton: %s %.256q: %w", what, key, err)
+	}
+	n.engine.Do(func(_ time.Duration, node *node.Node) {
+		if node.HasLeft() {
+			err = net.ErrClosed // the leave has named the final version
+		} else if err = f(node.Values); err == nil {
+			node.Publish()
+		}
+	})
+	if err = explain(err); err != nil {
+		return fmt.Errorf("nekton: %s %.256q: %w", what, key, err)
+	}
+	return nil
+}
+
+// A Value is one member's metadata value for the key passed to [Watch].
+type Value[T any] struct {
+	Member Member
+	Value  T
+	Err    error // as returned by [Get]; [ErrNoValue] if the member deleted the key or is gone
+}
+
+// Watch follows one metadata key across all members. It yields the current values, and then each change. If a value changes several
+// times while the loop body is running, only the latest is delivered. The loop ends when ctx ends or the node is closed.
+//
+//	backends := map[string]string{}
+//	for v := range nekton.Watch[string](ctx, node, "http") {
+//		if backends[v.Member.Name] = v.Value; v.Err != nil {
+//			delete(backends, v.Member.Name)
+//		}
+//	}
+func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]] {
+	return func(yield func(Value[T]) bool) {
+		told := map[string][]byte{} // encoded, by member
+		for e := range node.Events(ctx) {
+			name := e.Member.Name
+			value, there := e.Member.values.Get(types.StoreKey(key))
+			switch e.Kind {
+			case Joined, Updated:
+			case Gone:
+				value, there = nil, false
+			default:
+				continue
+			}
+			before, known := told[name]
+			if there == known && bytes.Equal(value, before) {
+				continue
+			}
+			v := Value[T]{Member: e.Member, Err: ErrNoValue}
+			if delete(told, name); there {
+				told[name] = value
+				v.Value, v.Err = Get[T](e.Member, key)
+			}
+			if !yield(v) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package nekton
+
+import (
+	"sync"
+
+	"github.com/nekton-go/nekton/internal/tree"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A snapshot is an immutable list of the live members.
+type snapshot struct {
+	members tree.Map[*Member] // by name
+	count   int
+	hashed  *hashedNames // shared with later snapshots until a member joins or goes
+}
+
+func (s *snapshot) with(m *Member) *snapshot {
+	next := &snapshot{members: s.members.With(m.Name, m), count: s.count, hashed: s.hashed}
+	if s.members.Get(m.Name) == nil {
+		next.count++
+		next.hashed = new(hashedNames)
+	}
+	return next
+}
+
+func (s *snapshot) without(name string) *snapshot {
+	if s.members.Get(name) == nil {
+		return s
+	}
+	return &snapshot{members: s.members.Without(name), count: s.count - 1, hashed: new(hashedNames)}
+}
+
+// hashedNames holds the names of the live members and their hashes. It is filled on first use, so that a node that never calls
+// [Node.Owners] does not pay for it.
+type hashedNames struct {
+	once   sync.Once
+	names  []string
+	hashes []uint64
+}
+
+// of returns the names of members and their hashes. Every call must pass members with the same names.
+func (h *hashedNames) of(members tree.Map[*Member]) ([]string, []uint64) {
+	h.once.Do(func() {
+		for m := range members.All() {
+			h.names, h.hashes = append(h.names, m.Name), append(h.hashes, member.Hash(m.Name))
+		}
+	})
+	return h.names, h.hashes
+}

@@ -1,0 +1,126 @@
+package transport
+
+import (
+	"math"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"time"
+)
+
+// A Stream is one TCP connection managed by [Streams].
+type Stream struct {
+	conn   streamConn
+	peer   netip.AddrPort
+	exempt atomic.Bool
+}
+
+// Exempt releases the slot of an inbound connection until end is called. Use it while a request waits for the
+// application. The caller must limit the number of exempt connections itself.
+func (s *Stream) Exempt() (end func()) {
+	s.exempt.Store(true)
+	s.conn.pool.signalLeave()
+	return func() { s.exempt.Store(false) }
+}
+
+// Conn returns the connection. Once it has timed out, reads and writes fail with [os.ErrDeadlineExceeded].
+func (s *Stream) Conn() net.Conn { return &s.conn }
+
+// Peer returns the remote address. For an inbound connection, the port is the peer's source port.
+func (s *Stream) Peer() netip.AddrPort { return s.peer }
+
+// Limits returns the per-connection limits, with defaults filled in.
+func (s *Stream) Limits() Limits { return s.conn.pool.cfg.Limits }
+
+// Renew restarts the connection's timeout.
+func (s *Stream) Renew() { _ = s.conn.SetDeadline(time.Now().Add(s.Limits().Timeout)) }
+
+// Prove marks an inbound connection as authenticated, which lifts the limits for unauthenticated peers. It must be
+// called by the goroutine that reads the connection.
+func (s *Stream) Prove() {
+	if c := &s.conn; c.stranger.Swap(false) {
+		c.pool.strange.Add(-max(0, c.came-strangerBytes))
+	}
+}
+
+// A streamConn tracks a connection's idle time and the bytes received.
+type streamConn struct {
+	net.Conn
+	pool  *Streams
+	waits atomic.Int64 // when the blocked Read or Write began, in Unix ns; 0 if there is none
+
+	// For inbound connections only:
+	stranger atomic.Bool // not authenticated yet
+	came     int64       // bytes received
+	expanded int64       // bytes after decompression
+	deadline time.Time   // the initial deadline, which orders unauthenticated connections
+}
+
+// worth ranks connections for eviction, lowest first: unauthenticated ones by age, then idle ones by idle time, then
+// busy ones.
+func (c *streamConn) worth() int64 {
+	waits := c.waits.Load()
+	switch {
+	case c.stranger.Load():
+		return c.deadline.UnixNano() - math.MaxInt64
+	case waits == 0:
+		return math.MaxInt64
+	}
+	return waits
+}
+
+// idleSince returns when an unauthenticated connection was accepted, or when an authenticated one became idle.
+func (c *streamConn) idleSince() time.Time {
+	if c.stranger.Load() {
+		return c.deadline.Add(-c.pool.cfg.Limits.Timeout)
+	}
+	if waits := c.waits.Load(); waits != 0 {
+		return time.Unix(0, waits)
+	}
+	return time.Now()
+}
+
+func (c *streamConn) Read(b []byte) (int, error) {
+	c.waits.Store(time.Now().UnixNano())
+	n, err := c.Conn.Read(b)
+	c.waits.Store(0)
+	if c.pool != nil {
+		c.pool.received.Add(uint64(n))
+	}
+	if n > 0 && c.stranger.Load() {
+		c.came += int64(n)
+		if more := min(int64(n), c.came-strangerBytes); more > 0 && !c.fits(more) {
+			return n, ErrTooManyStrangers
+		}
+	}
+	return n, err
+}
+
+// Expand reserves memory before unauthenticated data is decompressed, which can grow it a thousandfold. The reservation
+// lasts until the connection closes. The only error is [ErrTooManyStrangers].
+func (c *streamConn) Expand(bytes int) error {
+	if !c.stranger.Load() {
+		return nil
+	}
+	c.expanded += int64(bytes)
+	if !c.fits(int64(bytes)) {
+		return ErrTooManyStrangers
+	}
+	return nil
+}
+
+// fits charges bytes to the budget for unauthenticated connections, and reports whether it is still within its limit.
+func (c *streamConn) fits(bytes int64) bool {
+	all := c.pool.strange.Add(bytes)
+	return all <= strangersBytes || all <= 4*strangersBytes && c.pool.member(AddrOf(c.RemoteAddr()).Addr())
+}
+
+func (c *streamConn) Write(b []byte) (int, error) {
+	c.waits.Store(time.Now().UnixNano())
+	n, err := c.Conn.Write(b)
+	c.waits.Store(0)
+	if c.pool != nil {
+		c.pool.sent.Add(uint64(n))
+	}
+	return n, err
+}
