@@ -38,6 +38,6 @@
 //	pause.go                  paused and stalled processes
 //	expect.go, invariants.go  expectations and invariants
 //	random.go, shrink.go      random scenarios and their minimization
-//	story.go, report.go       scenario files, traces and statistics
-//	look.go                   traffic and node state, for visualizations
+//	script.go, report.go      scenario files, traces and statistics
+//	observe.go                traffic and node state, for visualizations
 package sim
