@@ -105,7 +105,11 @@ func (c *Core) Answer(open *Frame) Frame {
 	answer := Frame{Kind: FrameAnswer, From: c.ownRow(), Join: open.Join, Bare: open.Bare}
 	if !c.CutOff() { // the list of an isolated node would accuse all members
 		answer.Buckets = repair.Differ(repair.Sums(c.view), open.Sums)
-		answer.Rows = repair.Rows(c.view, answer.Buckets)
+		if c.cfg.WholeTables {
+			answer.Rows = c.wholeListAgainst(open.Rows)
+		} else {
+			answer.Rows = repair.Rows(c.view, answer.Buckets)
+		}
 		if open.Join {
 			c.introduceJoiners(&answer)
 		}

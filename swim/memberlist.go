@@ -2,6 +2,7 @@ package swim
 
 import (
 	"cmp"
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/dialect"
@@ -63,6 +64,49 @@ func (c *Core) announceToSelected(change member.Change) {
 	if change.Member.State.Live() && !change.Was.Live() {
 		c.updates.Add(c.cfg.Self.Name, false)
 	}
+}
+
+// recentDeparture is how long every push-pull carries a tombstone, in case gossip has missed the peer. No fingerprints skip equal entries
+// on this wire protocol, so an older one goes only to a peer that needs it. It stays in the list, and still keeps its member out.
+const recentDeparture = time.Minute
+
+// wholeListFor returns the entries with which to open a push-pull. A member that is listed as gone may have missed any departure.
+func (c *Core) wholeListFor(peer netip.AddrPort) []repair.Row {
+	if c.isGone(c.view.Whose(peer)) {
+		return repair.All(c.view)
+	}
+	return c.currentRows(nil)
+}
+
+// wholeListAgainst returns the entries with which to answer a peer's list. If that has no member but departed ones, the peer is back from
+// a partition, or peeks. It then needs all tombstones, also to recognize this cluster.
+func (c *Core) wholeListAgainst(theirs []repair.Row) []repair.Row {
+	departed := map[string]bool{}
+	for _, r := range theirs {
+		if c.isGone(r.Name) {
+			departed[r.Name] = true
+		}
+	}
+	if len(departed) == len(theirs) {
+		return repair.All(c.view)
+	}
+	return c.currentRows(departed)
+}
+
+// currentRows returns the live members, the recent departures, and the wanted ones.
+func (c *Core) currentRows(wanted map[string]bool) []repair.Row {
+	rows := make([]repair.Row, 0, c.view.Live())
+	for m := range c.view.All() {
+		if m.State.Live() || c.stalls.lastInput < m.Since+recentDeparture || wanted[m.Name] {
+			rows = append(rows, repair.Row{Claim: m.Claim})
+		}
+	}
+	return rows
+}
+
+func (c *Core) isGone(name string) bool {
+	state := c.view.Get(name).State
+	return state == member.Dead || state == member.Left
 }
 
 // completeFrame adds what memberlist's response to a push-pull omits: that it is a response, and who sent it.

@@ -19,6 +19,15 @@ func (c *Core) Publish(name string, values uint64) { c.members.Publish(name, val
 // Repairs returns the scheduler of push-pulls, so that the caller can report what they have done for its metadata.
 func (c *Core) Repairs() *repair.Repairer { return c.repairs }
 
+// informRepairs reports a change to the scheduler of push-pulls. On memberlist's wire protocol, metadata is part of the membership update.
+func (c *Core) informRepairs(change member.Change) {
+	if c.cfg.WholeTables && change.Updated && change.Was == member.Alive {
+		c.repairs.Churn()
+	} else {
+		c.repairs.MembersChanged()
+	}
+}
+
 // compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while
 // members are being admitted, and a peer may even put the fingerprint of its incomplete list into its greeting.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
@@ -84,7 +93,7 @@ func (c *Core) pushPull(with netip.AddrPort, verify bool) Dial {
 	switch {
 	case f.Join || c.CutOff(): // the list of an isolated node would accuse all members
 	case c.cfg.WholeTables:
-		f.Rows = repair.All(c.view)
+		f.Rows = c.wholeListFor(with)
 	default:
 		f.Sums = repair.Sums(c.view)
 	}

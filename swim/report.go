@@ -56,7 +56,7 @@ func (c *Core) reportChange(change member.Change) {
 		c.report.stats.FalseAlarms++
 	}
 	if isNew || change.Replaced {
-		c.repairs.MembersChanged()
+		c.informRepairs(change)
 		c.ready.Changes = append(c.ready.Changes, change)
 	}
 }

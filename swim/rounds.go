@@ -67,7 +67,9 @@ func (c *Core) News() { c.rounds.Fresh() }
 // Churn is News for a change of metadata, which may recur at any rate. While it does, gossip rounds come more often, and push-pulls less.
 func (c *Core) Churn() {
 	c.rounds.Churn()
-	c.repairs.Churn()
+	if !c.cfg.WholeTables { // there, fingerprints cover only Meta: see informRepairs
+		c.repairs.Churn()
+	}
 }
 
 // LeftOver reports that a packet had no room for new data of the application.

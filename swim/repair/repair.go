@@ -173,6 +173,7 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 		peer = r.peer
 		r.peer = netip.AddrPort{}
 		r.next = now + r.delay
+		r.churn = churn{until: now + r.maxDelay}
 		r.backOff()
 	default:
 		peer = r.peer
