@@ -250,6 +250,9 @@ func (in *Inspector) sendPing(m *member.Member, padded bool, acked chan struct{}
 		budget = n.Protocol().Budget
 		in.paths.acks[seq] = acked
 	})
+	if budget > transport.MaxPacket { // the application's transport sends packets over TCP, and may allow megabytes
+		budget = framePadding
+	}
 	switch {
 	case padded && in.wire.Memberlist(): // a record would be delivered to the application
 		p.Extension = noise(budget - in.wire.PacketSize(&p) - extensionOverhead)
