@@ -18,6 +18,9 @@ type calls struct {
 	held     bool      // messages are held back until the node has joined
 	telling  bool      // the last call delivered a message, and may still be running
 	dropped  int       // messages dropped since the last report
+
+	hasEvents  bool          // an event is queued, or being delivered
+	eventsDone chan struct{} // nil, or closed when that ends
 }
 
 // A waiting is a user message that has not been delivered yet.
@@ -39,6 +42,7 @@ func (c *calls) add(event func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.events = append(c.events, event)
+	c.hasEvents = true
 	c.wake()
 }
 
@@ -78,6 +82,11 @@ func (c *calls) next() (call func(), dropped int) {
 		call, c.events[0] = c.events[0], nil
 		c.events = c.events[1:]
 		return call, 0
+	}
+	c.hasEvents = false
+	if c.eventsDone != nil {
+		close(c.eventsDone)
+		c.eventsDone = nil
 	}
 	dropped, c.dropped = c.dropped, 0
 	if len(c.messages) > 0 && !c.held {
@@ -128,6 +137,22 @@ func (c *calls) settle() {
 	done := make(chan struct{})
 	c.addMessage(math.MaxInt, waiting{tell: func() { close(done) }})
 	c.await(done, time.Second)
+}
+
+// maxYield is how long a concurrent call waits for events. It is short, because their delegate may be waiting for that call.
+const maxYield = 100 * time.Millisecond
+
+// yieldToEvents waits until no event is pending. Unlike wait, it queues nothing, so it may be called at any rate.
+func (c *calls) yieldToEvents() {
+	c.mu.Lock()
+	if c.hasEvents && c.eventsDone == nil {
+		c.eventsDone = make(chan struct{})
+	}
+	done := c.eventsDone
+	c.mu.Unlock()
+	if done != nil {
+		c.await(done, maxYield)
+	}
 }
 
 func (c *calls) await(done <-chan struct{}, patience time.Duration) {

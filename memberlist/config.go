@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -235,6 +236,16 @@ func (c *Config) complete() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// isEnabled reads a boolean environment variable, which is false by default.
+func isEnabled(variable string) (bool, error) {
+	value := cmp.Or(os.Getenv(variable), "0")
+	on, err := strconv.ParseBool(value)
+	if err != nil {
+		return false, fmt.Errorf("environment variable %s is %q, want 1 or 0", variable, value)
+	}
+	return on, nil
 }
 
 // withoutEffect returns the names of the fields that the application has changed but that have no effect.

@@ -1,11 +1,5 @@
 package memberlist
 
-import (
-	"fmt"
-	"os"
-	"strconv"
-)
-
 // fastCrashDetection is the environment variable that enables fast crash detection. It is not a field of Config, because the
 // application's code has to compile with memberlist too.
 const fastCrashDetection = "NEKTON_FAST_CRASH_DETECTION"
@@ -13,16 +7,9 @@ const fastCrashDetection = "NEKTON_FAST_CRASH_DETECTION"
 // detectsCrashes reports whether the node uses fast crash detection, which relies on direct TCP connections to every member. A custom
 // Transport may close a connection, or refuse one, while the member is alive.
 func (m *Memberlist) detectsCrashes() (bool, error) {
-	value := os.Getenv(fastCrashDetection)
-	if value == "" {
-		return false, nil
-	}
-	on, err := strconv.ParseBool(value)
-	if err != nil {
-		return false, fmt.Errorf("environment variable %s is %q, want 1 or 0", fastCrashDetection, value)
-	}
+	on, err := isEnabled(fastCrashDetection)
 	if !on {
-		return false, nil
+		return false, err
 	}
 	var obstacle string
 	switch c := m.config; {

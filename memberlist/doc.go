@@ -19,5 +19,11 @@
 // order and with no lock held. User messages have the lowest priority. A slow delegate does not delay the protocol. If
 // too many user messages are queued, new ones are dropped and a warning is logged.
 //
+// # memberlist's rules for calls
+//
+// Set NEKTON_MEMBERLIST_CALLS=1 for every application that was written for memberlist. [Memberlist.SendReliable] then
+// returns once the message is written, and each such message gets a concurrent call of [Delegate.NotifyMsg]. Without it,
+// one slow peer can delay the messages of all others, and the node logs a warning at the first such stall.
+//
 // [The guide]: https://github.com/nekton-go/nekton/blob/main/docs/memberlist.md
 package memberlist

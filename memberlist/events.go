@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
@@ -86,32 +84,6 @@ func (m *Memberlist) pinged(o *Node, took time.Duration, payload []byte) {
 	if m.config.Ping != nil {
 		m.config.Ping.NotifyPingComplete(o, took, payload)
 	}
-}
-
-// receive queues a user message that arrived over TCP. There is no response. The sender considers the message
-// delivered, so receive blocks until the queue has room instead of dropping it.
-func (m *Memberlist) receive(_ string, text []byte) ([]byte, error) {
-	if m.config.Delegate == nil {
-		return nil, nil
-	}
-	size := 1 + len(text)>>10
-	m.receiving.Lock() // otherwise two large messages could deadlock, each holding half of the capacity
-	defer m.receiving.Unlock()
-	for range size {
-		select {
-		case m.reliable <- struct{}{}:
-		case <-m.ended:
-			return nil, nil
-		}
-	}
-	text = slices.Clone(text)
-	m.calls.addMessage(math.MaxInt, waiting{tell: func() {
-		for range size {
-			<-m.reliable
-		}
-		m.notify(text)
-	}})
-	return nil, nil
 }
 
 // hear queues a user message that arrived over UDP.

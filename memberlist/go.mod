@@ -6,10 +6,10 @@ require (
 	github.com/golang/snappy v1.0.0
 	github.com/hashicorp/go-metrics v0.5.4
 	github.com/nekton-go/nekton v0.0.0-20261229050240-0ad015eeb913
+	golang.org/x/sync v0.10.0
 )
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
-	golang.org/x/sync v0.10.0 // indirect
 )

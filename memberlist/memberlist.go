@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
@@ -35,9 +37,12 @@ type Memberlist struct {
 	log       *slog.Logger
 	lines     logs.Queue // buffers records for the configured logger
 	calls     *calls
-	reliable  chan struct{} // one token per KiB of queued TCP messages
-	receiving sync.Mutex    // held while a TCP message waits for tokens
+	reliable  *semaphore.Weighted // bytes of TCP messages that wait for NotifyMsg
 	began     time.Time
+
+	usesMemberlistCalls bool
+	stallWarning        sync.Once
+	pace                logs.Pace
 
 	mu     sync.Mutex // guards what follows
 	core   node.Core
@@ -51,7 +56,8 @@ type Memberlist struct {
 }
 
 // Create starts a node as a cluster of one. Peers can join it immediately; call [Memberlist.Join] to join an existing
-// cluster. Create reads the environment variable NEKTON_FAST_CRASH_DETECTION: see the package documentation.
+// cluster. Create reads the environment variables NEKTON_MEMBERLIST_CALLS and NEKTON_FAST_CRASH_DETECTION, and fails
+// if one is set to anything but a boolean: see the package documentation.
 func Create(conf *Config) (*Memberlist, error) { return create(conf, openSockets) }
 
 // An opener opens the default transport, and returns it with the advertised address.
@@ -66,7 +72,7 @@ func create(conf *Config, open opener) (*Memberlist, error) {
 		logger = log.New(cmp.Or[io.Writer](conf.LogOutput, os.Stderr), "", log.LstdFlags)
 	}
 	ended := make(chan struct{})
-	m := &Memberlist{config: conf, calls: newCalls(ended), reliable: make(chan struct{}, maxWaiting>>10), began: time.Now(),
+	m := &Memberlist{config: conf, calls: newCalls(ended), reliable: semaphore.NewWeighted(maxWaiting), began: time.Now(),
 		gone: make(chan struct{}), ended: ended, rivals: map[netip.AddrPort]time.Duration{}}
 	m.log = m.lines.Before(slog.New(lines{to: logger}))
 	defer m.lines.Flush(time.Second)
@@ -85,11 +91,16 @@ func create(conf *Config, open opener) (*Memberlist, error) {
 		})
 	}
 	for _, f := range []func(){tell, m.emitGauges, m.emitTraffic, m.pollSelection, m.talk, m.warn} {
-		m.group.Add(1)
-		go func() { defer m.group.Done(); f() }()
+		m.spawn(f)
 	}
 	m.calls.wait()
 	return m, nil
+}
+
+// spawn runs f in a goroutine that Shutdown waits for.
+func (m *Memberlist) spawn(f func()) {
+	m.group.Add(1)
+	go func() { defer m.group.Done(); f() }()
 }
 
 // start starts the engine.
@@ -100,6 +111,10 @@ func (m *Memberlist) start(open opener) error {
 		return err
 	}
 	meta, err := m.meta()
+	if err != nil {
+		return err
+	}
+	m.usesMemberlistCalls, err = isEnabled(memberlistCalls)
 	if err != nil {
 		return err
 	}
@@ -388,20 +403,6 @@ func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEf
 
 // SendToTCP is the former name of [Memberlist.SendReliable], which new code should use.
 func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliable(to, msg) }
-
-// maxOnStream limits the size of a user message or state over TCP, in bytes. hashicorp/memberlist has the same limit.
-const maxOnStream = 20 << 20
-
-// SendReliable sends a user message of at most 20 MiB to a member over TCP, and waits until the member has accepted it.
-// By then a nekton node has queued the message, and a hashicorp/memberlist node has called its [Delegate]. After an
-// error, the message may or may not have been delivered.
-func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
-	if len(msg) > maxOnStream {
-		return fmt.Errorf("memberlist: message is %d bytes; members accept at most %d", len(msg), maxOnStream)
-	}
-	_, err := m.engine.Ask(context.Background(), to.Name, addrOf(to), msg)
-	return explain(err)
-}
 
 // explain adds the likely causes to the error if the peer closed the connection without responding.
 func explain(err error) error {

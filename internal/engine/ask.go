@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/transport"
 )
 
 // ErrAnother means that a request reached another process than the intended one, and was not handled. Released nodes send the same text.
@@ -48,6 +50,24 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 	}
 	err = e.parseResponse(b, &f)
 	return f.State, err
+}
+
+// SendMessage sends an application message on a new connection, in memberlist's wire protocol. Once the message is written, it calls
+// written, and returns its error. awaitPeer waits until the peer has accepted the message, which it shows by closing the connection.
+func (e *Engine) SendMessage(to probe.Peer, text []byte, written func(awaitPeer func() error) error) error {
+	f := swim.Frame{Kind: swim.FrameMessage, State: text}
+	return e.openStream(context.Background(), e.cfg.Layer, to, &f, func(_ *transport.Stream, framing seal.Framing) error {
+		return written(func() error {
+			b, err := framing.Next()
+			if err == io.EOF {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			return e.parseResponse(b, &f)
+		})
+	})
 }
 
 // parseResponse decodes a response into f, and returns a refusal as an error.
