@@ -6,7 +6,8 @@
 //	parse ─▶ lock ─▶ node ─▶ Ready ─▶ unlock ─▶ encode and send
 //
 // input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go and respond.go those of
-// a request, with kept.go and pool.go for its connection. program.go has all that only memberlist's wire protocol needs.
+// a request, with kept.go and pool.go for its connection. program.go has what only memberlist's wire protocol needs, and backpressure.go
+// and writes.go adapt gossip to an application's own transport.
 package engine
 
 import (
@@ -138,7 +139,7 @@ func (e *Engine) openNode() {
 	_, _ = crand.Read(seed[:]) // it never fails
 	rng := rand.New(rand.NewChaCha8(seed))
 	life := member.NewLife(e.cfg.Generation, time.Now(), rng)
-	e.Do(func(now time.Duration, n *node.Node) { n.Open(now, e.cfg.Advertise, life, e.cfg.Wire, rng) })
+	e.Do(func(now time.Duration, n *node.Node) { n.Open(now, e.cfg.Advertise, life, e.wireForNode(), rng) })
 }
 
 // spawn runs f in a goroutine that Close waits for.

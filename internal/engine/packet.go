@@ -87,7 +87,7 @@ func (e *Engine) sendPacket(p *swim.Packet, out *output, delay time.Duration) {
 	case e.cfg.Send == nil:
 		e.logSendError(e.cfg.Transport.WritePacket(packet, to.Addr), to)
 	default:
-		e.sendThroughProgram(packet, to, delay)
+		e.sendThroughProgram(packet, to, p.Probe.Kind, delay)
 	}
 }
 

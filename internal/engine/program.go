@@ -37,7 +37,8 @@ type programState struct {
 	fillMu      sync.Mutex   // held while a gossip round calls Fill; guards offered
 	offered     [][]byte     // messages from the last poll, for the next packet
 	hasMessages atomic.Bool  // the last call of Fill returned messages
-	sending     atomic.Int32 // calls of Send in progress
+	sending     atomic.Int32 // packets on their way through Send
+	writes      writes
 }
 
 // Beside starts a second node on memberlist's wire protocol, with the sockets, lock and clock of this engine. Config.Other must return the
@@ -50,29 +51,8 @@ func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 	return other
 }
 
-// maxSending limits the concurrent calls of Program.Send. Further packets are dropped, as on a congested network.
-const maxSending = 1 << 10
-
-// packetSpacing separates the packets of a gossip round for Program.Send. Some transports have a single writer, and drop what arrives while
-// it is busy.
-const packetSpacing = time.Millisecond
-
 // isGossip reports whether a packet belongs to a gossip round.
 func isGossip(p swim.Packet) bool { return p.Probe.Kind == 0 }
-
-// sendThroughProgram passes a packet to Program.Send after a delay. It does not wait, so that the caller can go on answering pings.
-func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, delay time.Duration) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !e.closed && e.program.sending.Load() < maxSending {
-		e.program.sending.Add(1)
-		e.spawn(func() {
-			defer e.program.sending.Add(-1)
-			time.Sleep(delay)
-			e.logSendError(e.cfg.Send(packet, to), to)
-		})
-	}
-}
 
 // sendWithMessages sends the node's packets with the application's messages added.
 //
@@ -161,14 +141,33 @@ func (e *Engine) addMessages(p *swim.Packet, fills bool) {
 			texts = e.cfg.Fill(messageOverhead, p.Room)
 		}
 		e.program.hasMessages.Store(len(texts) > 0)
-		for _, text := range texts {
-			p.Room -= messageOverhead + len(text)
-			if p.Room >= 0 && len(text) < math.MaxUint16 && len(p.Claims)+len(p.Pieces) < math.MaxUint8 {
-				p.Pieces = append(p.Pieces, text)
-			} else {
-				e.sendPacket(&swim.Packet{To: p.To, Pieces: [][]byte{text}}, new(output), 0) // some transports carry oversized packets
-			}
+		e.sendOverflow(p.To, packMessages(p, texts))
+	}
+}
+
+// packMessages adds messages to a packet, and returns those that exceed its room or the limits of a compound message.
+func packMessages(p *swim.Packet, texts [][]byte) (rest [][]byte) {
+	for _, text := range texts {
+		size := messageOverhead + len(text)
+		if size > p.Room || len(text) >= math.MaxUint16 || len(p.Claims)+len(p.Pieces) >= math.MaxUint8 {
+			rest = append(rest, text)
+			continue
 		}
+		p.Room -= size
+		p.Pieces = append(p.Pieces, text)
+	}
+	return rest
+}
+
+// sendOverflow sends messages in as few packets as possible, since each may cost the transport a connection.
+func (e *Engine) sendOverflow(to probe.Peer, texts [][]byte) {
+	for len(texts) > 0 {
+		p := &swim.Packet{To: to, Room: e.node.Room()}
+		texts = packMessages(p, texts)
+		if len(p.Pieces) == 0 { // some transports carry oversized packets
+			p.Pieces, texts = texts[:1], texts[1:]
+		}
+		e.sendPacket(p, new(output), 0)
 	}
 }
 
