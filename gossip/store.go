@@ -152,17 +152,20 @@ func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 	g.mu.Lock()
 	old, ok := g.node.Values.Get(g.self, key)
 	g.mu.Unlock()
-	same := ok && equal(old, b)
+	same := ok && equal(old, b) // without the lock, since it may call the application's decoder
 	g.do(func(_ time.Duration, n *node.Node) {
 		r := g.row(g.self)
-		r.values[key], r.updated = value, time.Now()
+		r.values[key] = value
+		r.updated = time.Now()
 		if same {
-			return
+			return // applications set their values periodically, and a new version would be gossiped each time
 		}
-		if err = n.Values.Set(r.updated, key, b); err == nil {
-			n.Publish()
-			g.notify(g.self)
+		err = n.Values.Set(r.updated, key, b)
+		if err != nil {
+			return // it exceeds a limit, and peers keep the previous value
 		}
+		n.Publish()
+		g.notify(g.self)
 	})
 	if err != nil {
 		g.warn(string(key), "cannot publish value", "key", key, "error", err)

@@ -150,8 +150,13 @@ func (s *Store) AppendNotice(b []byte, id types.NodeId, copies int) []byte {
 func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	r := s.records[id]
 	d, err := parseDigest(digest)
-	if r == nil || err != nil || r.life.Compare(d.life) < 0 || r.life == d.life && r.newest <= d.whole || r.newest == 0 {
+	switch {
+	case r == nil || r.newest == 0 || err != nil:
 		return b
+	case r.life.Compare(d.life) < 0:
+		return b // the peer knows a later process
+	case r.life == d.life && r.newest <= d.whole:
+		return b // the peer has all that this store has
 	}
 	from := d.whole
 	if r.life != d.life || from < r.floor {
@@ -169,7 +174,8 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	slices.Reverse(lacking)
 	to, size := r.whole, 0
 	for i, e := range lacking {
-		if size += e.wireLen(); size >= MaxDelta && e.version >= r.floor { // stopping below the floor would restart the next exchange from 0
+		size += e.wireLen()
+		if size >= MaxDelta && e.version >= r.floor { // stopping below the floor would restart the next exchange from 0
 			lacking, to = lacking[:i+1], min(to, e.version)
 			break
 		}
@@ -248,7 +254,8 @@ func (r *reader) life() Life { return Life{Generation: r.Number(), Boot: r.Numbe
 func (r *reader) entry() (key []byte, version Version, value []byte, deleted bool) {
 	key, version = r.Bytes(), Version(r.Number())
 	size := r.Number()
-	if deleted = size == 0; !deleted {
+	deleted = size == 0
+	if !deleted {
 		value = r.Take(size - 1)
 	}
 	r.Bad = r.Bad || version == 0 // versions start at 1

@@ -44,58 +44,93 @@ func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
 		r = &record{id: types.NodeId(d.id), life: d.life}
 	}
 	m := Merged{ID: r.id}
-	if r == s.own && d.life == r.life {
-		m.Invented = d.newest() > r.newest
-	}
-	if r == s.own || d.life.Compare(r.life) < 0 {
+	if r == s.own {
+		// A map has one writer. If peers hold versions that it never made, they will ignore its real ones, so the caller has to know.
+		m.Invented = d.life == r.life && d.newest() > r.newest
 		return m, nil
 	}
-	was := s.Hash(r.id)
+	if d.life.Compare(r.life) < 0 {
+		return m, nil // a delayed delta of an earlier process
+	}
+
+	hashBefore := s.Hash(r.id)
 	if d.life != r.life {
+		// A new process starts with an empty map, and counts its versions from 1 again.
 		s.Drop(r.id)
 		r = &record{id: r.id, life: d.life}
 	}
 	s.records[r.id] = r
+	stored, err := s.apply(r, d, tell)
+	s.discardTombstones(r)
 
-	known, follows := r.whole, d.from <= r.whole
-	if d.all && !follows && d.to > r.whole {
-		// Some local keys may have been deleted and their tombstones discarded, so the delta replaces everything in its
-		// range.
-		for e := range r.entries.All() {
-			if e.version <= d.to {
-				s.take(r, e)
-			}
-		}
-		known, follows, r.floor = 0, true, d.from
-	}
-	if !follows {
+	m.News = stored || s.Hash(r.id) != hashBefore // a delta without entries can still complete the replica, or empty it
+	m.More = s.Lacks(r.id) && d.to > r.whole
+	return m, err
+}
+
+// apply merges a delta into a replica of the same process, and reports whether it has stored an entry.
+func (s *Store) apply(r *record, d delta, tell bool) (stored bool, err error) {
+	known := r.whole
+	hasGap := false
+	switch {
+	case d.from <= r.whole:
+		// The usual case: the delta continues where the replica is complete.
+	case d.all && d.to > r.whole:
+		// The replica has missed deletions whose tombstones are gone. The delta lists all that remains, and so replaces its whole range.
+		s.removeUpTo(r, d.to)
+		r.floor = d.from
+		known = 0
+	default:
+		// Changes are missing in between. The entries are still the newest of their keys, and a push-pull fetches the rest.
 		s.miss(r, d.from)
+		hasGap = true
 	}
-	newest, full := max(d.from, d.to), false // once full, only existing keys can change
-	for len(d.entries.B) > 0 {
-		key, version, value, deleted := d.entries.entry()
-		newest = max(newest, version)
-		if held := r.entries.Get(string(key)); version <= known || held != nil && held.version >= version || held == nil && full {
-			continue
+
+	stored, err = s.applyEntries(r, d.entries, known, tell)
+	if !hasGap && err == nil { // a rejected entry is a gap too
+		r.whole = max(r.whole, d.to)
+	}
+	if newest := max(d.from, d.newest()); newest >= r.newest {
+		r.newest = newest
+		r.updated = d.updated
+	}
+	return stored, err
+}
+
+// applyEntries stores the entries that are newer than both the version known and the replica's entry for their key. The error is that of
+// the last entry that a limit has rejected.
+func (s *Store) applyEntries(r *record, entries reader, known Version, tell bool) (stored bool, err error) {
+	isFull := false
+	for len(entries.B) > 0 {
+		key, version, value, deleted := entries.entry()
+		held := r.entries.Get(string(key))
+		switch {
+		case version <= known:
+			continue // if the key is absent, it was deleted since, and must not return
+		case held != nil && version <= held.version:
+			continue // a duplicate, or a change that a later one has overtaken
+		case held == nil && isFull:
+			continue // only existing keys can still change, which may free room
 		}
+
 		e := &entry{key: types.StoreKey(key), version: version, value: value, deleted: deleted}
-		if refused := s.checkReplica(r, e); refused != nil {
-			err, follows, r.refused = refused, false, max(r.refused, version)
-			full = full || errors.Is(err, ErrRecordTooLarge) || errors.Is(err, ErrStoreFull)
+		if refusal := s.checkReplica(r, e); refusal != nil {
+			err = refusal
+			r.refused = max(r.refused, version) // so that it is not fetched again and again
+			isFull = isFull || errors.Is(err, ErrRecordTooLarge) || errors.Is(err, ErrStoreFull)
 			continue
 		}
 		e.value = bytes.Clone(value) // it aliased the delta until now
 		s.put(r, e, tell)
-		m.News = true
+		stored = true
 	}
-	if follows {
-		r.whole = max(r.whole, d.to)
+	return stored, err
+}
+
+func (s *Store) removeUpTo(r *record, last Version) {
+	for e := range r.entries.All() {
+		if e.version <= last {
+			s.remove(r, e)
+		}
 	}
-	m.News = m.News || s.Hash(r.id) != was
-	if newest >= r.newest {
-		r.newest, r.updated = newest, d.updated
-	}
-	s.forget(r)
-	m.More = s.Lacks(r.id) && d.to > r.whole
-	return m, err
 }

@@ -54,6 +54,8 @@ func (s *Store) miss(r *record, version Version) {
 }
 
 // Newest reports whether the sender of digest has all the changes to the map of id that this store knows it has missed.
+//
+// Deprecated: Use [Store.Compare].
 func (s *Store) Newest(id types.NodeId, digest []byte) bool {
 	d, err := parseDigest(digest)
 	r := s.records[id]

@@ -45,7 +45,7 @@ func (e *entry) size() int { return len(e.key) + len(e.value) + entryOverhead }
 
 // put stores e in r, replacing any entry for its key. If tell is true, e is queued for gossip.
 func (s *Store) put(r *record, e *entry, tell bool) {
-	s.take(r, r.entries.Get(string(e.key)))
+	s.remove(r, r.entries.Get(string(e.key)))
 	e.order = string(append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), uint64(e.version)), e.key...))
 	r.entries, r.versions = r.entries.With(string(e.key), e), r.versions.With(e.order, e)
 	if tell {
@@ -73,8 +73,8 @@ func (r *record) forgetNews(e *entry) (told int) {
 	return -1
 }
 
-// take removes an entry, if there is one.
-func (s *Store) take(r *record, e *entry) {
+// remove deletes an entry, if there is one.
+func (s *Store) remove(r *record, e *entry) {
 	if e != nil {
 		r.entries, r.versions = r.entries.Without(string(e.key)), r.versions.Without(e.order)
 		r.forgetNews(e)
@@ -94,9 +94,9 @@ func (s *Store) count(r *record, e *entry, sign int) {
 	r.sum += uint64(sign) * member.Hash(string(e.key), uint64(e.version))
 }
 
-// forget discards the older half of the tombstones when they take more space than the rest of the record. A replica
+// discardTombstones drops their older half when they take more space than the rest of the record. A replica
 // that has missed them receives the full record, which is smaller at that point.
-func (s *Store) forget(r *record) {
+func (s *Store) discardTombstones(r *record) {
 	if r.dead <= r.bytes-r.dead+minDeletions {
 		return
 	}
@@ -108,7 +108,7 @@ func (s *Store) forget(r *record) {
 	}
 	for _, e := range old[:(len(old)+1)/2] {
 		r.floor = max(r.floor, e.version)
-		s.take(r, e)
+		s.remove(r, e)
 	}
 }
 

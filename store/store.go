@@ -72,7 +72,7 @@ func (s *Store) change(wall time.Time, e *entry) {
 	r.whole, e.version = r.newest, r.newest
 	r.updated = unixNano(wall)
 	s.put(r, e, true)
-	s.forget(r)
+	s.discardTombstones(r)
 }
 
 // Begin records that a node has started a new process instance. For a peer, the values of any other instance are
@@ -87,12 +87,13 @@ func (s *Store) Begin(id types.NodeId, life Life) {
 		r.life, r.whole, r.floor = life, 0, 0
 		for e := range r.entries.All() {
 			if e.deleted { // the key never existed in the new instance
-				s.take(r, e)
+				s.remove(r, e)
 			} else {
 				r.whole = max(r.whole, e.version)
 			}
 		}
-		if r.newest = r.whole; r.newest == 0 {
+		r.newest = r.whole
+		if r.newest == 0 {
 			r.updated = 0 // peers hold nothing of this instance
 		}
 		s.Retell(id)

@@ -34,6 +34,8 @@ import (
 // The node learns nothing about these connections, so their end cannot make a member suspect.
 const helloSeq = 1
 
+func isHello(f *swim.Frame) bool { return f.Kind == swim.FrameMessage && f.Seq == helloSeq }
+
 const (
 	maxIdleTime        = 30 * time.Second // until the client closes an idle connection
 	maxInboundIdleTime = 2 * maxIdleTime  // until the peer does; the difference covers the transit of a response and a request

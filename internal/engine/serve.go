@@ -56,7 +56,7 @@ func (e *Engine) routeStream(s *transport.Stream) error {
 	return e.serveFrames(s, conn)
 }
 
-// serveFrames answers the frames of an inbound connection.
+// serveFrames answers the frames of an inbound connection. It carries a query, requests of the application, or the protocol's frames.
 func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 	out := e.output()
 	defer e.releaseOutput(out)
@@ -67,7 +67,7 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 		}
 	}()
 	framing := e.cfg.Layer.Stream(&out.buffers, conn, s.Limits(), false)
-	for more := true; more; {
+	for {
 		b, err := framing.Next()
 		if errors.Is(err, io.EOF) {
 			return nil // the peer had nothing to add
@@ -75,52 +75,70 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 		if err != nil {
 			return err
 		}
-		var f, answer swim.Frame
+		var f swim.Frame
 		if err := e.parseFrame(s, b, &f, false); err != nil {
-			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
-			return errors.Join(err, e.WriteFrame(framing, &refusal))
+			return errors.Join(err, e.refuse(framing, err.Error()))
 		}
+
+		// Any client may send a query. It stays unproven, so that its connection is closed before those of members when slots run out.
 		if e.isQuery(&f) {
 			return e.cfg.Inspector.ServeQuery(s, framing, &f)
 		}
 		if seal.RightsOf(framing) == seal.Reads {
 			e.reject(reasonReadOnly, s.Peer())
-			refusal := swim.Frame{Kind: swim.FrameRefusal, Refusal: "a read-only key permits only diagnostic queries"}
-			return e.WriteFrame(framing, &refusal)
+			return e.refuse(framing, "a read-only key permits only diagnostic queries")
 		}
-		s.Prove() // not for queries: when connections run out, theirs are closed before those of members
-		if f.Kind == swim.FrameMessage && f.Seq == helloSeq && e.isForUs(&f) {
-			if kept, err := e.acceptHello(s, framing, &out.buffers, &f); kept || err != nil {
-				return err
-			}
-			continue
-		}
-		if f.Kind == swim.FrameMessage {
-			return e.serveSingle(s, framing, &f)
-		}
+		s.Prove()
+
 		if f.Kind == swim.FrameOpen {
 			peer = f.From.Addr
 		}
-		answer, more = e.deliverFrame(s, nil, &f)
-		if answer.Kind == 0 {
-			return nil
-		}
-		e.renewDeadline(s)
-		late := !e.awaitJoiner(&f, &answer)
-		e.addState(&answer)
-		if err := e.WriteFrame(framing, &answer); err != nil {
+		more, err := e.serveFrame(s, framing, &out.buffers, &f)
+		if !more || err != nil {
 			return err
 		}
-		if answer.Idle != 0 {
-			e.watchIdle(s, answer.Idle, f.Seq)
-			return nil
-		}
-		e.mergeState(&f, f.Join && !late) // may block
-		if late {
-			e.warnOfSilentJoiners(f.Rows)
-		}
 	}
-	return nil
+}
+
+func (e *Engine) refuse(framing seal.Framing, reason string) error {
+	return e.WriteFrame(framing, &swim.Frame{Kind: swim.FrameRefusal, Refusal: reason})
+}
+
+// serveFrame answers one frame of a peer, and reports whether another may follow.
+func (e *Engine) serveFrame(s *transport.Stream, framing seal.Framing, buffers *seal.Buffers, f *swim.Frame) (more bool, err error) {
+	switch {
+	case isHello(f) && e.isForUs(f):
+		kept, err := e.acceptHello(s, framing, buffers, f)
+		return !kept, err // a connection that is not kept still carries one request
+	case f.Kind == swim.FrameMessage:
+		return false, e.serveSingle(s, framing, f)
+	}
+	return e.serveProtocol(s, framing, f)
+}
+
+// serveProtocol passes a ping, or a frame of a push-pull, to the node, and sends its answer.
+func (e *Engine) serveProtocol(s *transport.Stream, framing seal.Framing, f *swim.Frame) (more bool, err error) {
+	answer, more := e.deliverFrame(s, nil, f)
+	if answer.Kind == 0 {
+		return false, nil
+	}
+	e.renewDeadline(s)
+
+	// On memberlist's wire protocol, a joiner expects to be listed when it has the answer, which also carries the application's state.
+	isListed := e.awaitJoiner(f, &answer)
+	e.addState(&answer)
+	if err := e.WriteFrame(framing, &answer); err != nil {
+		return false, err
+	}
+	if answer.Idle != 0 { // the connection stays open, so that its end reveals a crash
+		e.watchIdle(s, answer.Idle, f.Seq)
+		return false, nil
+	}
+	e.mergeState(f, f.Join && isListed) // only now, because the application may block
+	if !isListed {
+		e.warnOfSilentJoiners(f.Rows)
+	}
+	return more, nil
 }
 
 // IsProxied reports whether a connection comes from a loopback address but was made to another address of this host. That is how the

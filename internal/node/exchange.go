@@ -12,73 +12,120 @@ import (
 
 // Frame handles a frame of a TCP connection. dial is nil if the peer has opened the connection. Frame returns the answer, whose kind
 // is 0 if there is none, and whether another frame may follow. If answer.Idle is set, the connection stays open in that slot.
+//
+// The core exchanges the rows of the membership list. The other parts add to the state of the same frames, so a push-pull is:
+//
+//	Open    ──▶  the hashes of the dialer's list
+//	Answer  ◀──  the rows that differ, each with a digest of that member's metadata
+//	Rest    ──▶  the dialer's newer rows and metadata, and requests for what it lacks
+//	State   ◀──  the requested metadata
 func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer swim.Frame, more bool) {
 	view := n.core.View()
 	before := view.Fingerprint()
-	answer, ok := n.core.Frame(now, dial, f)
+
+	// Membership comes first, because metadata is accepted only for listed processes.
+	answer, accepted := n.core.Frame(now, dial, f)
 	n.followCore(now)
-	if n.memberlist && ok {
-		n.negotiateIdle(now, dial, f, &answer)
+	if !accepted {
+		return answer, false
 	}
-	if n.memberlist || !ok {
+	if n.memberlist { // its frames carry the application's state, which the engine exchanges
+		n.negotiateIdle(now, dial, f, &answer)
 		return answer, false
 	}
 	n.broadcasts.Contacted(now)
 	for i := range f.Rows {
 		n.noteGoodbye(now, &f.Rows[i].Claim)
 	}
+
 	requested, out := n.values.Frame(now, view, dial, f, &answer)
 	n.applyValues(now, out)
-	if f.Kind != swim.FramePing { // its sender may not be a member: see handlePing
-		n.readAccount(now, f)
-	}
+
 	switch f.Kind {
 	case swim.FrameOpen:
-		if !n.core.CutOff() { // it would have declared all members failed
-			n.departures.answer(now, f, &answer)
-		}
-		isSoleVoter := n.core.CutOff() && n.Quorum.Votes(n.ID(n.cfg.Name)) && n.Quorum.InQuorum()
-		if isSoleVoter && !view.Get(f.From.Name).State.Live() {
-			answer.Rows = []repair.Row{answer.From} // we accuse no member, but the peer has to know that we do not list it
-		}
+		n.handleOpen(now, f, &answer)
 	case swim.FrameAnswer:
-		n.emitMissed(n.departures.learn(now, &dial.First, f))
-		if len(answer.Rows)+len(answer.State) == 0 {
-			answer.Kind = 0 // the peer lacks nothing
-		}
+		n.handleAnswer(now, dial, f, &answer)
 	case swim.FramePing:
-		n.applyIdle(now, n.idle.accept(f, &answer))
 		n.handlePing(now, f, &answer)
-		n.serveBroadcasts(now, f, &answer)
 	case swim.FrameAck:
-		n.applyIdle(now, n.idle.settle(&dial.First, f.State, &answer))
-		n.Voting.HandleAck(now, view, dial.First.Seq, f.State)
-		n.broadcasts.CallEnded(now, dial.First.Seq, true)
-		n.receiveBroadcasts(now, f)
+		n.handleAck(now, dial, f, &answer)
+	default:
+		n.readAccount(now, f)
 	}
-	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign
+	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign that the lists agree
 		n.departures.maybeAsk(now, f.From.Name)
 	}
-	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // now the peer lists us
-		answer.State = n.announced.appendOwn(answer.State, n.Voting.Version())
-	}
-	if answer.Kind != 0 {
-		n.values.Describe(&answer)
-	}
-	learned := view.Fingerprint() != before
-	isResponse := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState
-	if isResponse && (learned || !requested) { // otherwise the requested metadata decides whether the push-pull has helped
-		source := n.core.PreferOwnZone(n.values.NextSource(now, view))
-		n.core.Repairs().Compared(now, learned, source)
-	}
-	if learned && len(f.State) >= store.MaxDelta {
-		n.core.Repairs().Again(now) // there may be more
-	}
+	n.finishAnswer(&answer)
+	n.scheduleRepair(now, f, view.Fingerprint() != before, requested)
 	return answer, requested || f.Kind == swim.FrameOpen
 }
 
-// handlePing handles the state of a ping over TCP, if its sender is a listed process.
-func (n *Node) handlePing(now time.Duration, f, answer *swim.Frame) {
+func (n *Node) handleOpen(now time.Duration, f, answer *swim.Frame) {
+	n.readAccount(now, f)
+	if !n.core.CutOff() {
+		n.departures.answer(now, f, answer)
+		return
+	}
+	// An isolated node has declared all members failed, so it shares neither rows nor departures. If it has quorum on its own, however,
+	// the peer has to learn that it is not listed here, or it would count this node's vote too.
+	isSoleVoter := n.Quorum.Votes(n.ID(n.cfg.Name)) && n.Quorum.InQuorum()
+	if isSoleVoter && !n.core.View().Get(f.From.Name).State.Live() {
+		answer.Rows = []repair.Row{answer.From}
+	}
+}
+
+func (n *Node) handleAnswer(now time.Duration, dial *swim.Dial, f, rest *swim.Frame) {
+	n.readAccount(now, f)
+	missed := n.departures.learn(now, &dial.First, f)
+	n.emitMissed(missed)
+	if len(rest.Rows) == 0 && len(rest.State) == 0 {
+		rest.Kind = 0 // neither side lacks anything more
+	}
+}
+
+// handlePing serves the calls in a ping over TCP. Released nodes reject new kinds of frames, so every part puts its calls into a ping's
+// state: see entries.Ping.
+func (n *Node) handlePing(now time.Duration, f, ack *swim.Frame) {
+	n.applyIdle(now, n.idle.accept(f, ack))
+	n.serveMemberCalls(now, f, ack)
+	n.serveBroadcasts(now, f, ack)
+}
+
+// handleAck passes the response to a call on to the parts. Each recognizes its own calls by their sequence number.
+func (n *Node) handleAck(now time.Duration, dial *swim.Dial, f, answer *swim.Frame) {
+	n.readAccount(now, f)
+	n.applyIdle(now, n.idle.settle(&dial.First, f.State, answer))
+	n.Voting.HandleAck(now, n.core.View(), dial.First.Seq, f.State)
+	n.broadcasts.CallEnded(now, dial.First.Seq, true)
+	n.receiveBroadcasts(now, f)
+}
+
+// finishAnswer adds what describes this node and the rows, once no part changes those any more.
+func (n *Node) finishAnswer(answer *swim.Frame) {
+	if answer.Kind == 0 {
+		return
+	}
+	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // a response makes the peer list this node
+		answer.State = n.announced.appendOwn(answer.State, n.Voting.Version())
+	}
+	n.values.Describe(answer)
+}
+
+// scheduleRepair tells anti-entropy whether a push-pull has helped, which decides how soon the next one follows.
+func (n *Node) scheduleRepair(now time.Duration, f *swim.Frame, learned, requested bool) {
+	isResponse := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState
+	if isResponse && (learned || !requested) { // otherwise the requested metadata decides
+		source := n.core.PreferOwnZone(n.values.NextSource(now, n.core.View()))
+		n.core.Repairs().Compared(now, learned, source)
+	}
+	if learned && len(f.State) >= store.MaxDelta {
+		n.core.Repairs().Again(now) // the frame was full, so there may be more
+	}
+}
+
+// serveMemberCalls serves the calls that only a listed process may make: path tests, handovers of metadata, and changes of voters.
+func (n *Node) serveMemberCalls(now time.Duration, f, answer *swim.Frame) {
 	sender := n.core.View().Get(f.From.Name)
 	if sender.Stamp.Life != f.From.Stamp.Life || f.From.Name == n.cfg.Name || answer.Kind == 0 {
 		return

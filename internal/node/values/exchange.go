@@ -163,15 +163,15 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 		}
 		id := types.NodeId(row.Name)
 		switch order, err := r.store.Compare(id, row.Values); {
-		case err != nil:
+		case err != nil: // a malformed digest says nothing
 		case order < 0 && row.Name == r.self: // only this node writes its own metadata
 		case order < 0 && r.early.hasDelta(row.Name, row.Stamp.Life): // it is here, and waits for the admission
-		case order < 0 && sizes[row.Name] > 0:
+		case order < 0 && sizes[row.Name] > 0: // large values are fetched a batch at a time
 			offers = append(offers, offer{owner: row.Name, size: sizes[row.Name]})
-		case order < 0:
+		case order < 0: // the peer is ahead
 			r.request(answer, row.Name)
 			requested = true
-		case order > 0:
+		case order > 0: // this node is ahead
 			r.addDelta(answer, id, row.Values)
 		}
 	}
@@ -227,16 +227,19 @@ func (r *Replicator) mergeState(now time.Duration, view member.View, f, answer *
 	}
 	done := map[key]bool{}
 	for e := range entries.All(f.State) {
-		name := e.Body
-		if e.Kind == entries.Delta {
+		var name []byte
+		switch e.Kind {
+		case entries.Delta:
 			name, _, _ = store.About(e.Body)
-		} else if e.Kind != entries.Want {
-			continue
+		case entries.Want:
+			name = e.Body
+		default:
+			continue // it is for another part of the node
 		}
 		switch {
 		case len(done) == swim.MaxRows:
 			return
-		case done[key{e.Kind, string(name)}]:
+		case done[key{e.Kind, string(name)}]: // a repetition
 		case e.Kind == entries.Want:
 			r.addDelta(answer, types.NodeId(name), e.Digest)
 		default:
