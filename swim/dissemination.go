@@ -44,8 +44,17 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 // send sends a message, or none if it is zero, with piggybacked updates.
 func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p := c.newPacket(to, msg)
-	included, takesUpdates := c.beforePiggyback(p) // with Lifeguard's buddy system (buddy.go)
-	if takesUpdates {
+	peer := c.view.Get(to.Name)
+	if !c.afterNewPacket(p, &peer) {
+		return
+	}
+
+	// The buddy system (Lifeguard §IV-C): an accusation goes first, whatever the queue holds, so that the ack can refute it.
+	included := ""
+	if peer.State != member.Alive || peer.Suspicion.Disputed || msg.Kind == probe.PingReq {
+		included = c.addAccusation(p, buddy(to, msg))
+	}
+	if c.beforePiggyback(p, &peer) {
 		c.piggyback(p, included)
 	}
 }

@@ -175,30 +175,25 @@ func (c *Core) afterQueuing(now time.Duration, change member.Change) {
 // countsDuplicates reports whether gossip may end early. That takes fingerprints, which reveal what it has missed.
 func (c *Core) countsDuplicates() bool { return c.cfg.Rules == Nekton && !c.cfg.GossipAll }
 
-// beforePiggyback adds the updates that a packet needs whatever the queue holds, and reports whether queued ones may follow. included is
-// the member whose accusation it has added.
-func (c *Core) beforePiggyback(p *Packet) (included string, takesUpdates bool) {
-	peer := c.view.Get(p.To.Name)
+// afterNewPacket reports whether a packet may carry updates about other members.
+func (c *Core) afterNewPacket(p *Packet, peer *member.Member) bool {
 	if c.hasLeft() && p.Probe.Kind != 0 {
-		c.addLeaves(p, &peer) // leave.go
+		c.addLeaves(p, peer) // leave.go
 	}
-	listed := c.addressPacket(p, &peer)
-	if !listed {
-		return "", false
-	}
-	if peer.State != member.Alive || peer.Suspicion.Disputed || p.Probe.Kind == probe.PingReq {
-		included = c.addAccusation(p, buddy(p.To, p.Probe)) // buddy.go
-	}
+	return c.addressPacket(p, peer)
+}
+
+// beforePiggyback reports whether a packet takes queued updates.
+func (c *Core) beforePiggyback(p *Packet, peer *member.Member) bool {
 	if peer.Addr != p.To.Addr || c.members.CutOff {
 		p.Room = 0 // the peer only claims to be that member, or this node's updates are not to be trusted
-		return included, false
+		return false
 	}
 	if p.Probe.Greets {
 		c.addOwnUpdate(p) // and no other, or the greetings of a mass start would use up the retransmissions
-		return included, false
+		return false
 	}
-	deferred := c.updates.Len() > 0 && c.maybeDeferUpdates(p) // rounds.go
-	return included, !deferred
+	return c.updates.Len() == 0 || !c.maybeDeferUpdates(p) // rounds.go
 }
 
 // addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members. One to an
@@ -207,8 +202,7 @@ func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
 	if c.dialect == nil && (p.Probe.Greets || c.probes.Meeting() && c.expectsAdmissions()) {
 		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
 	}
-	greeted := p.Probe.Greets && c.maybeGreetCandidate(p, peer.Stamp.Life) // admission.go
-	if greeted {
+	if p.Probe.Greets && c.maybeGreetCandidate(p, peer.Stamp.Life) { // admission.go
 		return false
 	}
 	isWithheld := c.members.CutOff && peer.State.Live() // for the dead, see isWithheldDeath

@@ -77,8 +77,7 @@ func (q *Queue[T]) take(n int, skip, fits func(*entry[T]) bool) {
 				tried++
 				continue
 			}
-			added := fits(list[i])
-			if added {
+			if fits(list[i]) {
 				taken = append(taken, list[i])
 				list = slices.Delete(list, i, i+1)
 			} else {

@@ -150,8 +150,7 @@ func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, vie
 	ack.Life = c.target.Stamp.Life
 	if ping.Greets {
 		p.admission.dequeue(i)
-		merged := p.maybeMerge(c.target, c.why)
-		if !merged {
+		if !p.maybeMerge(c.target, c.why) {
 			ack.Ask = p.open(now, c.target, c.why).seq
 		}
 	}

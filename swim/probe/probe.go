@@ -116,8 +116,7 @@ func (p *Prober) Next() time.Duration {
 
 // startProbe pings a member (SWIM §3.1), unless it is being probed already.
 func (p *Prober) startProbe(now time.Duration, target member.Claim, why Reason) {
-	merged := p.maybeMerge(target, why)
-	if !merged {
+	if !p.maybeMerge(target, why) {
 		q := p.open(now, target, why)
 		p.ping(q, q.seq)
 	}

@@ -30,8 +30,7 @@ func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
 
 // maybeExtendDirectStage handles an overdue ack. It returns false if it is time to ask relays.
 func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
-	postponed := p.maybeWaitForQueue(now, q)
-	if postponed {
+	if p.maybeWaitForQueue(now, q) {
 		return true
 	}
 	if p.mustWaitToDial(now, q) {
