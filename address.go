@@ -66,7 +66,7 @@ func (n *Node) addressSources(bound netip.AddrPort, located bool) engine.Address
 	}
 	name := carrier.WithPort(n.config.Advertise, fmt.Sprint(bound.Port()))
 	host, _, _ := net.SplitHostPort(name)
-	if _, literal := netip.ParseAddr(host); literal != nil && host != "" && carrier.Resolver(n.config.Network) != nil {
+	if !carrier.IsIP(host) && host != "" && carrier.Resolver(n.config.Network) != nil {
 		sources.Resolve = func(ctx context.Context) (netip.AddrPort, error) {
 			addrs, err := carrier.LookUp(ctx, n.config.Network, name)
 			if self, _ := n.Member(n.name); err != nil || slices.Contains(addrs, self.Addr) {

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/requests"
@@ -179,25 +182,23 @@ const askedAtOnce = 128
 func (n *Node) AskAll(ctx context.Context, members []Member, topic string, body []byte) iter.Seq[Answer] {
 	return func(yield func(Answer) bool) {
 		ctx, cancel := context.WithCancel(ctx)
-		var group sync.WaitGroup
+		var group errgroup.Group
 		defer group.Wait()
 		defer cancel()
 
-		questions, answers := make(chan Member, len(members)), make(chan Answer, len(members))
-		for _, m := range members {
-			questions <- m
-		}
-		close(questions)
-		for range min(askedAtOnce, len(members)) {
-			group.Add(1)
-			go func() {
-				defer group.Done()
-				for m := range questions {
+		members := slices.Clone(members) // the loop's body may change the slice
+		answers := make(chan Answer, len(members))
+		group.SetLimit(askedAtOnce + 1) // and the goroutine that starts them
+		group.Go(func() error {
+			for _, m := range members {
+				group.Go(func() error {
 					answer, err := n.Ask(ctx, m.Name, topic, body)
 					answers <- Answer{m, answer, err}
-				}
-			}()
-		}
+					return nil
+				})
+			}
+			return nil
+		})
 		for range members {
 			if !yield(<-answers) {
 				return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // Close shuts the node down gracefully. It announces the departure, so that peers see the member as [Left] instead of detecting a
@@ -59,7 +60,7 @@ func (n *Node) stop(left bool, why error) {
 	n.mu.Lock() // or Handle might start a goroutine afterwards
 	if n.CloseCause() == nil {
 		n.end(why)
-		n.spawn(func() {
+		spawn.Go(&n.group, func() {
 			_ = n.engine.Close(left)
 			if left {
 				n.warnOfUnsent()

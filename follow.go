@@ -29,14 +29,14 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 				n.cluster.restarted(m.Name, e.Left, n.inspector.Failures(m.Name))
 				n.membership.NoteRestart(m.Claim, e.Left)
 			}
-			n.show(us, m.Name)
+			n.copyMember(us, m.Name)
 		case node.Leaving:
 			if m := n.cluster.beginLeave(e.Name); m != nil {
 				n.hints.Update(e.Name, m.values, false)
 				n.membership.NoteState(true, member.Claim{Name: m.Name, Addr: m.Addr, State: member.Left}, nil)
 			}
 		case node.Published:
-			n.show(us, e.Name)
+			n.copyMember(us, e.Name)
 		case node.Missed:
 			if d, ok := us.Missed(e.Name); ok {
 				n.cluster.setMissed(missedMember(now, d))
@@ -64,8 +64,8 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 	}
 }
 
-// show copies a member's current state to n.cluster.
-func (n *Node) show(us *node.Node, name string) {
+// copyMember copies a member's current state to n.cluster.
+func (n *Node) copyMember(us *node.Node, name string) {
 	m := us.Core().View().Get(name)
 	if m.State == member.Unknown {
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // WaitJoined waits until the node has contacted another member, and has learned the members and metadata that this peer knew. From
@@ -90,7 +91,7 @@ func (n *Node) discover(ctx context.Context) ([]string, error) {
 	d.mu.Lock()
 	if d.pending == nil {
 		d.pending, d.began = make(chan struct{}), time.Now()
-		n.spawn(n.callDiscover)
+		spawn.Go(&n.group, n.callDiscover)
 	}
 	pending := d.pending
 	d.mu.Unlock()

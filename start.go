@@ -18,6 +18,7 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/requests"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/store"
@@ -126,12 +127,12 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	n.mu.Lock() // a process with the same name can stop this node as soon as it runs, and stop must find all goroutines started
 	defer n.mu.Unlock()
 	n.engine.Run()
-	n.spawn(func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
-	n.spawn(n.keepJoining)
-	n.spawn(n.warn)
-	n.spawn(n.leases.Maintain)
+	spawn.Go(&n.group, func() { n.engine.WatchAddress(n.ctx, n.addressSources(t.LocalAddr(), located)) })
+	spawn.Go(&n.group, n.keepJoining)
+	spawn.Go(&n.group, n.logWarnings)
+	spawn.Go(&n.group, n.leases.Maintain)
 	if n.config.Check != nil {
-		n.spawn(n.check)
+		spawn.Go(&n.group, n.check)
 	}
 	return nil
 }

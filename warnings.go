@@ -31,8 +31,8 @@ type warning struct {
 	facts   []any
 }
 
-// warn logs each lasting condition when it begins, and when its attributes change.
-func (n *Node) warn() {
+// logWarnings logs each lasting condition when it begins, and when its attributes change.
+func (n *Node) logWarnings() {
 	for {
 		select {
 		case <-time.After(logs.CheckInterval):
@@ -99,7 +99,7 @@ func (n *Node) warnings() (list []warning) {
 		case core.Apart():
 			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
 		}
-		switch never := unseen(node); {
+		switch never := unknownVoters(node); {
 		case slices.ContainsFunc(never, n.looksLikeAddress):
 			add("some voters are unknown to this node; Config.Voters takes node names, not addresses", "voters", never, "members", n.namesOf(20))
 		case len(never) > 0:
@@ -122,8 +122,8 @@ func (n *Node) looksLikeAddress(voter string) bool {
 	return strings.Contains(voter, ":") && carrier.IsPeerAddress(voter) && !strings.Contains(n.name, ":")
 }
 
-// unseen returns the voters that are unknown to this node's membership list.
-func unseen(node *node.Node) (names []string) {
+// unknownVoters returns the voters that are unknown to this node's membership list.
+func unknownVoters(node *node.Node) (names []string) {
 	for _, name := range node.Voting.List() {
 		if node.Core().View().Get(name).State == member.Unknown {
 			names = append(names, name)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // A path that drops large packets, an MTU black hole, carries single renewals but no batch. An overdue batch alone does not show one, and
@@ -15,7 +17,7 @@ import (
 // watchBatch looks for that evidence until stop is called, when the batch has ended.
 func (o *outbox) watchBatch(ctx context.Context, requests *sync.WaitGroup, voters []string, holders []*holder) (stop func()) {
 	pending, stop := context.WithCancel(ctx)
-	spawn(requests, func() {
+	spawn.Go(requests, func() {
 		select {
 		case <-time.After(o.overdueAfter(holders)):
 		case <-pending.Done():

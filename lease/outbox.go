@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // maxInFlight is how many requests with renewals may be on their way to one voter. It is as many as the node has slots for, with one
@@ -88,7 +89,7 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 		}
 		o.inFlight++
 		voters := o.voters
-		spawn(requests, func() {
+		spawn.Go(requests, func() {
 			defer o.flush(ctx, requests)
 			if len(holders) > 1 {
 				stop := o.watchBatch(ctx, requests, voters, holders)
@@ -98,7 +99,7 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 		})
 		if o.dropsBatches.Load() && !o.isTesting.Load() {
 			o.isTesting.Store(true)
-			spawn(requests, func() { o.testPath(ctx, voters, holders[0]) })
+			spawn.Go(requests, func() { o.testPath(ctx, voters, holders[0]) })
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // A vote is a voter's answer: a grant, or the reason why there is none.
@@ -46,7 +48,7 @@ func (c *candidate) ask(ctx context.Context, r request, asked []string) iter.Seq
 		defer cancel()
 		votes := make(chan vote, len(asked))
 		for _, voter := range asked {
-			spawn(&group, func() { votes <- c.askVoter(ctx, r, voter) })
+			spawn.Go(&group, func() { votes <- c.askVoter(ctx, r, voter) })
 		}
 		for range asked {
 			if !yield(<-votes) {
@@ -132,13 +134,4 @@ func (c *candidate) collect(ctx context.Context, r request, asked []string, grac
 		}
 	}
 	return 0, cmp.Or(held, err)
-}
-
-// spawn runs f in a goroutine of a group.
-func spawn(group *sync.WaitGroup, f func()) {
-	group.Add(1)
-	go func() {
-		defer group.Done()
-		f()
-	}()
 }

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/nekton-go/nekton/internal/logs"
 )
@@ -107,18 +108,15 @@ func AskAll(ctx context.Context, from Source) (*Cluster, error) {
 
 func askEach(ctx context.Context, from Source, members []Member, first *Answer) []Reply {
 	replies := make([]Reply, len(members))
-	var group sync.WaitGroup
-	turns := make(chan bool, atOnce)
+	var group errgroup.Group
+	group.SetLimit(atOnce)
 	for i, m := range members {
-		group.Add(1)
-		turns <- true
-		go func() {
-			defer group.Done()
+		group.Go(func() error {
 			replies[i] = askMember(ctx, from, m, first)
-			<-turns
-		}()
+			return nil
+		})
 	}
-	group.Wait()
+	_ = group.Wait() // the errors are in the replies
 	return replies
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 // serveAsVoter judges the members and stands for coordinator whenever this node is a voter. All voters judge, so that a new coordinator
@@ -61,7 +62,7 @@ func (g *Group) judgeMembers() {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
 	var latest atomic.Pointer[verdict]
-	spawn(&tasks, func() { g.campaign(ctx, &latest) })
+	spawn.Go(&tasks, func() { g.campaign(ctx, &latest) })
 	j := g.newJudge()
 	for pause(ctx, tick) {
 		voters := g.node.VoterList().Names

@@ -16,6 +16,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/lease"
 )
 
@@ -146,9 +147,9 @@ func newGroup(node *nekton.Node, leases *lease.Leases, c Config, isAutomatic boo
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.view.Store(&view{placement: &Placement{}, replaced: make(chan struct{})})
 	g.unhandle = attach.Handle(node.AttachPoint(), c.key("voter"), nekton.Handler{Func: g.handle})
-	spawn(&g.tasks, g.follow)
-	spawn(&g.tasks, g.refreshViews)
-	spawn(&g.tasks, g.serveAsVoter)
+	spawn.Go(&g.tasks, g.follow)
+	spawn.Go(&g.tasks, g.refreshViews)
+	spawn.Go(&g.tasks, g.serveAsVoter)
 	g.startMonitor()
 	return g, nil
 }
@@ -267,11 +268,6 @@ func (g *Group) set(kind string, value any) {
 	if err := attach.Set(g.node.AttachPoint(), g.config.key(kind), value); err != nil && !errors.Is(err, net.ErrClosed) {
 		g.log.Error("nekton: cannot publish shard metadata", "key", g.config.key(kind), "error", err)
 	}
-}
-
-func spawn(tasks *sync.WaitGroup, f func()) {
-	tasks.Add(1)
-	go func() { defer tasks.Done(); f() }()
 }
 
 // signal wakes the receiver of a channel with capacity 1, without waiting for it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/attach"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -39,7 +40,7 @@ func (g *Group) startMonitor() {
 	m := &monitor{group: g, began: time.Now(), latest: &sample{view: &view{}}}
 	list := attach.Groups(g.node.AttachPoint())
 	list.Add(m)
-	spawn(&g.tasks, func() {
+	spawn.Go(&g.tasks, func() {
 		defer list.Remove(m)
 		m.run()
 	})

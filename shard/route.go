@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -113,7 +114,7 @@ func (g *Group) attempt(ctx context.Context, key, owner string, send sendFunc) e
 	defer watcher.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	spawn(&watcher, func() {
+	spawn.Go(&watcher, func() {
 		for v := range g.views(ctx) {
 			if v.mayRun(owner, key) {
 				continue

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -95,7 +96,7 @@ func (g *Group) end(r *runner) {
 func (r *runner) run(running context.Context) {
 	keeping, stopKeeping := context.WithCancel(context.Background())
 	var keeper sync.WaitGroup
-	spawn(&keeper, func() { r.keep(keeping, running) })
+	spawn.Go(&keeper, func() { r.keep(keeping, running) })
 	r.loop(running)
 	stopKeeping()
 	keeper.Wait()

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 const (
@@ -79,7 +81,7 @@ func (r *runner) awaitKeys(ctx context.Context) bool {
 func (r *runner) serve(staying context.Context) {
 	running, stop := context.WithCancelCause(context.WithoutCancel(staying))
 	var session sync.WaitGroup
-	spawn(&session, func() { r.run(running) })
+	spawn.Go(&session, func() { r.run(running) })
 	<-staying.Done()
 	r.isLeaving.Store(true)
 	cause := context.Cause(staying)

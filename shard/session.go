@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 const (
@@ -59,13 +61,13 @@ func (s *session) request(running context.Context, kind string) request {
 func (s *session) keep(ctx, parent context.Context) {
 	var tasks sync.WaitGroup
 	accepted := make(chan time.Time)
-	spawn(&tasks, func() { s.watch(ctx, parent, accepted) })
+	spawn.Go(&tasks, func() { s.watch(ctx, parent, accepted) })
 	began := time.Now()
 	for wait := firstPause; pause(ctx, wait); wait = min(2*wait, ttl/4) {
 		if s.shouldHoldBack(time.Since(began)) {
 			continue
 		}
-		spawn(&tasks, func() {
+		spawn.Go(&tasks, func() {
 			sent := time.Now()
 			if err := s.checkIn(ctx, parent, &tasks); err != nil {
 				s.noteFailedCheckIn(ctx, err)

@@ -3,7 +3,6 @@ package transport
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -11,10 +10,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -348,8 +345,12 @@ func (l *listening) enter(peer *streamConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.peers) == maxPeers {
-		silent := slices.MinFunc(slices.Collect(maps.Keys(l.peers)), func(a, b *streamConn) int { return cmp.Compare(a.worth(), b.worth()) })
-		if silent.worth() >= time.Now().Add(-silence).UnixNano() {
+		var all ranking[*streamConn]
+		for c := range l.peers {
+			all.add(c, c.lastActive())
+		}
+		silent := all.victimBelow(silentBefore())
+		if silent == nil {
 			return false
 		}
 		_ = silent.Close()

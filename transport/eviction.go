@@ -51,31 +51,52 @@ func (s *Streams) signalLeave() {
 // findRoom reports whether all slots available to a host are in use and, if so, which connection can be evicted. It is
 // called with the lock held.
 func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
-	taken, same := 0, 0
-	var least, silent *Stream // the candidates among all connections, and among this host's
-	worth, since := int64(math.MaxInt64), time.Now().Add(-silence).UnixNano()
+	var all, sameHost ranking[*Stream]
 	for o := range s.served {
 		if o.exempt.Load() {
 			continue
 		}
-		taken++
+		all.add(o, o.conn.worth())
 		if place(o.peer.Addr()) == place(host) {
-			same++
-			if w := o.conn.waits.Load(); w != 0 && w < since {
-				silent, since = o, w
-			}
-		}
-		if w := o.conn.worth(); w < worth {
-			least, worth = o, w
+			sameHost.add(o, o.conn.lastActive())
 		}
 	}
 	switch {
-	case same >= maxIncoming/strangersShare && !s.member(host):
-		return true, silent
-	case taken < maxIncoming:
+	case sameHost.count >= maxIncoming/strangersShare && !s.member(host):
+		return true, sameHost.victimBelow(silentBefore())
+	case all.count < maxIncoming:
 		return false, nil
 	}
-	return true, least
+	return true, all.victimBelow(busy)
+}
+
+// busy is the rank of a connection that is never evicted.
+const busy = math.MaxInt64
+
+// silentBefore returns the rank below which an idle connection has been silent for long enough.
+func silentBefore() int64 { return time.Now().Add(-silence).UnixNano() }
+
+// A ranking counts connections, and finds the one to evict first. Streams and message channels share it.
+type ranking[C any] struct {
+	count  int
+	lowest C
+	rank   int64 // of lowest
+}
+
+func (r *ranking[C]) add(conn C, rank int64) {
+	if r.count == 0 || rank < r.rank {
+		r.lowest = conn
+		r.rank = rank
+	}
+	r.count++
+}
+
+// victimBelow returns the connection of the lowest rank if that is below a limit, and otherwise the zero value.
+func (r *ranking[C]) victimBelow(limit int64) (victim C) {
+	if r.rank < limit {
+		return r.lowest
+	}
+	return victim
 }
 
 // place returns the prefix that counts as one host: a /32 for IPv4, and a /64 for IPv6.

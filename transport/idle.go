@@ -6,6 +6,8 @@ import (
 )
 
 // Stay is [Stream.Wait] without the result.
+//
+// Deprecated: Use [Stream.Wait].
 func (s *Stream) Stay() { _ = s.Wait() }
 
 // Wait blocks until a connection that carries no data ends, however long that takes. It returns [io.EOF] if the peer has closed the

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"math"
 	"net"
 	"net/netip"
@@ -59,15 +60,14 @@ type streamConn struct {
 // worth ranks connections for eviction, lowest first: unauthenticated ones by age, then idle ones by idle time, then
 // busy ones.
 func (c *streamConn) worth() int64 {
-	waits := c.waits.Load()
-	switch {
-	case c.stranger.Load():
+	if c.stranger.Load() {
 		return c.deadline.UnixNano() - math.MaxInt64
-	case waits == 0:
-		return math.MaxInt64
 	}
-	return waits
+	return c.lastActive()
 }
+
+// lastActive ranks connections by their idle time alone.
+func (c *streamConn) lastActive() int64 { return cmp.Or(c.waits.Load(), busy) }
 
 // idleSince returns when an unauthenticated connection was accepted, or when an authenticated one became idle.
 func (c *streamConn) idleSince() time.Time {

@@ -139,6 +139,8 @@ func (s *Streams) OpenExempt(ctx context.Context, to netip.AddrPort, handle Hand
 }
 
 // Go runs [Streams.Open] in a new goroutine, and passes its error to done.
+//
+// Deprecated: Call [Streams.Open] in [Streams.Run].
 func (s *Streams) Go(to netip.AddrPort, handle Handler, done func(error)) {
 	if !s.Run(func() { done(s.Open(context.Background(), to, handle)) }) {
 		done(net.ErrClosed)

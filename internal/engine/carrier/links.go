@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -65,13 +66,8 @@ func newTunnel(c *carrier) *tunnel {
 	l := &tunnel{carrier: c, packets: make(chan received, queueSize), streams: make(chan net.Conn), links: map[netip.AddrPort]*link{},
 		inbound: map[*link]net.Conn{}}
 	l.ctx, l.end = context.WithCancel(context.Background())
-	l.spawn(l.accept)
+	spawn.Go(&l.group, l.accept)
 	return l
-}
-
-func (l *tunnel) spawn(f func()) {
-	l.group.Add(1)
-	go func() { defer l.group.Done(); f() }()
 }
 
 func (l *tunnel) ReadPacket(b []byte) (int, netip.AddrPort, error) {
@@ -95,7 +91,7 @@ func (l *tunnel) WritePacket(b []byte, to netip.AddrPort) error {
 	if link == nil {
 		link = newLink()
 		l.links[to] = link
-		l.spawn(func() {
+		spawn.Go(&l.group, func() {
 			defer l.drop(to, link)
 			ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
 			conn, err := l.open(ctx, to, forPackets)
@@ -140,7 +136,7 @@ func (l *tunnel) accept() {
 			return
 		}
 		from, link := transport.AddrOf(conn.RemoteAddr()), l.addInbound(conn)
-		l.spawn(func() {
+		spawn.Go(&l.group, func() {
 			defer l.drop(from, link)
 			defer l.closeAtEnd(conn)()
 			use := make([]byte, 1)
@@ -176,7 +172,7 @@ func (l *tunnel) addInbound(conn net.Conn) *link {
 			return cmp.Or(a.sent.Compare(b.sent), a.opened.Compare(b.opened))
 		})
 		closing := l.inbound[least]
-		l.spawn(func() { _ = closing.Close() }) // with TLS, Close can block
+		spawn.Go(&l.group, func() { _ = closing.Close() }) // with TLS, Close can block
 		delete(l.inbound, least)
 		l.refused.Add(1)
 	}
@@ -198,7 +194,7 @@ func (l *tunnel) Accept() (net.Conn, error) {
 func (l *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 	defer l.closeAtEnd(conn)()
 	over := make(chan struct{})
-	l.spawn(func() {
+	spawn.Go(&l.group, func() {
 		defer conn.Close()
 		for {
 			select {

@@ -38,6 +38,7 @@ var below = map[string][]string{
 	"internal/encoding/fields": {},
 	"internal/requests":        {"internal/attach", "internal/engine", "internal/logs"},
 	"internal/logs":            {},
+	"internal/spawn":           {},
 	"internal/tree":            {},
 	"store":                    {"types", "internal/encoding/fields", "internal/tree", "swim/member"},
 	"quorum":                   {"types"},
@@ -139,6 +140,11 @@ func parse(t *testing.T, name string) *ast.File {
 	return f
 }
 
+// isSpawnAllowed reports whether the import is internal/spawn, which every package may use that may start goroutines.
+func isSpawnAllowed(dir, imported string) bool {
+	return imported == "internal/spawn" && !slices.Contains(pure, dir)
+}
+
 func TestImportsPointDown(t *testing.T) {
 	for dir, files := range packages(t) {
 		may, known := below[dir]
@@ -149,7 +155,7 @@ func TestImportsPointDown(t *testing.T) {
 			for _, i := range parse(t, name).Imports {
 				imported, _ := strconv.Unquote(i.Path.Value)
 				own, ok := strings.CutPrefix(imported, module)
-				if own = strings.TrimPrefix(own, "/"); ok && !slices.Contains(may, own) {
+				if own = strings.TrimPrefix(own, "/"); ok && !slices.Contains(may, own) && !isSpawnAllowed(dir, own) {
 					t.Errorf("%s imports %s, which is not below it", name, imported)
 				}
 				if slices.Contains(pure, dir) && slices.Contains([]string{"net", "os", "log", "log/slog", "math/rand"}, imported) {
