@@ -62,10 +62,13 @@ func costs() []cost {
 		{"churn|dskit/vanished", connections, 16},
 		// Repeated probes, and the push-pulls that carry refutations past a busy transport.
 		{"blocking", slow, 26},
+		{"blocking", median, 3},
 		{"(serf|networkdb)/blocking", connections, 70},
 		{"dskit/(firewalled|blocking|dropping)", connections, 26},
 		{"dskit/(firewalled|blocking|dropping)", traffic, 4000},
-		// The admission of new members, and the pause after early gossip rounds.
+		// Push-pulls for updates that gossip may have missed.
+		{"dskit/updates", connections, 8},
+		// The verification of members that come and go.
 		{"dskit/churn", traffic, 320},
 		{"dskit/churn", slow, 1.6},
 	}
