@@ -95,8 +95,12 @@ func (blocked direction) describe(d diagnosis, peers string) diagnosis {
 func (s *survey) blockedDirection(earlier *survey, name, peer string) direction {
 	fromSilence, outbound := s.silence(name, peer)
 	toSilence, inbound := s.silence(peer, name)
+	before := unknownDirection
+	if earlier != nil {
+		before = earlier.blockedDirection(nil, name, peer)
+	}
 	var fromBefore, toBefore time.Duration
-	if earlier != nil && earlier.blockedDirection(nil, name, peer) == bothDirections {
+	if before == bothDirections {
 		fromBefore, _ = earlier.silence(name, peer)
 		toBefore, _ = earlier.silence(peer, name)
 	}
@@ -109,9 +113,16 @@ func (s *survey) blockedDirection(earlier *survey, name, peer string) direction 
 		return fromPeer
 	case isMuchLonger(toSilence, fromSilence) || isMuchLonger(fromSilence, toSilence): // the surveys disagree
 		return unknownDirection
+	case min(fromSilence, toSilence) < failedTestTime: // a packet has arrived since the test began, as at the end of a one-way block
+		return unknownDirection
+	case before == toPeer || before == fromPeer:
+		return unknownDirection
 	}
 	return bothDirections
 }
+
+// failedTestTime is how long a node tries a path before it reports no response.
+const failedTestTime = 1200 * time.Millisecond
 
 func isMuchLonger(silence, other time.Duration) bool { return silence > 2*other+time.Second }
 
