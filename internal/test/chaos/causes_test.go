@@ -98,7 +98,7 @@ func symptoms() []cause {
 		"quorum lost", "one more failure loses quorum", "flapping:", "not joined", "query failed", "cannot reach any other member",
 		"check that they are running", "cannot acquire a lease", "skipped broadcasts", "could not send in time", "requests time out",
 		"shard keys stopped", "shard member excluded", "shard member cannot check in", "cannot issue a shard roster",
-		"key owner unavailable", "keys without owner", "key starts blocked", "handler queue is full",
+		"key owner unavailable", "keys without owner", "key starts blocked",
 	}
 }
 
@@ -166,7 +166,7 @@ const trueCauses invariant = "true-causes"
 func (w *world) checkCauses() {
 	for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
 		at := w.diagnoses[text]
-		w.check(trueCauses, isAllowed(w.features, text) || w.isSeedlessRestart(text, at), "at %v: %s", at, text)
+		w.check(trueCauses, isAllowed(w.features, text), "at %v: %s", at, text)
 	}
 }
 
@@ -189,7 +189,7 @@ func (w *world) watch(ctx context.Context) {
 		if p.ctx.Err() == nil {
 			for _, text := range texts {
 				w.note("%s diagnoses: %s", p, text)
-				if !w.isStatedLimit(text) {
+				if !w.isFirewalledJoiner(text) {
 					w.noteDiagnosis(text)
 				}
 			}
@@ -197,52 +197,19 @@ func (w *world) watch(ctx context.Context) {
 	}
 }
 
-// isStatedLimit reports whether docs/troubleshooting.md says that the nodes cannot tell a finding from what has really happened.
-func (w *world) isStatedLimit(text string) bool {
+// isFirewalledJoiner reports whether a finding blames the address of a joining node that no peer could reach during the last round of
+// queries. docs/troubleshooting.md says that the two look the same, and the finding's remedy names both.
+func (w *world) isFirewalledJoiner(text string) bool {
+	const roundTime = 20 * time.Second
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case strings.HasPrefix(text, "Member replaced"):
-		return w.lastMassCrash != 0 && w.since(w.lastMassCrash) <= time.Minute
-	case strings.HasPrefix(text, "Network partition"):
-		return w.haveSeedsJustRestarted()
-	case strings.HasPrefix(text, "Wrong advertise address"):
-		return strings.Contains(text, "cannot join") && w.has(oneWayCuts)
-	}
-	return false
-}
-
-// haveSeedsJustRestarted reports whether a seed has restarted within the last minute, and none has run for longer.
-func (w *world) haveSeedsJustRestarted() (restarted bool) {
-	for i, p := range w.processes {
-		switch {
-		case !slices.Contains(w.machines[:seeds], p.machine):
-		case w.since(p.began) <= time.Minute:
-			restarted = restarted || i >= len(w.machines)
-		case p.ended == never:
-			return false
+	return slices.ContainsFunc(w.machines, func(joiner *machine) bool {
+		hasReached := func(m *machine) bool {
+			blocked := w.path(m, joiner).lastNoUDP
+			return m != joiner && (blocked == 0 || w.since(blocked) > roundTime)
 		}
-	}
-	return restarted
-}
-
-// isSeedlessRestart reports whether a warning calls the node without seeds foreign, when within a minute it has restarted and a new
-// member has started. "Reused addresses" in docs/protocol.md states that limit.
-func (w *world) isSeedlessRestart(text string, at time.Duration) bool {
-	first := w.machines[0]
-	if !w.has(seedless) || !strings.Contains(text, string(foreignHost)) || !strings.HasSuffix(text, "name="+first.name) {
-		return false
-	}
-	var restarted, hasNewMember bool
-	hasRun := map[*machine]bool{}
-	for _, p := range w.processes {
-		if p.began <= at && at-p.began <= time.Minute {
-			restarted = restarted || p.machine == first && hasRun[first]
-			hasNewMember = hasNewMember || p.machine != first && !hasRun[p.machine]
-		}
-		hasRun[p.machine] = true
-	}
-	return restarted && hasNewMember
+		return strings.HasPrefix(text, "Wrong advertise address: "+joiner.name+" cannot join") && !slices.ContainsFunc(w.machines, hasReached)
+	})
 }
 
 // readDashboard returns the findings that the dashboard shows after two rounds, and its headline if that names a cause of its own.

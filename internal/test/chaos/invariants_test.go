@@ -180,13 +180,14 @@ func (w *world) checkDeparture(p, other *process, m nekton.Member) {
 const listingTime = 10 * time.Second
 
 // checkListed: two processes list each other if a third lists both, and has UDP to both. It counts as checked if they have no link.
-// A process has not heard the joins from before its start, so for those it needs a push-pull, and thus working TCP to the relay.
+// A process has not heard the joins from before its start, so for those it needs a push-pull, which packet loss only delays.
 func (w *world) checkListed() {
 	running := w.current()
 	for _, p := range running {
 		for _, other := range running {
 			isRelay := func(relay *process) bool {
-				canLearn := p.began <= other.began || w.path(p.machine, relay.machine).tcp == perfect
+				canPushPull := w.path(p.machine, relay.machine).tcp != dead && !w.breaking.Load()
+				canLearn := p.began <= other.began || canPushPull
 				reachesBoth := w.hasUDP(p.machine, relay.machine) && w.hasUDP(relay.machine, other.machine)
 				return canLearn && reachesBoth && relay.knows(p) && relay.knows(other)
 			}

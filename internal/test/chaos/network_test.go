@@ -70,6 +70,7 @@ type path struct {
 	udp, tcp quality // of the datagrams that the first sends, and of the connections that it dials
 
 	lastTCPFault time.Duration // tcp was not perfect
+	lastNoUDP    time.Duration // udp was dead; zero if it never was
 	lastUnlinked time.Duration // neither protocol was perfect in both directions
 	lastSilenced time.Duration // a firewall forgot the open connections
 	lastContact  time.Duration // both ran, and some traffic could pass between them, if only through others

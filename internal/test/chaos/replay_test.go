@@ -135,6 +135,10 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		singleFault(partitions, 220022258),
 		singleFault(brokenLinks, 167171372),
 		singleFault(oneWayCuts, 106919969),
+		singleFault(oneWayCuts, 194447629),
+		singleFault(oneWayCuts, 194447638),
+		singleFault(oneWayCuts, 194447670),
+		singleFault(oneWayCuts, 194447685),
 	}
 	for _, seed := range []uint64{
 		232, 2388, 2932, 4097, 5134, 5819, 10060, 10638, 50917, 60144, 62713, 63376, 65861281, 106920576, 106920828, 194447798, 194451001,

@@ -22,18 +22,17 @@ const (
 type truth struct {
 	paths [maxMachines][maxMachines]path
 
-	lastFault     time.Duration // the network had a fault
-	lastSplit     time.Duration // two processes had neither a link, nor a third that both reach over UDP
-	lastOnlyTCP   time.Duration // UDP was blocked between two processes that had TCP
-	lastOld       time.Duration // a process of the old release ran
-	lastChurn     time.Duration // a process started or ended
-	lastChange    time.Duration // ChangeVoters was under way
-	lastDisagree  time.Duration // some node did not list exactly the running processes
-	lastQuorum    time.Duration // some node had quorum
-	lastConflict  time.Duration // a stale voter list was in use
-	lastExposure  time.Duration // conflicting voter lists had no contact
-	lastAmnesia   time.Duration // a process ended that was too young to be known to all, or while nodes disagreed
-	lastMassCrash time.Duration // a crash left fewer than half of the nodes; zero if none has
+	lastFault    time.Duration // the network had a fault
+	lastSplit    time.Duration // two processes had neither a link, nor a third that both reach over UDP
+	lastOnlyTCP  time.Duration // UDP was blocked between two processes that had TCP
+	lastOld      time.Duration // a process of the old release ran
+	lastChurn    time.Duration // a process started or ended
+	lastChange   time.Duration // ChangeVoters was under way
+	lastDisagree time.Duration // some node did not list exactly the running processes
+	lastQuorum   time.Duration // some node had quorum
+	lastConflict time.Duration // a stale voter list was in use
+	lastExposure time.Duration // conflicting voter lists had no contact
+	lastAmnesia  time.Duration // a process ended that was too young to be known to all, or while nodes disagreed
 
 	churns   int        // starts and stops of processes
 	changes  int        // calls of ChangeVoters that have begun
@@ -133,6 +132,9 @@ func (w *world) notePaths() {
 		if p.tcp != perfect {
 			p.lastTCPFault = now
 		}
+		if p.udp == dead {
+			p.lastNoUDP = now
+		}
 		if !linked {
 			p.lastUnlinked = now
 		}
@@ -188,9 +190,6 @@ func (w *world) noteStop(p *process) {
 	w.churns++
 	if w.conflict {
 		w.rivals = append(w.rivals, p)
-	}
-	if p.killed && 2*len(w.running()) < len(w.machines) {
-		w.lastMassCrash = w.now()
 	}
 	if p.killed {
 		w.holders = slices.DeleteFunc(w.holders, func(h *holder) bool { return h.process == p })
