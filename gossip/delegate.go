@@ -70,7 +70,8 @@ func (g *Node) state(bool) []byte {
 		_, _, ours := g.node.Values.Version(id)
 		switch r := g.rows[id]; {
 		case id == g.self, ours && livesOn(g.node, string(id)):
-			info.Value, info.LastUpdateTs = g.published(id), now
+			info.Value = g.published(id)
+			info.LastUpdateTs = now
 		case r.values != nil:
 			info.LastUpdateTs = r.said
 		default:

@@ -120,7 +120,7 @@ func (g *Node) open() error {
 	e := engine.New(g.node, engine.Config{
 		Transport: sockets, Advertise: at, Layer: seal.V2(&g.keys), Wire: g.wire(),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
-		Follow: g.follow, Answer: noMessages, Tried: g.tried, Other: g.onMemberlist, Inspector: in,
+		Follow: g.follow, Serve: noMessages, Tried: g.tried, Other: g.onMemberlist, Inspector: in,
 	})
 	g.mu.Lock()
 	g.engine = e
@@ -158,7 +158,7 @@ func (g *Node) wire() *wirev2.Wire {
 	return wirev2.New(name(g.meta.GossipVersion), name(types.DEFAULT_GOSSIP_VERSION), name(types.GOSSIP_VERSION_2))
 }
 
-func noMessages(string, []byte) ([]byte, error) {
+func noMessages(context.Context, engine.Request) ([]byte, error) {
 	return nil, errors.New("this program takes no messages")
 }
 
@@ -210,7 +210,8 @@ func (g *Node) Stop(leaveTimeout time.Duration) error {
 		for _, e := range []*engine.Engine{g.engine, g.memberlist.Load()} {
 			if e != nil {
 				h, m := e.Leave(ctx)
-				heard, missed = heard+h, missed+m
+				heard = heard + h
+				missed = missed + m
 			}
 		}
 	}

@@ -275,7 +275,10 @@ func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 		}
 		r := g.row(id)
 		if isUnseen(held.Status) || info.LastUpdateTs.After(r.updated) {
-			r.updated, r.said, r.generation, r.values = info.LastUpdateTs, info.LastUpdateTs, info.GenNumber, values[id]
+			r.updated = info.LastUpdateTs
+			r.said = info.LastUpdateTs
+			r.generation = info.GenNumber
+			r.values = values[id]
 			g.notify(id)
 		}
 	}

@@ -72,7 +72,8 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	}
 	from, all := r.leftOut(fitting)
 	if s.Lacks(id) { // the receiver must learn of the gap too
-		from, all = max(from, r.missed), false
+		from = max(from, r.missed)
+		all = false
 	}
 	return r.appendDelta(b, from, r.whole, all, fitting)
 }
@@ -101,7 +102,8 @@ func addFitting(entries []*entry, room int, candidates tree.Map[*entry], skip ma
 		switch n := e.wireLen(); {
 		case skip[e]:
 		case n <= room:
-			entries, room = append(entries, e), room-n
+			entries = append(entries, e)
+			room = room - n
 		case misses == maxMisses:
 			return entries, room
 		default:
@@ -176,7 +178,8 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 	for i, e := range lacking {
 		size += e.wireLen()
 		if size >= MaxDelta && e.version >= r.floor { // stopping below the floor would restart the next exchange from 0
-			lacking, to = lacking[:i+1], min(to, e.version)
+			lacking = lacking[:i+1]
+			to = min(to, e.version)
 			break
 		}
 	}

@@ -47,7 +47,8 @@ func (e *entry) size() int { return len(e.key) + len(e.value) + entryOverhead }
 func (s *Store) put(r *record, e *entry, tell bool) {
 	s.remove(r, r.entries.Get(string(e.key)))
 	e.order = string(append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), uint64(e.version)), e.key...))
-	r.entries, r.versions = r.entries.With(string(e.key), e), r.versions.With(e.order, e)
+	r.entries = r.entries.With(string(e.key), e)
+	r.versions = r.versions.With(e.order, e)
 	if tell {
 		r.tell(e, 0)
 	}
@@ -76,7 +77,8 @@ func (r *record) forgetNews(e *entry) (told int) {
 // remove deletes an entry, if there is one.
 func (s *Store) remove(r *record, e *entry) {
 	if e != nil {
-		r.entries, r.versions = r.entries.Without(string(e.key)), r.versions.Without(e.order)
+		r.entries = r.entries.Without(string(e.key))
+		r.versions = r.versions.Without(e.order)
 		r.forgetNews(e)
 		s.count(r, e, -1)
 	}

@@ -69,7 +69,8 @@ func (s *Store) Delete(wall time.Time, key types.StoreKey) (existed bool) {
 func (s *Store) change(wall time.Time, e *entry) {
 	r := s.own
 	r.newest++
-	r.whole, e.version = r.newest, r.newest
+	r.whole = r.newest
+	e.version = r.newest
 	r.updated = unixNano(wall)
 	s.put(r, e, true)
 	s.discardTombstones(r)
@@ -84,7 +85,9 @@ func (s *Store) Begin(id types.NodeId, life Life) {
 	case r == nil || r != s.own && r.life != life:
 		s.Drop(id)
 	case r == s.own && r.life != life:
-		r.life, r.whole, r.floor = life, 0, 0
+		r.life = life
+		r.whole = 0
+		r.floor = 0
 		for e := range r.entries.All() {
 			if e.deleted { // the key never existed in the new instance
 				s.remove(r, e)

@@ -7,34 +7,50 @@ import (
 	"os"
 	"time"
 
+	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 )
 
 // A receiver learns in two ways that a caller no longer waits. A request carries the caller's remaining time. And a caller that cancels
 // or exits closes the connection.
 
-// A budget is the timing of a request. It travels in the frame's fingerprint, which releases up to 0.4 leave zero and do not read.
+// A budget is the timing of a request. The layout of frames is frozen, so it travels in two fields that a request does not need otherwise.
+// Releases up to 0.4 leave the fingerprint zero and ignore it, and those up to 0.6 the sequence number.
 type budget struct {
-	remaining time.Duration // until the caller's deadline
-	transit   time.Duration // how much of that the network may take, in both directions together
+	remaining time.Duration // until the caller's deadline; the upper half of the fingerprint
+	transit   time.Duration // how much of that the network may take, in both directions together; its lower half
+	waited    time.Duration // for its turn at the caller; the sequence number
 }
 
 // maxRemaining is the budget of a caller that states none. It outlasts every call of Ask, so that the caller times out first.
 const maxRemaining = transport.DefaultStreamTimeout + time.Second
 
-// encodeBudget returns the fingerprint of a request that is sent now. It rounds up, so the receiver's deadline is never the earlier one.
-func encodeBudget(ctx context.Context, transit time.Duration) uint64 {
+// setBudget writes the budget of a request that is sent now. It rounds up, so the receiver's deadline is never the earlier one.
+func setBudget(ctx context.Context, request *swim.Frame, transit time.Duration) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
-		return 0
+		return
 	}
-	return microseconds(time.Until(deadline))<<32 | microseconds(transit)
+	waited, _ := ctx.Value(waitKey{}).(time.Duration)
+	request.Print = microseconds(time.Until(deadline))<<32 | microseconds(transit)
+	request.Seq = uint32(waited.Microseconds())
+}
+
+func budgetOf(request *swim.Frame) budget {
+	if request.Print == 0 {
+		return budget{remaining: maxRemaining}
+	}
+	return budget{
+		remaining: min(time.Duration(request.Print>>32)*time.Microsecond, maxRemaining),
+		transit:   time.Duration(uint32(request.Print)) * time.Microsecond,
+		waited:    min(time.Duration(request.Seq)*time.Microsecond, maxRemaining),
+	}
 }
 
 type waitKey struct{}
 
-// WithWait returns the context of a request that has waited for its turn at the caller. The wait travels in the frame's sequence number,
-// which releases up to 0.6 leave zero and ignore. Without it, the receiver would see a request with a short timeout.
+// WithWait returns the context of a request that has waited for its turn at the caller. Without the wait, the receiver would take it for
+// a request with a short timeout.
 func WithWait(ctx context.Context, wait time.Duration) context.Context {
 	if wait < time.Millisecond { // so no request has the sequence number of a hello
 		return ctx
@@ -42,28 +58,9 @@ func WithWait(ctx context.Context, wait time.Duration) context.Context {
 	return context.WithValue(ctx, waitKey{}, wait)
 }
 
-func encodeWait(ctx context.Context) uint32 {
-	wait, _ := ctx.Value(waitKey{}).(time.Duration)
-	return uint32(wait.Microseconds())
-}
-
-func decodeWait(seq uint32) time.Duration {
-	return min(time.Duration(seq)*time.Microsecond, maxRemaining)
-}
-
 func microseconds(d time.Duration) uint64 {
 	d = min(max(d, time.Microsecond), maxRemaining)
 	return uint64((d + time.Microsecond - 1) / time.Microsecond)
-}
-
-func decodeBudget(fingerprint uint64) budget {
-	if fingerprint == 0 {
-		return budget{remaining: maxRemaining}
-	}
-	return budget{
-		remaining: min(time.Duration(fingerprint>>32)*time.Microsecond, maxRemaining),
-		transit:   time.Duration(uint32(fingerprint)) * time.Microsecond,
-	}
 }
 
 // cancelGrace is how long the response to a canceled request may be overdue before the caller closes the connection. Most responses

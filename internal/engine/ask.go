@@ -32,13 +32,15 @@ func (e *Engine) Ask(ctx context.Context, name string, addr netip.AddrPort, text
 	e.Read(func(_ time.Duration, n *node.Node) {
 		view := n.Core().View()
 		m := view.Get(name)
-		f.From.Claim, f.Life = view.Self().Claim, m.Stamp.Life
-		keeps, alive = n.Knows(name, node.KeptRequests), m.State == member.Alive
+		f.From.Claim = view.Self().Claim
+		f.Life = m.Stamp.Life
+		keeps = n.Knows(name, node.KeptRequests)
+		alive = m.State == member.Alive
 	})
 	if keeps && alive { // a suspect gets a new connection, whose failure proves that the request was not handled
 		return e.askOnKept(ctx, endpoint{name, f.Life, addr}, &f)
 	}
-	f.Print = encodeBudget(ctx, responseSlack)
+	setBudget(ctx, &f, responseSlack)
 	b, sent, err := e.RoundTrip(ctx, e.cfg.Layer, probe.Peer{Name: name, Addr: addr}, &f)
 	switch {
 	case !sent:

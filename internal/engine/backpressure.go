@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 )
@@ -55,7 +56,7 @@ func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, kind probe.Kin
 		return
 	}
 	e.program.sending.Add(1)
-	e.spawn(func() {
+	spawn.Go(&e.group, func() {
 		defer e.program.sending.Add(-1)
 		w := &write{to: to.Addr, kind: kind}
 		began := e.beginWrite(w, delay)

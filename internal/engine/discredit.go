@@ -108,14 +108,17 @@ func (p *pool) beginPing(c *keptConn, deadline time.Time) time.Duration {
 func (p *pool) noteHello(c *keptConn, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.answered, c.roundTrip = time.Now(), took
+	c.answered = time.Now()
+	c.roundTrip = took
 }
 
 // noteRequest notes that a request is being written, and returns how long the network may take for it and its response.
 func (p *pool) noteRequest(c *keptConn, began time.Time) (transit time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.began, c.written, c.isPending = began, time.Now(), true
+	c.began = began
+	c.written = time.Now()
+	c.isPending = true
 	c.due = c.written.Add(c.responseTimeout())
 	return c.responseTimeout()
 }
@@ -130,10 +133,12 @@ func (p *pool) noteTimeout(c *keptConn) {
 func (p *pool) noteResponse(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.answered, c.isPending = time.Now(), false
+	c.answered = time.Now()
+	c.isPending = false
 	c.roundTrip = min(c.roundTrip, c.answered.Sub(c.written))
 	if c.isPing {
-		c.isPing, c.peer.falseAlarm = false, c.answered
+		c.isPing = false
+		c.peer.falseAlarm = c.answered
 	}
 }
 
@@ -142,6 +147,7 @@ func (p *pool) noteEnd(c *keptConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.isPending {
-		c.isPending, c.peer.broken = false, time.Now()
+		c.isPending = false
+		c.peer.broken = time.Now()
 	}
 }

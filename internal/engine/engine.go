@@ -26,6 +26,7 @@ import (
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -47,10 +48,11 @@ type Config struct {
 
 	// Follow receives the node's events, with the lock held. It must not block or call the engine.
 	Follow func(now time.Duration, n *node.Node, events []node.Event)
-	// Answer handles a request, without any lock. If it returns net.ErrClosed, no response is sent.
-	Answer func(from string, text []byte) ([]byte, error)
-	// Serve, if set, replaces Answer. Its context ends when the caller no longer waits.
+	// Serve handles a request, without any lock. Its context ends when the caller no longer waits. If it returns net.ErrClosed, no
+	// response is sent.
 	Serve func(context.Context, Request) ([]byte, error)
+	// Answer takes the place of a nil Serve in module memberlist, whose releases set it. Its messages have no caller that waits.
+	Answer func(from string, text []byte) ([]byte, error)
 	// Tried receives the result of a push-pull with an address: nil if another node responded.
 	Tried func(addr netip.AddrPort, err error)
 	// Other returns the engine for traffic in memberlist's wire protocol, or nil; see Engine.Beside. It is called without any lock.
@@ -116,10 +118,10 @@ func New(n *node.Node, cfg Config) *Engine {
 
 // Run starts to read packets and accept connections. It does not block. Call it once, before Close.
 func (e *Engine) Run() {
-	e.spawn(e.readPackets)
-	e.spawn(func() { e.streams.Serve(e.serve) })
+	spawn.Go(&e.group, e.readPackets)
+	spawn.Go(&e.group, func() { e.streams.Serve(e.serve) })
 	if e.cfg.Inspector != nil {
-		e.spawn(e.watchPaths)
+		spawn.Go(&e.group, e.watchPaths)
 	}
 }
 
@@ -128,10 +130,12 @@ func (e *Engine) openNode() {
 	if e.cfg.Inspector != nil {
 		e.cfg.Inspector.Attach(e)
 	}
-	e.wake, e.pings = member.Never, map[probe.Peer][]chan probe.Verdict{}
+	e.wake = member.Never
+	e.pings = map[probe.Peer][]chan probe.Verdict{}
 	e.Responses.none = make(chan struct{}, 1)
 	e.keptInbound = semaphore.NewWeighted(maxKeptInbound)
-	e.idle, e.accused = map[int]net.Conn{}, make(chan struct{}, 1)
+	e.idle = map[int]net.Conn{}
+	e.accused = make(chan struct{}, 1)
 	e.mu.Lock()
 	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets it
 	e.mu.Unlock()
@@ -140,12 +144,6 @@ func (e *Engine) openNode() {
 	rng := rand.New(rand.NewChaCha8(seed))
 	life := member.NewLife(e.cfg.Generation, time.Now(), rng)
 	e.Do(func(now time.Duration, n *node.Node) { n.Open(now, e.cfg.Advertise, life, e.wireForNode(), rng) })
-}
-
-// spawn runs f in a goroutine that Close waits for.
-func (e *Engine) spawn(f func()) {
-	e.group.Add(1)
-	go func() { defer e.group.Done(); f() }()
 }
 
 // Self returns this node's own row of the membership list.

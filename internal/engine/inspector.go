@@ -65,7 +65,8 @@ func (e *Engine) SendPacket(p *swim.Packet) {
 func (e *Engine) RoundTrip(ctx context.Context, layer seal.Layer, to probe.Peer, f *swim.Frame) (reply []byte, connected bool, err error) {
 	err = e.openStream(ctx, layer, to, f, func(_ *transport.Stream, framing seal.Framing) error {
 		b, err := framing.Next()
-		reply, connected = bytes.Clone(b), true
+		reply = bytes.Clone(b)
+		connected = true
 		return err
 	})
 	return reply, connected, err

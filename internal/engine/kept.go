@@ -112,8 +112,7 @@ func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, be
 	defer c.mu.Unlock()
 	if c.ctx.Err() == nil {
 		transit := e.pool.noteRequest(c, began)
-		f.Print = encodeBudget(ctx, transit)
-		f.Seq = encodeWait(ctx)
+		setBudget(ctx, f, transit)
 		err := e.WriteFrame(c.framing, f)
 		if err == nil {
 			c.awaiting = true
@@ -205,7 +204,8 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 // readResponses sends the hello, and passes on responses until the connection ends or is used up.
 func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Frame) error {
 	conn := &watchedConn{Conn: s.Conn(), in: bufio.NewReader(s.Conn())}
-	c.framing, c.awaiting = e.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true), true
+	c.framing = e.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true)
+	c.awaiting = true
 	greeted := time.Now()
 	if err := e.WriteFrame(c.framing, hello); err != nil {
 		return err

@@ -96,7 +96,8 @@ func (p *pool) put(c *keptConn) {
 	oldest, same := 0, 0
 	for i, other := range slices.Backward(p.idle) {
 		if other.peer == c.peer {
-			oldest, same = i, same+1
+			oldest = i
+			same = same + 1
 		}
 	}
 	if same >= maxIdlePerMember {
@@ -104,7 +105,8 @@ func (p *pool) put(c *keptConn) {
 	} else if len(p.idle) >= maxIdle {
 		p.removeLocked(0).end(errRetired)
 	}
-	p.idle, c.idleSince = append(p.idle, c), time.Now()
+	p.idle = append(p.idle, c)
+	c.idleSince = time.Now()
 	if c.expiry == nil {
 		c.expiry = time.AfterFunc(maxIdleTime, func() { p.remove(c) })
 	} else {

@@ -68,7 +68,8 @@ func (e *Engine) sendWithMessages(out *output) {
 		p, delay := &out.ready.Packets[i], time.Duration(0)
 		e.addMessages(p, fills)
 		if isGossip(*p) {
-			delay, gossipDelay = gossipDelay, gossipDelay+packetSpacing
+			delay = gossipDelay
+			gossipDelay = gossipDelay + packetSpacing
 		}
 		e.sendPacket(p, out, delay)
 	}
@@ -165,7 +166,8 @@ func (e *Engine) sendOverflow(to probe.Peer, texts [][]byte) {
 		p := &swim.Packet{To: to, Room: e.node.Room()}
 		texts = packMessages(p, texts)
 		if len(p.Pieces) == 0 { // some transports carry oversized packets
-			p.Pieces, texts = texts[:1], texts[1:]
+			p.Pieces = texts[:1]
+			texts = texts[1:]
 		}
 		e.sendPacket(p, new(output), 0)
 	}

@@ -47,12 +47,12 @@ func (e *Engine) callApplication(s *transport.Stream, f *swim.Frame) ([]byte, er
 	if e.cfg.Serve == nil {
 		return e.cfg.Answer(f.From.Name, f.State)
 	}
-	b := decodeBudget(f.Print)
+	b := budgetOf(f)
 	deadline := time.Now().Add(b.remaining)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	defer watchCaller(s.Conn(), cancel)()
-	return e.cfg.Serve(ctx, Request{From: f.From.Name, Text: f.State, Due: deadline.Add(-b.transit), Waited: decodeWait(f.Seq)})
+	return e.cfg.Serve(ctx, Request{From: f.From.Name, Text: f.State, Due: deadline.Add(-b.transit), Waited: b.waited})
 }
 
 // serveSingle answers the only request of a connection.

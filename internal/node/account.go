@@ -109,7 +109,8 @@ func parseAccount(b []byte, ipZone string) (a account) {
 			r := fields.Reader{B: []byte(field)}
 			seq, life := r.Uint32(), member.Life{Generation: r.Number(), Boot: r.Number()}
 			if !r.Bad {
-				a.pingSeq, a.pingLife = seq, life
+				a.pingSeq = seq
+				a.pingLife = life
 			}
 		case targetField:
 			r := fields.Reader{B: []byte(field)}

@@ -76,7 +76,8 @@ func addGoodbyes(p *swim.Packet, goodbyes map[string]goodbye, wire swim.Wire) {
 		}
 		left := g.Claim // a copy, so that g does not escape to the heap for every update
 		if size := wire.ClaimSize(&left); size <= p.Room {
-			p.Claims, p.Room = slices.Insert(p.Claims, 0, left), p.Room-size
+			p.Claims = slices.Insert(p.Claims, 0, left)
+			p.Room = p.Room - size
 			i++
 		}
 	}

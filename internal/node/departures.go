@@ -91,7 +91,8 @@ func (ds *departures) noteUnmet(c *member.Claim) bool {
 	if ds.unmet == nil {
 		ds.unmet = map[string]member.Life{}
 	}
-	ds.unmet[c.Name], ds.asks = c.Stamp.Life, departureAsks
+	ds.unmet[c.Name] = c.Stamp.Life
+	ds.asks = departureAsks
 	return true
 }
 
@@ -129,9 +130,12 @@ func (ds *departures) maybeAsk(now time.Duration, name string) {
 		if ds.unmet == nil {
 			return
 		}
-		names, ds.asks = slices.Sorted(maps.Keys(ds.unmet)), ds.asks-1
+		names = slices.Sorted(maps.Keys(ds.unmet))
+		ds.asks = ds.asks - 1
 	}
-	ds.request, ds.askPeer, ds.askNext = []byte{departureRequest}, name, now+ds.askDelay
+	ds.request = []byte{departureRequest}
+	ds.askPeer = name
+	ds.askNext = now + ds.askDelay
 	for _, name := range names[:min(len(names), maxDepartures)] {
 		ds.request = fields.Append(ds.request, name)
 	}
@@ -143,7 +147,8 @@ func (ds *departures) takeRequest() (to netip.AddrPort, state []byte) {
 	if ds.askPeer != "" && ds.view.Get(ds.askPeer).State.Live() {
 		to, state = ds.view.Get(ds.askPeer).Addr, entries.Append(nil, entries.Departures, ds.request)
 	}
-	ds.askPeer, ds.request = "", nil
+	ds.askPeer = ""
+	ds.request = nil
 	return to, state
 }
 

@@ -149,7 +149,9 @@ func (r *idleRing) settle(ping *swim.Frame, state []byte, answer *swim.Frame) (o
 	case placeIn(state) == 0:
 		delete(r.slots, ping.Idle)
 	default:
-		s.open, answer.Idle, out.kept = true, ping.Idle, s.name
+		s.open = true
+		answer.Idle = ping.Idle
+		out.kept = s.name
 		r.slots[ping.Idle] = s
 	}
 	return out

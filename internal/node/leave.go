@@ -29,11 +29,13 @@ func (n *Node) continueLeaves(now time.Duration, r *swim.Ready) {
 	for _, name := range departed {
 		n.releaseEvents(now, name, false)
 	}
-	r.Dials, r.Next = append(r.Dials, fetches...), min(r.Next, next)
+	r.Dials = append(r.Dials, fetches...)
+	r.Next = min(r.Next, next)
 
 	if heard, _, _ := n.core.Departed(); heard > 0 && !n.memberlist {
 		offers, next := n.values.HandOver(now, n.core.View())
-		r.Dials, r.Next = append(r.Dials, offers...), min(r.Next, next)
+		r.Dials = append(r.Dials, offers...)
+		r.Next = min(r.Next, next)
 	}
 }
 

@@ -37,7 +37,8 @@ func (n *Node) negotiateIdle(now time.Duration, dial *swim.Dial, f, answer *swim
 	switch {
 	case requested && answer.Kind == swim.FrameAck:
 		ping := *f
-		ping.From.Name, answer.State = string(sender), n.announced.capabilities
+		ping.From.Name = string(sender)
+		answer.State = n.announced.capabilities
 		n.announced.learnCapabilities(ping.From.Name, f.State)
 		n.applyIdle(now, n.idle.accept(&ping, answer))
 	case f.Kind == swim.FrameAck && dial.First.Idle != 0:

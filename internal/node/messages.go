@@ -22,7 +22,9 @@ func (n *Node) Unsent() int { return n.broadcasts.Unsent() }
 // sendBroadcasts adds the packets of the broadcaster to r, and emits the messages that are due.
 func (n *Node) sendBroadcasts(now time.Duration, r *swim.Ready) {
 	out := n.broadcasts.Ready(now, n.core.View())
-	r.Packets, r.Dials, r.Next = append(r.Packets, out.Packets...), append(r.Dials, out.Dials...), min(r.Next, out.Next)
+	r.Packets = append(r.Packets, out.Packets...)
+	r.Dials = append(r.Dials, out.Dials...)
+	r.Next = min(r.Next, out.Next)
 	for _, m := range out.Messages {
 		switch {
 		case m.Err != nil:
@@ -61,7 +63,9 @@ func (n *Node) serveBroadcasts(now time.Duration, ping, ack *swim.Frame) {
 	}
 	response := n.receiveBroadcasts(now, ping)
 	if len(response) > 0 && ack.Kind == 0 {
-		ack.Kind, ack.Seq, ack.From.Claim = swim.FrameAck, ping.Seq, self.Claim
+		ack.Kind = swim.FrameAck
+		ack.Seq = ping.Seq
+		ack.From.Claim = self.Claim
 	}
 	ack.State = append(ack.State, response...)
 	n.addHeads(now, ping.From.Name, ack)

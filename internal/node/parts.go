@@ -96,7 +96,8 @@ func (a *announcements) unpack(m *probe.Message, ipZone string) account {
 	m.OtherAddrs = told.addrs
 	switch {
 	case m.Kind == probe.Ack && told.pingSeq != 0:
-		m.Ask, m.Life = told.pingSeq, told.pingLife
+		m.Ask = told.pingSeq
+		m.Life = told.pingLife
 		a.firstPings = append(a.firstPings, told.pingSeq)
 	case m.Kind == probe.Ping && m.Life != (member.Life{}):
 		a.firstPings = append(a.firstPings, m.Seq)
@@ -112,7 +113,8 @@ func (a *announcements) payloadOf(ack *probe.Message, list voters.Version) []byt
 		return forwarded.append(nil)
 	case slices.Contains(a.firstPings, ack.Seq):
 		own := a.own(list)
-		own.pingSeq, own.pingLife = ack.Ask, ack.Life
+		own.pingSeq = ack.Ask
+		own.pingLife = ack.Life
 		return own.append(nil)
 	}
 	return a.brief
@@ -155,7 +157,8 @@ func (a *announcements) having(part Part) func(name string) bool {
 // allHave reports whether every other live member has a feature. It scans the members only after they have changed.
 func (a *announcements) allHave(part Part) bool {
 	if !a.commonIsValid {
-		a.common, a.commonIsValid = ^Part(0), true
+		a.common = ^Part(0)
+		a.commonIsValid = true
 		self := a.view.Self().Name
 		for m := range a.view.All() {
 			if m.State.Live() && m.Name != self {

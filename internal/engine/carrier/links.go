@@ -53,7 +53,8 @@ type received struct {
 func newLink() *link { return &link{out: make(chan []byte, queueSize), opened: time.Now()} }
 
 const (
-	forStream, forPackets = 's', 'p'
+	forStream  = 's'
+	forPackets = 'p'
 
 	maxInbound  = 4096            // concurrent inbound links
 	queueSize   = 64              // packets in each send queue, and in the receive queue

@@ -133,7 +133,9 @@ func (s *Seeds) refresh(ctx context.Context) {
 		nameErr = logs.JoinErrors(nameErr, hosts[name].err)
 	}
 	slices.SortFunc(s.addrs, netip.AddrPort.Compare)
-	s.addrs, s.nameErr, s.refreshed = slices.Compact(s.addrs), nameErr, time.Now()
+	s.addrs = slices.Compact(s.addrs)
+	s.nameErr = nameErr
+	s.refreshed = time.Now()
 	maps.DeleteFunc(s.tried, func(at netip.AddrPort, _ attempt) bool { return !slices.Contains(s.addrs, at) })
 }
 
@@ -146,7 +148,8 @@ func (s *Seeds) awaitLookUps(ctx context.Context, hosts map[string]*host) {
 		s.mu.Lock()
 		pending, found := false, false
 		for _, p := range hosts {
-			pending, found = pending || p.pending, found || len(p.addrs) > 0
+			pending = pending || p.pending
+			found = found || len(p.addrs) > 0
 		}
 		if s.resolved == nil {
 			s.resolved = make(chan struct{})
@@ -176,7 +179,8 @@ func (s *Seeds) resolve(ctx context.Context, name string, p *host) {
 	addrs, err := s.lookUp(ctx, name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.pending, p.err = false, err
+	p.pending = false
+	p.err = err
 	if !isTimeout(err) { // after a timeout, the previous addresses remain the best guess
 		p.addrs = addrs
 	}
@@ -247,7 +251,8 @@ func (s *Seeds) OutcomeSince(since time.Time) Outcome {
 		var dial *net.OpError
 		switch {
 		case !tried || latest.end.Before(since):
-			o.Open, err = true, errNoAnswerYet
+			o.Open = true
+			err = errNoAnswerYet
 		case err == nil:
 			continue
 		case errors.As(err, &dial):

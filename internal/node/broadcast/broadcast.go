@@ -151,7 +151,8 @@ func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from str
 
 // TakeFreshRumor reports whether a rumor has been queued since the last call. It needs a round of gossip at once.
 func (b *Broadcaster) TakeFreshRumor() (fresh bool) {
-	fresh, b.freshRumor = b.freshRumor, false
+	fresh = b.freshRumor
+	b.freshRumor = false
 	return fresh
 }
 
@@ -162,7 +163,8 @@ func (b *Broadcaster) Ready(now time.Duration, view member.View) (out Outcome) {
 	var next time.Duration
 	out.Messages, next = b.order.appendDue(b.due, now, view)
 	out.Packets, out.Dials, out.Next = b.packets, b.repair.takeDials(view), min(out.Next, next)
-	b.due, b.packets = nil, nil
+	b.due = nil
+	b.packets = nil
 	return out
 }
 

@@ -131,11 +131,13 @@ func (b *Broadcaster) addRumors(now time.Duration, view member.View, p *swim.Pac
 	}
 	g.queue.Take(audience, func(r *rumor) bool {
 		if p.Room < len(r.piece)+entries.PieceOverhead {
-			leftOver, hurry = leftOver || r.sentAt == member.Never, true
+			leftOver = leftOver || r.sentAt == member.Never
+			hurry = true
 			return false
 		}
 		if r.sentAt == member.Never {
-			r.sentAt, g.seen[r.number] = now, now
+			r.sentAt = now
+			g.seen[r.number] = now
 		}
 		entries.AddPiece(p, r.piece)
 		return true

@@ -39,7 +39,8 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 	if !h.hasBegun {
 		h.hasBegun = true
 		for _, s := range b.heads.active {
-			s.acked, s.doneAtLeave = 0, s.done
+			s.acked = 0
+			s.doneAtLeave = s.done
 			if !s.isOwn {
 				h.received = append(h.received, s)
 			}

@@ -50,7 +50,8 @@ func (b *Broadcaster) announce(now time.Duration, s *sequence) {
 	}
 	b.heads.freshUntil = now + b.freshTime()
 	if !s.isActive {
-		s.isActive, b.heads.active = true, append(b.heads.active, s)
+		s.isActive = true
+		b.heads.active = append(b.heads.active, s)
 	}
 }
 

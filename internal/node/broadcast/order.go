@@ -134,7 +134,8 @@ func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_
 		o.held = slices.Delete(o.held, i, i+1)
 		switch {
 		case !s.started || steps(s.last, h.number) > 0:
-			s.started, s.last = true, h.number
+			s.started = true
+			s.last = h.number
 		case o.expectsBacklog(now) && predates(view, h.From):
 			continue
 		}
@@ -145,7 +146,8 @@ func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_
 // overdue finds the message to continue with when one has waited too long: the earliest of the same process. It returns -1 if all
 // can wait until again.
 func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
-	first, again = -1, member.Never
+	first = -1
+	again = member.Never
 	for _, h := range o.held {
 		again = min(again, h.until)
 	}

@@ -81,7 +81,8 @@ func (p *piece) encode() []byte {
 	case kindRequest:
 		previous := p.seq
 		for _, seq := range p.more {
-			b, previous = binary.AppendUvarint(b, seq-previous), seq
+			b = binary.AppendUvarint(b, seq-previous)
+			previous = seq
 		}
 	case kindFloor:
 		expired := byte(0)
@@ -105,9 +106,11 @@ func parsePiece(b []byte) (p piece, ok bool) {
 	p.kind, p.sequence, p.seq = r.Byte(), r.Uint64(), number()
 	switch p.kind {
 	case kindDataWithinZone:
-		p.kind, p.route.Scope = kindData, multicast.WithinZone
+		p.kind = kindData
+		p.route.Scope = multicast.WithinZone
 	case kindDataAcrossZones:
-		p.kind, p.route.Scope = kindData, multicast.AcrossZones
+		p.kind = kindData
+		p.route.Scope = multicast.AcrossZones
 	}
 	if p.kind != kindHead && p.kind != kindPoll {
 		p.age = time.Duration(number()) * time.Microsecond

@@ -54,7 +54,8 @@ func (b *Broadcaster) noteHead(now time.Duration, s *sequence, from string, seq 
 		s.gap = gap{isOpen: true, since: now, overdue: seq, requestAt: now + b.repairDelay()}
 		b.repair.lacking = append(b.repair.lacking, s)
 	}
-	s.head, s.gap.source = max(s.head, seq), from
+	s.head = max(s.head, seq)
+	s.gap.source = from
 }
 
 // requestMissing requests overdue messages, and gives up on those that no member has supplied for retentionTime. It returns when to
@@ -114,7 +115,11 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *sequence, 
 		b.postTCP(now, to, p.encode())
 		wait += 2 * rtt
 	}
-	g.peer, g.first, g.overdue, g.requestAt, g.lacksUDP = to.Name, missing[0], s.head, now+wait, false
+	g.peer = to.Name
+	g.first = missing[0]
+	g.overdue = s.head
+	g.requestAt = now + wait
+	g.lacksUDP = false
 	if len(missing) == batch {
 		g.batchEnd = missing[batch-1]
 	}
@@ -182,7 +187,8 @@ func (b *Broadcaster) receiveFloor(now time.Duration, view member.View, s *seque
 	default:
 		return // the peer has started later than this node, and backfills them
 	}
-	s.floor, s.gap.requestAt = f, now
+	s.floor = f
+	s.gap.requestAt = now
 }
 
 // giveUp ends the wait for messages that no member has supplied. If this node has delivered none of the sequence, all of them may

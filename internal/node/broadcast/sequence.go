@@ -108,7 +108,9 @@ func (s *sequence) has(seq uint64) bool { return seq <= s.done || s.held[seq] !=
 // number, and would silence the sender for good.
 func (s *sequence) undoFalseSkip(seq uint64, sentAt time.Duration) {
 	if s.delivered < seq && seq <= s.done && sentAt > s.changedAt {
-		s.done, s.head, s.gap.overdue = seq-1, seq, seq
+		s.done = seq - 1
+		s.head = seq
+		s.gap.overdue = seq
 		if s.floor.seq >= seq {
 			s.floor = floor{}
 		}
@@ -145,7 +147,8 @@ func (b *Broadcaster) advance(now time.Duration, s *sequence, seq uint64, owed b
 		if owed && missing > 0 {
 			b.due = append(b.due, Message{From: s.sender, Skipped: missing})
 		}
-		s.done, s.changedAt = seq, now
+		s.done = seq
+		s.changedAt = now
 	}
 	for s.held[s.done+1] != nil {
 		b.deliverHeld(now, s.held[s.done+1])
@@ -189,7 +192,10 @@ func (b *Broadcaster) deliver(now time.Duration, e *entry) {
 	case !b.rumors.hasSeen(s.asRumors.last&^countMask | e.seq&countMask): // its successors were delivered without it
 		b.due = append(b.due, Message{From: s.sender, Skipped: 1})
 	}
-	e.keptAt, s.done, s.delivered, s.changedAt = now, e.seq, e.seq, now
+	e.keptAt = now
+	s.done = e.seq
+	s.delivered = e.seq
+	s.changedAt = now
 	s.log = append(s.log, e)
 	b.retention.logged = append(b.retention.logged, e)
 	b.retention.loggedBytes += e.size()

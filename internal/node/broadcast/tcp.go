@@ -60,7 +60,8 @@ func (b *Broadcaster) postTCP(now time.Duration, to member.Member, piece []byte)
 func (r *repair) takeDials(view member.View) (dials []swim.Dial) {
 	for _, c := range r.calls {
 		if c.state != nil {
-			dials, c.state = append(dials, entries.Ping(view, &c.to, c.seq, c.state)), nil
+			dials = append(dials, entries.Ping(view, &c.to, c.seq, c.state))
+			c.state = nil
 		}
 	}
 	return dials
@@ -89,7 +90,8 @@ func (b *Broadcaster) AppendHeads(now time.Duration, view member.View, to string
 func (b *Broadcaster) ReceiveFrame(now time.Duration, view member.View, f *swim.Frame) (answer []byte) {
 	r, state := response{to: view.Get(f.From.Name), overTCP: true}, f.State
 	if f.Kind == swim.FramePing {
-		r.room, state = maxCallResponse, state[:min(len(state), 2*maxCallState)]
+		r.room = maxCallResponse
+		state = state[:min(len(state), 2*maxCallState)]
 	}
 	for e := range entries.All(state) {
 		if e.Kind == entries.Broadcast && IsSequence(e.Body) {

@@ -27,7 +27,8 @@ type sender struct {
 func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) (seq uint64) {
 	o := &b.sender
 	if id := sequenceID(self); o.sequence == nil || o.sequence.id != id { // the node has begun another life
-		o.sequence, o.last = &sequence{id: id, sender: self.Name, isOwn: true}, 0
+		o.sequence = &sequence{id: id, sender: self.Name, isOwn: true}
+		o.last = 0
 		b.sequences[id] = o.sequence
 	}
 	o.last++

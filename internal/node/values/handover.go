@@ -89,7 +89,8 @@ func (r *Replicator) HandOver(now time.Duration, view member.View) (dials []swim
 	if r.IsHandedOver(view) {
 		return nil, member.Never
 	}
-	dials, h.dials = h.dials, nil
+	dials = h.dials
+	h.dials = nil
 	if h.isSending {
 		return dials, h.deadline
 	}

@@ -89,7 +89,9 @@ func (p *pull) nextBatch(now time.Duration, peer netip.AddrPort, offers []offer)
 }
 
 func (p *pull) begin(now time.Duration, dial *swim.Dial) {
-	p.dial, p.began, p.next = dial, now, now+pullTimeout
+	p.dial = dial
+	p.began = now
+	p.next = now + pullTimeout
 }
 
 // succeed notes that a push-pull has brought what it requested.
@@ -97,7 +99,9 @@ func (p *pull) succeed(now time.Duration, dial *swim.Dial) {
 	if dial != p.dial {
 		return
 	}
-	p.dial, p.next, p.failures = nil, now, 0
+	p.dial = nil
+	p.next = now
+	p.failures = 0
 	if now <= p.began+fastPull {
 		p.batch = min(2*p.batch, maxState)
 	}
@@ -109,7 +113,8 @@ func (p *pull) fail(now time.Duration, dial *swim.Dial, members int, rng *rand.R
 	if dial != p.dial {
 		return
 	}
-	p.dial, p.batch = nil, max(p.batch/2, minBatch)
+	p.dial = nil
+	p.batch = max(p.batch/2, minBatch)
 	p.failures++
 	most := (now - p.began) * time.Duration(min(p.failures+min(members/4, maxFirstDelay), members)) // enough for all in turn
 	p.backoffs = slices.DeleteFunc(p.backoffs, func(b backoff) bool { return b.ends <= now })
@@ -127,7 +132,8 @@ func (r *Replicator) NextSource(now time.Duration, view member.View) netip.AddrP
 	for id := range r.store.Lacking() {
 		m := view.Get(string(id))
 		if distance := r.pull.turnOf(m.Place); m.State.Live() && distance <= nearest {
-			nearest, source = distance, m
+			nearest = distance
+			source = m
 		}
 	}
 	if source.Name != "" && (r.rng.IntN(view.Live()) >= ownerFanIn || r.pull.isBackingOff(now, source.Addr)) {

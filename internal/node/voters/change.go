@@ -93,7 +93,8 @@ func (v *Voting) consider(now time.Duration, view member.View, p *proposal) prop
 	case p.kind == kindQuery:
 		v.storeList(p.names)
 	case order == 0 && p.round >= held.latest:
-		held.latest, held.until = p.round, now+promiseTime
+		held.latest = p.round
+		held.until = now + promiseTime
 		if p.kind != kindPromise && p.round > held.first {
 			held.taken = true
 			v.Set(now, view, p.names)
@@ -107,7 +108,8 @@ func (v *Voting) consider(now time.Duration, view member.View, p *proposal) prop
 	default:
 		answer.kind = kindDecline
 	}
-	answer.ballot, answer.names = held.ballot, v.list
+	answer.ballot = held.ballot
+	answer.names = v.list
 	return answer
 }
 
@@ -184,7 +186,8 @@ func (c *Change) noteAnswer(from string, p *proposal, answered bool) {
 	case !answered:
 		c.unsupported = append(c.unsupported, from)
 	case p.kind != kindPromise:
-		c.decliner, c.highest = from, max(c.highest, p.term)
+		c.decliner = from
+		c.highest = max(c.highest, p.term)
 	default:
 		c.lists[from] = p.names
 	}

@@ -55,7 +55,8 @@ func (v *Voting) CheckConflict(now time.Duration, view member.View, detects func
 		v.stableSince = now // a lease granted under the rival list may still be held
 	}
 	confirmAt := v.rivalSince + settleTime
-	v.rival, v.confirmed = rival, rival != nil && now >= confirmAt
+	v.rival = rival
+	v.confirmed = rival != nil && now >= confirmAt
 	hasCalls := v.followLosers(now, view, losing)
 	switch {
 	case hasCalls:

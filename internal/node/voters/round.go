@@ -86,7 +86,8 @@ func (v *Voting) Continue(now time.Duration, view member.View, announce Announce
 
 func (v *Voting) appendCalls(calls []swim.Dial, now time.Duration, view member.View, r *round, announce Announcer) []swim.Dial {
 	if now >= r.retryAt {
-		r.pending, r.failed = append(r.pending, r.failed...), nil
+		r.pending = append(r.pending, r.failed...)
+		r.failed = nil
 	}
 	for len(r.pending) > 0 && r.open < maxCalls {
 		m := view.Get(r.pending[0])
@@ -115,7 +116,8 @@ func (v *Voting) takeCall(seq uint32) (c call, ok bool) {
 
 func (c call) retry(now time.Duration) {
 	if c.giveUpAt == 0 || now < c.giveUpAt {
-		c.failed, c.retryAt = append(c.failed, c.to), now+retryDelay
+		c.failed = append(c.failed, c.to)
+		c.retryAt = now + retryDelay
 	}
 }
 

@@ -88,12 +88,14 @@ func New(self string) *Voting { return &Voting{self: self} }
 // Open begins a run, in which no member is known yet. The list stays.
 func (v *Voting) Open(rng *rand.Rand) {
 	v.run = run{rng: rng, peers: map[string]peer{}, calls: map[uint32]call{}}
-	v.lists, v.yielders = map[uint64][]string{}, map[string]yielder{}
+	v.lists = map[uint64][]string{}
+	v.yielders = map[string]yielder{}
 }
 
 // TakeOutcome returns what the inputs since the last call have caused.
 func (v *Voting) TakeOutcome() (out Outcome) {
-	out, v.out = v.out, Outcome{}
+	out = v.out
+	v.out = Outcome{}
 	return out
 }
 
@@ -131,7 +133,9 @@ func (v *Voting) Set(now time.Duration, view member.View, names []string) {
 	previous := v.version.Hash
 	v.list, v.version = list, Version{v.version.Number + 1, Hash(list)}
 	v.followedAt = 0
-	v.stableSince, v.rivalSince, v.listsMissing = now, now, true
+	v.stableSince = now
+	v.rivalSince = now
+	v.listsMissing = true
 	v.out.Lists = append(v.out.Lists, list)
 	clear(v.yielders)
 	for name, p := range v.peers {
@@ -176,7 +180,9 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 	switch {
 	case announced != nil && (!p.asked || announced.Number > p.version.Number): // connections may overtake each other
 		p.compare(now, v.version.Hash, v.version.Hash, announced.Hash)
-		p.version, p.asked, p.wasGone = *announced, true, false
+		p.version = *announced
+		p.asked = true
+		p.wasGone = false
 		v.out.Recount = true
 		v.noteHash(announced.Hash)
 	case !p.asked && supports: // its ack was relayed, without the list

@@ -16,7 +16,7 @@ var engineMutants = []mutant{
 	{"an overdue response discredits no connection", "apitest.TestALeaseSurvivesConnectionsThatGoSilent", "internal/engine/discredit.go",
 		"after = c.began", "_ = c"},
 	{"a broken connection discredits no other", "apitest.TestConnectionsThatGoSilentFailOneRequest", "internal/engine/discredit.go",
-		"c.peer.broken = false, time.Now()", "_ = false, c"},
+		"c.peer.broken = time.Now()", ""},
 	{"each overdue response costs a connection", "apitest.TestShortDeadlinesOnASlowHandlerDoNotEmptyThePool", "internal/engine/discredit.go",
 		"case !c.peer.expectsFalseAlarm(now):", "case true:"},
 	{"a deadline may end the next request", "apitest.TestADeadlineEndsOnlyItsOwnRequest", "internal/engine/kept.go", "<-decided\n", "\n"},

@@ -84,7 +84,7 @@ var nodeMutants = []mutant{
 	{"quorum is not told who was lost", "perftest.TestSurvivorsOfAMajorityLeaveQuorum", "internal/node/event.go",
 		"	case !m.State.Live() && e.Change.Was.Live() && !n.Lives(id):", "	case m.State == member.Left && e.Change.Was.Live() && !n.Lives(id):"},
 	{"a voter change has no quiet period", "lease.TestVotersThatAreNewLendNothingAtFirst", "internal/node/voters/voters.go",
-		"v.stableSince, v.rivalSince, v.listsMissing = now, now, true", "v.rivalSince, v.listsMissing = now, true"},
+		"v.stableSince = now", ""},
 	{"conflicting voter lists keep their quorum", "apitest.TestTwoVoterListsNeverBothKeepQuorum", "quorum/count.go", " && !m.rivaled", ""},
 	{"no quiet period follows a conflict", "lease.TestAQuietPeriodFollowsAConflict", "internal/node/voters/conflict.go",
 		"		v.stableSince = now //", "		//"},
