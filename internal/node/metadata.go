@@ -37,7 +37,7 @@ func (n *Node) usesBatches() bool {
 func (n *Node) receiveDelta(now time.Duration, from string, delta []byte) {
 	out := n.values.Receive(now, n.core.View(), from, delta)
 	n.applyValues(now, out)
-	if out.IsLoad && n.usesBatches() {
+	if out.Churn && n.usesBatches() {
 		n.batches.NoteGossip(now, len(delta))
 	}
 }

@@ -120,7 +120,7 @@ type run struct {
 	wire        Wire
 	memberlist  bool // wire is memberlist's protocol
 	room        int  // see Room
-	valuesFirst bool // metadata came before broadcasts in the last packet
+	valuesFirst bool // metadata came before broadcasts in the last packets
 }
 
 // New makes a node that is no member yet.
@@ -314,13 +314,14 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 
 // finishPackets fills the core's packets, and drops those that stay empty.
 func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
-	kept, hurry := 0, false
+	if !n.memberlist {
+		n.fillPackets(now, r)
+	}
+	kept := 0
 	ownerAddsContent := n.waiting || n.cfg.Protocol.Talks
 	for i := range r.Packets {
 		p := &r.Packets[i]
-		if !n.memberlist {
-			hurry = n.fillPacket(now, p) || hurry
-		} else if p.Probe.Kind == probe.Ack {
+		if n.memberlist && p.Probe.Kind == probe.Ack {
 			p.Extension = n.announced.capabilities
 		}
 		if ownerAddsContent || p.Probe.Kind != 0 || len(p.Claims)+len(p.Pieces) > 0 {
@@ -332,7 +333,4 @@ func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 	}
 	r.Packets = r.Packets[:kept]
 	n.announced.acksSent()
-	if hurry {
-		r.Next = min(r.Next, n.core.Hurry(now))
-	}
 }

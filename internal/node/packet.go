@@ -46,27 +46,58 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 	}
 }
 
-// fillPacket adds what the other parts have to send to a packet of the core. hurry reports that the next round should come early.
-func (n *Node) fillPacket(now time.Duration, p *swim.Packet) (hurry bool) {
-	view := n.core.View()
-	if p.Probe.Kind == probe.Ack {
-		p.Probe.Payload = n.announced.payloadOf(&p.Probe, n.Voting.Version())
+// fillPackets adds what the other parts have to send to the packets of the core.
+func (n *Node) fillPackets(now time.Duration, r *swim.Ready) {
+	if len(r.Packets) == 0 {
+		return
 	}
-	addGoodbyes(p, n.goodbyes, n.wire)
-	n.values.PiggybackOnLeaves(p)
-	added := n.values.PiggybackOnClaims(p)
+	added := make([][]string, 0, 8) // on the stack, for a usual round
+	for i := range r.Packets {
+		p := &r.Packets[i]
+		if p.Probe.Kind == probe.Ack {
+			p.Probe.Payload = n.announced.payloadOf(&p.Probe, n.Voting.Version())
+		}
+		addGoodbyes(p, n.goodbyes, n.wire)
+		n.values.PiggybackOnLeaves(p)
+		added = append(added, n.values.PiggybackOnClaims(p))
+	}
 	n.valuesFirst = !n.valuesFirst // so that neither kind starves the other
 	if n.valuesFirst {
-		n.values.Piggyback(now, view, p, added)
+		n.addValues(now, r, added)
 	}
-	leftOver, hurry := n.broadcasts.Piggyback(now, view, p)
-	if leftOver {
-		n.core.LeftOver()
-	}
+	n.addBroadcasts(now, r)
 	if !n.valuesFirst {
-		n.values.Piggyback(now, view, p, added)
+		n.addValues(now, r, added)
 	}
-	return hurry
+}
+
+// addValues adds changes of metadata. added says for each packet whose it has already.
+func (n *Node) addValues(now time.Duration, r *swim.Ready, added [][]string) {
+	fresh, leftOver := n.values.FillRound(now, n.core.View(), r.Packets)
+	if leftOver {
+		n.core.Churn()
+		n.core.LeftOver()
+		r.Next = now // the core has yet to schedule that round
+	}
+	for i := range r.Packets {
+		p := &r.Packets[i]
+		if p.Probe.Kind == 0 {
+			added[i] = append(added[i], fresh...)
+		}
+		n.values.Piggyback(now, n.core.View(), p, added[i])
+	}
+}
+
+func (n *Node) addBroadcasts(now time.Duration, r *swim.Ready) {
+	for i := range r.Packets {
+		leftOver, hurry := n.broadcasts.Piggyback(now, n.core.View(), &r.Packets[i])
+		if leftOver {
+			n.core.LeftOver()
+		}
+		if hurry {
+			r.Next = min(r.Next, n.core.Hurry(now))
+		}
+	}
 }
 
 // Room returns how many bytes fit into an otherwise empty packet.

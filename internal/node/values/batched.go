@@ -11,9 +11,7 @@ import (
 // confirmed them, so Publish can still gossip them.
 
 // MayWithhold reports whether the gossip of this node's earlier changes may end, because they have been through a round.
-func (r *Replicator) MayWithhold() bool {
-	return !r.queue.Has(r.self) || r.ownCopies >= r.cfg.GossipNodes
-}
+func (r *Replicator) MayWithhold() bool { return !r.fresh.has(r.self) }
 
 // Withhold is Publish without gossip.
 func (r *Replicator) Withhold() Outcome {
@@ -24,7 +22,7 @@ func (r *Replicator) Withhold() Outcome {
 
 // RetireWithheld notes that the withheld changes need no gossip.
 func (r *Replicator) RetireWithheld() {
-	if !r.queue.Has(r.self) {
+	if !r.queue.Has(r.self) && !r.fresh.has(r.self) {
 		r.store.Retire(types.NodeId(r.self))
 	}
 }

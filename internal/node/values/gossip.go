@@ -19,9 +19,9 @@ func (r *Replicator) Receive(now time.Duration, view member.View, from string, p
 }
 
 // WantsRounds reports whether rounds of gossip are needed.
-func (r *Replicator) WantsRounds() bool { return r.queue.Len()+len(r.arrivals) > 0 }
+func (r *Replicator) WantsRounds() bool { return len(r.fresh.names)+r.queue.Len()+len(r.arrivals) > 0 }
 
-// Piggyback adds queued changes to a packet, as far as there is room. added is the result of PiggybackOnClaims.
+// Piggyback adds queued changes to a packet, as far as there is room. added has the results of PiggybackOnClaims and FillRound.
 func (r *Replicator) Piggyback(now time.Duration, view member.View, p *swim.Packet, added []string) {
 	if r.queue.Len() == 0 {
 		return
@@ -45,9 +45,6 @@ func (r *Replicator) Piggyback(now time.Duration, view member.View, p *swim.Pack
 		}
 		if len(piece) > 0 {
 			entries.AddPiece(p, piece)
-		}
-		if name == r.self {
-			r.ownCopies++
 		}
 		return true
 	})

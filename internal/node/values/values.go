@@ -2,7 +2,8 @@
 // protocol core: each input takes the time and a view of the members, and returns an [Outcome] for the caller to apply.
 //
 //	gossip.go    changes are piggybacked on UDP packets
-//	batched.go   or they are left to package batch
+//	fresh.go     their first round carries them to each of its targets
+//	batched.go   while they are frequent, they are left to package batch
 //	exchange.go  a push-pull over TCP repairs what gossip has missed
 //	pull.go      large values are fetched in batches
 //	early.go     metadata that arrives before its member is listed is kept
@@ -30,9 +31,9 @@ type Replicator struct {
 	self       string
 	store      *store.Store
 	rng        *rand.Rand
+	fresh      fresh
 	queue      *gossip.Queue[string] // members whose changes are still to be gossiped
 	unsent     int                   // bytes of the peers' changes that were queued since the last round
-	ownCopies  int                   // packets that have carried this node's changes since the latest was queued
 	early      early
 	pull       pull
 	arrivals   map[string]*arrival   // nil if there are none, because a map never shrinks
@@ -45,8 +46,7 @@ type Replicator struct {
 type Outcome struct {
 	Updates   []Update
 	Gossip    bool           // there is a change that no packet has carried yet
-	Churn     bool           // it is ours, or follows earlier metadata: a mass start, where all metadata is new, needs no extra rounds
-	IsLoad    bool           // it is a peer's, and not the first metadata of a member that has just joined
+	Churn     bool           // it is ours, or not a new member's first metadata: a mass start needs no extra rounds
 	Fills     bool           // such changes nearly fill a packet, so their round should not wait for more
 	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
 	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
@@ -98,6 +98,7 @@ func (r *Replicator) Begin(now time.Duration, view member.View, m *member.Member
 // Publish spreads the changes that the application has made to this node's metadata.
 func (r *Replicator) Publish() Outcome {
 	r.noteUpdate(Update{Name: r.self}, true)
+	r.makeFresh(r.self)
 	r.out.Churn = true
 	return r.flush()
 }
@@ -109,9 +110,6 @@ func (r *Replicator) noteUpdate(u Update, forward bool) {
 	if u.Hash != 0 && forward {
 		r.queue.Add(u.Name, false)
 		r.out.Gossip = true
-		if u.Name == r.self {
-			r.ownCopies = 0
-		}
 	}
 }
 
@@ -148,11 +146,16 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	if merged.News {
 		r.noteUpdate(Update{Name: string(merged.ID), Changed: true}, forward)
 		if forward {
-			r.out.Churn = r.out.Churn || !isFirst
-			r.out.IsLoad = !isFirst || now-m.Came >= metadataTimeout
+			isChurn := !isFirst || now-m.Came >= metadataTimeout
+			r.out.Churn = r.out.Churn || isChurn
+			if r.arrivals[m.Name] == nil {
+				r.makeFresh(m.Name)
+			}
 			r.unsent += len(delta)
 			r.out.Fills = r.unsent+spareChanges*len(delta) > r.cfg.Budget
 		}
+	} else if r.fresh.has(m.Name) {
+		r.fresh.duplicates[m.Name]++
 	} else if err == nil {
 		dropped := r.queue.HeardOften(now, m.Name, view) // a duplicate: the sender spreads it too
 		if dropped {

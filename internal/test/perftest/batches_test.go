@@ -255,3 +255,52 @@ func TestBatchesGoOnDuringARollingRestart(t *testing.T) {
 		t.Error("the changes are not batched afterwards")
 	}
 }
+
+// Values of 400 bytes that all come at once exceed the collector's limit, and those of 800 bytes that of a change.
+func TestGossipTakesWhatBatchesCannot(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{400, 800} {
+		b := keepBusy(settle(t, 64), 20, 1)
+		b.size = size
+		if got := b.measure(everyPair, nil); got.slowest >= time.Second {
+			t.Errorf("a change of %d bytes has taken %v", size, got.slowest)
+		}
+	}
+}
+
+// Members acknowledge a roster of package shard in this way. Without TCP, no push-pull repairs anything.
+func TestSimultaneousChangesNeedNoRepair(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ members, size int }{{12, 400}, {50, 20}, {50, 150}, {110, 150}} {
+		c := settle(t, tt.members)
+		c.blockStreams()
+		all := numbers(0, tt.members)
+		for round := range 2 {
+			value := fmt.Sprintf("%*d", tt.size, round)
+			for _, i := range all {
+				c.publish(i, "key", value)
+			}
+			before := c.sim.Traffic.PacketBytes
+			took, ok := c.sim.Until(200*time.Millisecond, func() bool {
+				return !slices.ContainsFunc(all, func(at int) bool {
+					return slices.ContainsFunc(all, func(of int) bool { return c.read(at, of, "key") != value })
+				})
+			})
+			c.run(5 * time.Second)
+			t.Logf("%+v: %v, %d bytes per member", tt, took, (c.sim.Traffic.PacketBytes-before)/tt.members)
+			if !ok {
+				t.Errorf("%+v: gossip has missed a member", tt)
+			}
+		}
+	}
+}
+
+// Each of 25 rounds a second has room for one of 40 changes.
+func TestChangesDoNotQueueUpUnderOverload(t *testing.T) {
+	t.Parallel()
+	b := keepBusy(settle(t, 40, "set GossipInterval 800ms"), 800, time.Second)
+	b.run(4 * time.Second)
+	if got := b.measure(everyPair, nil); got.p50 > 800*time.Millisecond/2 {
+		t.Error("three hops have taken more than a sixth of the interval each")
+	}
+}
