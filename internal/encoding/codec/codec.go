@@ -97,16 +97,6 @@ func decodeAny(b []byte, format string) (any, error) {
 	return value, cmp.Or(err, atEnd(r))
 }
 
-// Equal reports whether two encoded values are equal, ignoring the order of map entries. The keys 1 and "1" differ.
-func Equal(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	x, err := decodeAny(a, "%#v")
-	y, err2 := decodeAny(b, "%#v")
-	return err == nil && err2 == nil && reflect.DeepEqual(x, y)
-}
-
 // StringContent returns the text of an encoded string without copying it, and whether b is exactly one string.
 func StringContent(b []byte) (content []byte, ok bool) {
 	if len(b) == 0 || !msgpcode.IsString(b[0]) {

@@ -119,6 +119,7 @@ func FuzzDecode(f *testing.F) {
 		_, _ = Decode[map[any]any](b)
 		_, _ = Decode[point](b)
 		_, _ = DecodeAny(b)
+		checksum(b)
 		if r := bytes.NewReader(b); isOneScalar(msgpack.NewDecoder(r), r) {
 			if safe, err := sanitize(b); err != nil || !bytes.Equal(safe, b) {
 				t.Errorf("sanitize turns the scalar %q into %q, %v", b, safe, err)
