@@ -81,6 +81,7 @@
 //	retry.go         an overdue ping is repeated, also over TCP, before relays are asked
 //	roundtrip.go     timeouts follow the measured round-trip times
 //	detour.go        relays that can reach the target are searched for, and remembered
+//	silent.go        a relay dials a silent suspect only once
 //	search.go        a candidate that does not respond is searched for through more and more relays
 //	crash.go         closed and refused connections reveal a process crash in 0.1 s
 //	recheck.go       dead updates and refutations are verified, and suspects are probed again

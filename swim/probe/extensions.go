@@ -15,6 +15,7 @@ type extensions struct {
 	admission admission
 	schedule  schedule
 	searches  searches
+	silent    silent
 	spread    spread
 	timing    timing
 
@@ -35,6 +36,7 @@ type probeExtensions struct {
 
 func newExtensions() (e extensions) {
 	e.timing.byHash = map[uint64]roundTrip{}
+	e.silent.dialedAt = map[string]time.Duration{}
 	e.schedule.newcomers.hasNewcomers = true
 	return e
 }
@@ -168,10 +170,10 @@ func (p *Prober) afterPingReq(now time.Duration, q *probe, relay member.Claim) {
 	}
 }
 
-func (p *Prober) afterRelayPing(r *relay, target *member.Member, view member.View) {
+func (p *Prober) afterRelayPing(now time.Duration, r *relay, target *member.Member, view member.View) {
 	r.refusal.stamp = target.Stamp
-	if p.cfg.DialSoon { // crash.go: the nack says whether the target has refused this connection
-		p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+	if p.cfg.DialSoon {
+		p.maybeDialAsRelay(now, r, target, view) // silent.go
 	}
 	r.addrs = unadvertisedAddrs(*target, view) // addrs.go
 }

@@ -1,0 +1,44 @@
+package probe
+
+import (
+	"maps"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// Extension: silent suspects. A relay pings its target over TCP too, which may be the only path. But accusers repeat their probes in every
+// period, so each relay would dial the same suspects again and again. It dials a silent one once per suspicion.
+type silent struct {
+	dialedAt map[string]time.Duration // by suspect
+}
+
+// maxSilent is how many suspects may leave a relay's connection unanswered before it dials no further ones. So many suggest a partition.
+// With half as many, a few failed hosts can hide a member that only TCP reaches.
+const maxSilent = 8
+
+// maybeDialAsRelay pings the target of a ping-req over TCP. The nack says whether it has refused that connection (crash.go).
+func (p *Prober) maybeDialAsRelay(now time.Duration, r *relay, target *member.Member, view member.View) {
+	hasSpoken := r.request.Life != (member.Life{}) // the prober is verifying a refutation or a restart
+	if isSilent(target) && !hasSpoken {
+		s := &p.silent
+		s.forgetEnded(view)
+		if _, again := s.dialedAt[target.Name]; again || len(s.dialedAt) >= maxSilent {
+			return
+		}
+		s.dialedAt[target.Name] = now
+	}
+	p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+}
+
+// isSilent reports whether a member is suspect, and has neither sent anything nor refused a connection since.
+func isSilent(m *member.Member) bool {
+	return m.State == member.Suspect && m.Heard < m.Since && !m.Refused
+}
+
+func (s *silent) forgetEnded(view member.View) {
+	maps.DeleteFunc(s.dialedAt, func(name string, at time.Duration) bool {
+		m := view.Get(name)
+		return !isSilent(&m) || m.Since > at
+	})
+}
