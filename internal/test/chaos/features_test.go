@@ -15,6 +15,7 @@ const (
 	staggeredStart   feature = "staggered-start"
 	seedless         feature = "seedless-first-node"
 	values           feature = "values"
+	steadyValues     feature = "steady-values"
 	broadcasts       feature = "broadcasts"
 	steadyBroadcasts feature = "steady-broadcasts"
 	newcomers        feature = "restarts-during-broadcasts"
@@ -60,7 +61,7 @@ const (
 func workloads() featureList {
 	return featureList{
 		staggeredStart, seedless, values, broadcasts, steadyBroadcasts, newcomers, bursts, requests, polling, holds, campaigns,
-		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads,
+		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads, steadyValues,
 	}
 }
 

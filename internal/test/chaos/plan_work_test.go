@@ -8,6 +8,7 @@ import "time"
 func (p *planner) workActivities() []activity {
 	return []activity{
 		{values, 10 * time.Second, p.set},
+		{steadyValues, 2 * time.Minute, p.setSteadily},
 		{broadcasts, 20 * time.Second, p.broadcast},
 		{steadyBroadcasts, 3 * time.Minute, p.broadcastSteadily},
 		{bursts, 10 * time.Minute, p.burst},

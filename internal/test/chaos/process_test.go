@@ -270,8 +270,12 @@ func (p *process) probeReadiness() {
 }
 
 func (p *process) set(padding int) {
+	p.note("sets version %d, %d bytes", p.version+1, padding)
+	p.setQuietly(padding)
+}
+
+func (p *process) setQuietly(padding int) {
 	p.locked(func() { p.version++ })
-	p.note("sets version %d, %d bytes", p.version, padding)
 	err := p.Set(valueKey, value{p.id, p.version, make([]byte, padding)})
 	p.w.check(callsSucceed, err == nil, "%s: %v", p, err)
 }

@@ -1,0 +1,91 @@
+//go:build go1.25
+
+package released
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	today "github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/node/batch"
+	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/swim"
+)
+
+// A batchCounter is a host that counts the packets about batches that it receives.
+type batchCounter struct {
+	today.Network
+	count *atomic.Int64
+}
+
+type batchSocket struct {
+	net.PacketConn
+	count *atomic.Int64
+}
+
+func (h batchCounter) ListenPacket(network, address string) (net.PacketConn, error) {
+	socket, err := h.Network.ListenPacket(network, address)
+	return batchSocket{socket, h.count}, err
+}
+
+func (s batchSocket) ReadFrom(b []byte) (int, net.Addr, error) {
+	size, from, err := s.PacketConn.ReadFrom(b)
+	var p swim.Packet
+	if err == nil && wirev2.New("").ParsePacket(b[:size], &p) == nil && slices.ContainsFunc(p.Pieces, batch.IsPiece) {
+		s.count.Add(1)
+	}
+	return size, from, err
+}
+
+// Releases up to 0.6 know no batches. Each change has a key of its own, so that no later one hides its loss.
+func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
+	play(t, func(c *cluster) {
+		c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+		var toCurrent, toOld atomic.Int64
+		start := func(r release, name string, count *atomic.Int64) node {
+			return c.startWith(r, today.Config{Name: name, Network: batchCounter{c.network.Host(name), count}}).node
+		}
+		var writers []node
+		for i := range 10 {
+			writers = append(writers, start(current, fmt.Sprint("n", i), &toCurrent))
+		}
+		c.agree()
+		changes := 0
+		keepBusy := func(d time.Duration) (isBatched bool) {
+			toCurrent.Store(0)
+			for end := time.Now().Add(d); time.Now().Before(end); changes++ {
+				time.Sleep(15 * time.Millisecond)
+				if err := writers[changes%len(writers)].Set(fmt.Sprint("key", changes), "value"); err != nil {
+					c.Fatal(err)
+				}
+			}
+			return toCurrent.Load() > 0
+		}
+		for round := range 2 {
+			if !keepBusy(6 * time.Second) {
+				c.Fatalf("round %d: today's nodes send no batches", round)
+			}
+			joiner := start(old, fmt.Sprint("old", round), &toOld)
+			keepBusy(time.Second / 2)
+			if keepBusy(time.Second) || toOld.Load() > 0 {
+				c.Errorf("batches go on, and the released node has got %d packets about them", toOld.Load())
+			}
+			time.Sleep(time.Second)
+			for name, n := range c.nodes {
+				values := 0
+				for _, m := range n.view().Members {
+					values += len(m.Values)
+				}
+				if values != changes {
+					c.Errorf("round %d: %s has %d of %d values", round, name, values, changes)
+				}
+			}
+			c.leave(joiner)
+		}
+	})
+}
