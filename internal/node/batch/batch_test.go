@@ -96,7 +96,7 @@ func bodyOf(deltas ...[]byte) []byte {
 }
 
 func batchOf(seq uint64, body []byte) []byte {
-	return (&piece{kind: kindBatch, series: seriesID{swim.Mark("n0", firstLife()), 7}, seq: seq, body: body}).encode()
+	return (&piece{kind: kindBatch, series: seriesID{swim.Mark("n0", firstLife()), 200, 7}, seq: seq, body: body}).encode()
 }
 
 func TestABatchRestoresTheDeltasOfTheStore(t *testing.T) {
@@ -209,6 +209,21 @@ func TestASilentSeriesIsForgotten(t *testing.T) {
 	}
 }
 
+// During a rollout of another GossipInterval, a member neither waits for slower batches nor takes their pauses for losses.
+func TestASlowerCollectorIsOnlyListenedTo(t *testing.T) {
+	for millis, want := range map[uint16]bool{100: true, 200: true, 2000: false} {
+		n := newNode(t, 5)
+		p := piece{kind: kindBatch, series: seriesID{swim.Mark("n0", firstLife()), millis, 7}, seq: 1, body: pack(nil)}
+		if err := n.Receive(0, "n1", p.encode()); err != nil {
+			t.Fatal(err)
+		}
+		next, gap := n.Ready(0).Next, time.Duration(millis)*time.Millisecond/6
+		if submits := n.Submit(); submits != want || next <= gap || next > 2*gap {
+			t.Errorf("%d ms: submits is %v, and the next batch is overdue after %v", millis, submits, next)
+		}
+	}
+}
+
 func TestMalformedBatchesAreRejected(t *testing.T) {
 	valid := bodyOf(deltaOf(t, "n1", "value"))
 	longKey := entry{key: make([]byte, 200), version: 1}
@@ -243,7 +258,7 @@ func FuzzUnpack(f *testing.F) {
 
 func FuzzReceive(f *testing.F) {
 	delta := deltaOf(f, "n1", "value")
-	id := seriesID{swim.Mark("n0", firstLife()), 7}
+	id := seriesID{swim.Mark("n0", firstLife()), 200, 7}
 	for _, p := range []piece{
 		{kind: kindChange, body: delta},
 		{kind: kindRequest, series: id, wanted: []uint64{1, 2}},
@@ -260,7 +275,7 @@ func FuzzReceive(f *testing.F) {
 		n.list("late")
 		for now < member.Never {
 			out := n.Ready(now)
-			if out.Next <= now || now > 5*time.Second {
+			if out.Next <= now || now > 15*time.Minute {
 				t.Fatalf("at %v, it is next due at %v", now, out.Next)
 			}
 			now = out.Next

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"time"
 
@@ -43,9 +44,11 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 	}
 	b.countChange(now)
 	isBusy := c.load.level(now) > minLoad*b.interval && now-c.busySince >= minBusyTime*b.interval
-	if isBusy && now >= c.restUntil && b.mayCollect() {
+	millis := b.interval.Milliseconds()
+	fitsWire := millis > 0 && millis <= math.MaxUint16
+	if isBusy && fitsWire && now >= c.restUntil && b.mayCollect() {
 		self := b.view.Self()
-		c.series = b.addSeries(now, seriesID{markOf(&self), b.cfg.Protocol.Rand.Uint32()})
+		c.series = b.addSeries(now, seriesID{markOf(&self), uint16(millis), uint16(b.cfg.Protocol.Rand.Uint32())})
 		c.load.emptyAt = now + maxLoad*b.interval // the members need time to switch
 		c.sendAt = now
 	}

@@ -43,7 +43,8 @@ func (p *piece) encode() []byte {
 	b := append(make([]byte, 0, 32+len(p.body)), firstByte, p.kind)
 	if p.kind != kindChange {
 		b = binary.BigEndian.AppendUint32(b, p.series.collector)
-		b = binary.BigEndian.AppendUint32(b, p.series.random)
+		b = binary.BigEndian.AppendUint16(b, p.series.millis)
+		b = binary.BigEndian.AppendUint16(b, p.series.random)
 	}
 	switch p.kind {
 	case kindBatch:
@@ -70,7 +71,8 @@ func parsePiece(b []byte) (p piece, ok bool) {
 		return p, true
 	}
 	if p.kind != kindChange {
-		p.series = seriesID{r.Uint32(), r.Uint32()}
+		id := r.Uint64()
+		p.series = seriesID{uint32(id >> 32), uint16(id >> 16), uint16(id)}
 	}
 	switch p.kind {
 	case kindChange:

@@ -23,8 +23,8 @@ const (
 )
 
 // slack returns how late a batch of a collector may be without being lost. Its path has a few hops more or fewer each time.
-func (b *Batcher) slack(collector string) time.Duration {
-	return min(b.gap/3+2*b.cfg.RoundTrip(collector), b.interval)
+func (b *Batcher) slack(collector string, interval time.Duration) time.Duration {
+	return min(interval/batchesPerInterval/3+2*b.cfg.RoundTrip(collector), interval)
 }
 
 // requestMissing requests the overdue batches of a series, and returns when to call it again.
@@ -32,11 +32,11 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 	if now < s.search.restUntil {
 		return s.search.restUntil
 	}
-	slack := b.slack(b.collectorOf(s).Name)
+	slack := b.slack(b.collectorOf(s).Name, s.interval())
 	request := piece{kind: kindRequest, series: s.id}
 	next = member.Never
 	for seq := s.floor + 1; len(request.wanted) < maxRequested; seq++ {
-		expected := s.advancedAt + time.Duration(seq-s.head())*b.gap
+		expected := s.advancedAt + time.Duration(seq-s.head())*s.gap()
 		if l := s.at(seq); l != nil {
 			if !l.isMissing() {
 				continue
@@ -50,7 +50,7 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 			break
 		}
 		request.wanted = append(request.wanted, seq)
-		request.isNarrow = request.isNarrow || now-expected >= b.interval
+		request.isNarrow = request.isNarrow || now-expected >= s.interval()
 	}
 	if len(request.wanted) == 0 {
 		return next

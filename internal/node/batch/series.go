@@ -21,8 +21,13 @@ type series struct {
 
 type seriesID struct {
 	collector uint32 // its mark
-	random    uint32
+	millis    uint16 // its GossipInterval, which differs from a member's while that setting is being changed
+	random    uint16
 }
+
+func (s *series) interval() time.Duration { return time.Duration(s.id.millis) * time.Millisecond }
+
+func (s *series) gap() time.Duration { return s.interval() / batchesPerInterval }
 
 // A slot is a batch that is retained or missing.
 type slot struct {
@@ -82,8 +87,8 @@ func (b *Batcher) collectorOf(s *series) member.Member {
 }
 
 // isSilent reports whether the batches of a series have stopped without a final one.
-func (b *Batcher) isSilent(now time.Duration, s *series) bool {
-	return !s.isClosed && now-s.advancedAt >= b.interval
+func (s *series) isSilent(now time.Duration) bool {
+	return !s.isClosed && now-s.advancedAt >= s.interval()
 }
 
 // slot notes that a batch exists, and so all before it. It returns nil if the batch is too old.
@@ -180,7 +185,7 @@ func (b *Batcher) continueSeries(now time.Duration) (next time.Duration) {
 		if s == b.collector.series {
 			return false
 		}
-		if b.isSilent(now, s) {
+		if s.isSilent(now) {
 			b.out.Lost = true // the cause may be a partition, in which gossip loses changes too
 		}
 		if len(s.slots) == 0 {
@@ -196,7 +201,7 @@ func (b *Batcher) continueSeries(now time.Duration) (next time.Duration) {
 }
 
 func (b *Batcher) expire(now time.Duration, s *series) {
-	for len(s.slots) > maxSlots || len(s.slots) > 0 && now-s.slots[0].since >= retention*b.interval {
+	for len(s.slots) > maxSlots || len(s.slots) > 0 && now-s.slots[0].since >= retention*s.interval() {
 		b.out.Lost = b.out.Lost || s.slots[0].isMissing()
 		s.slots[0] = nil
 		s.slots = s.slots[1:]

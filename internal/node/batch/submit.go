@@ -88,10 +88,10 @@ func (b *Batcher) continueSubmitting(now time.Duration) (next time.Duration) {
 	return min(u.due(b.interval), u.deadline())
 }
 
-// findCollector returns a member whose batches arrive here, and can reach all others.
+// findCollector returns a member whose batches arrive here often enough, and can reach all others.
 func (b *Batcher) findCollector(now time.Duration) (m member.Member, found bool) {
 	for _, s := range slices.Backward(b.series) {
-		if s.isClosed || b.isSilent(now, s) {
+		if s.isClosed || s.isSilent(now) || s.interval() > b.interval {
 			continue
 		}
 		if m = b.collectorOf(s); m.State == member.Alive {
@@ -125,7 +125,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 		u.hasChanged = false
 	}
 	u.sent.add(now, b.gap)
-	u.retryAt = now + b.gap + b.slack(to.Name)
+	u.retryAt = now + b.gap + b.slack(to.Name, b.interval)
 	if to.Name == b.self {
 		_ = b.collect(now, delta) // it is well formed
 	} else {
