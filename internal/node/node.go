@@ -19,7 +19,6 @@ package node
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,7 +26,6 @@ import (
 
 	"github.com/nekton-go/nekton/internal/node/batch"
 	"github.com/nekton-go/nekton/internal/node/broadcast"
-	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/values"
 	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
@@ -157,42 +155,6 @@ func (n *Node) listsAlive(id types.NodeId) bool {
 // ID returns the application's name for a member.
 func (n *Node) ID(name string) types.NodeId {
 	return types.NodeId(strings.TrimSuffix(name, n.cfg.Suffix))
-}
-
-// Open makes the node a member that knows no other.
-func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wire Wire, rng *rand.Rand) {
-	cfg := n.cfg.Protocol
-	cfg.Self = member.Claim{Name: n.cfg.Name, Addr: netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), Long: addr.Addr().Is4In6(),
-		Stamp: member.Stamp{Life: life}, Meta: n.cfg.Meta}
-	cfg.Wire, cfg.Rand = wire, rng
-	cfg.Self.Versions = n.cfg.Versions
-	if wire.Memberlist() && cfg.Self.Versions == [6]byte{} {
-		cfg.Self.Versions = [6]byte{1, 5, 2}
-	}
-	core, room := swim.New(cfg), cfg.Budget-wire.PacketSize(&swim.Packet{From: n.cfg.Name})
-	n.run = run{
-		open: true, core: core, coreInputs: core, values: values.New(cfg, n.Values),
-		announced: newAnnouncements(core.View(), n.cfg.parts(wire), n.cfg.Release, n.cfg.Zone),
-		broadcasts: broadcast.New(now, broadcast.Config{Protocol: cfg, MaxPiece: room - entries.PieceOverhead,
-			HasSequences: n.announced.having(broadcastSequences), TakesCalls: n.announced.having(repairsOverTCP), RoundTrip: core.RoundTrip}),
-		departures: departures{self: n.cfg.Name, view: core.View(), askDelay: cfg.ProbeTimeout, missed: map[string]Departure{},
-			horizon: life.Boot, announced: &n.announced},
-		idle: idleRing{view: core.View(), announced: &n.announced, rng: rng, interval: cfg.ProbeInterval, slots: map[int]idleStream{},
-			due: now + cfg.ProbeInterval}, // peers first hear of us together with our metadata
-		goodbyes: map[string]goodbye{}, sweepAt: now + sweepInterval, wire: wire, memberlist: wire.Memberlist(), room: room,
-	}
-	n.batches = batch.New(batch.Config{Protocol: cfg, View: core.View(), Store: n.Values, RoundTrip: core.RoundTrip,
-		Supports: n.announced.having(Batches), AllSupport: func() bool { return n.announced.allHave(Batches) }})
-	n.Voting.Open(rng)
-	self := core.View().Self()
-	if n.memberlist {
-		n.idle.sender = entries.Append(n.announced.capabilities, entries.Sender, []byte(n.cfg.Name))
-	} else {
-		n.applyValues(now, n.values.Begin(now, core.View(), &self, false))
-		n.batches.Withdraw()
-	}
-	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
-	n.followChange(now, member.Change{Member: core.View().Self(), News: true})
 }
 
 // Close ends the membership. left says that the node has left gracefully.

@@ -111,6 +111,8 @@ func unpack(body []byte) (changes []change, ok bool) {
 	if r.Byte() > finalBatch {
 		return nil, false
 	}
+	const usualSize = 24 // bytes of a small change
+	changes = make([]change, 0, len(body)/usualSize)
 	size := 0
 	for len(r.B) > 0 && !r.Bad {
 		tag := r.Number()

@@ -1,0 +1,95 @@
+package node
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/batch"
+	"github.com/nekton-go/nekton/internal/node/broadcast"
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/internal/node/values"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/types"
+)
+
+// Open makes the node a member that knows no other.
+func (n *Node) Open(now time.Duration, addr netip.AddrPort, life member.Life, wire Wire, rng *rand.Rand) {
+	cfg := n.cfg.Protocol
+	cfg.Self = n.cfg.firstClaim(addr, life, wire)
+	cfg.Wire = wire
+	cfg.Rand = rng
+
+	n.run = run{open: true, wire: wire, memberlist: wire.Memberlist()} // nothing of an earlier membership stays
+	n.core = swim.New(cfg)
+	n.coreInputs = n.core
+	n.room = cfg.Budget - wire.PacketSize(&swim.Packet{From: n.cfg.Name})
+	n.sweepAt = now + sweepInterval
+	n.openParts(now, cfg)
+
+	self := n.core.View().Self()
+	if n.memberlist {
+		// A frame does not name its sender there, so a request for an idle connection has to.
+		n.idle.sender = entries.Append(n.announced.capabilities, entries.Sender, []byte(n.cfg.Name))
+	} else {
+		// The application may have set metadata already. It now belongs to this instance, and is gossiped.
+		n.applyValues(now, n.values.Begin(now, n.core.View(), &self, false))
+		n.batches.Withdraw()
+	}
+
+	// The core reports only changes, so the other parts and the owner learn of its first entry here.
+	n.Quorum.HandleEvent(now, types.SELF_ALIVE)
+	n.followChange(now, member.Change{Member: n.core.View().Self(), News: true})
+}
+
+// firstClaim returns what a new process says about itself.
+func (c *Config) firstClaim(addr netip.AddrPort, life member.Life, wire Wire) member.Claim {
+	self := member.Claim{Name: c.Name, Stamp: member.Stamp{Life: life}, Meta: c.Meta, Versions: c.Versions}
+	self.Addr = netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
+	self.Long = addr.Addr().Is4In6()
+	if wire.Memberlist() && self.Versions == [6]byte{} {
+		self.Versions = [6]byte{1, 5, 2} // memberlist's default
+	}
+	return self
+}
+
+// openParts makes the parts above the core. Most of them ask n.announced what a member supports.
+func (n *Node) openParts(now time.Duration, cfg swim.Config) {
+	view := n.core.View()
+	n.announced = newAnnouncements(view, n.cfg.parts(n.wire), n.cfg.Release, n.cfg.Zone)
+	n.values = values.New(cfg, n.Values)
+	n.batches = batch.New(batch.Config{
+		Protocol:   cfg,
+		View:       view,
+		Store:      n.Values,
+		Supports:   n.announced.having(Batches),
+		AllSupport: func() bool { return n.announced.allHave(Batches) },
+		RoundTrip:  n.core.RoundTrip,
+	})
+	n.broadcasts = broadcast.New(now, broadcast.Config{
+		Protocol:     cfg,
+		MaxPiece:     n.room - entries.PieceOverhead,
+		HasSequences: n.announced.having(broadcastSequences),
+		TakesCalls:   n.announced.having(repairsOverTCP),
+		RoundTrip:    n.core.RoundTrip,
+	})
+	n.departures = departures{
+		self:      n.cfg.Name,
+		view:      view,
+		announced: &n.announced,
+		askDelay:  cfg.ProbeTimeout,
+		missed:    map[string]Departure{},
+		horizon:   cfg.Self.Stamp.Boot,
+	}
+	n.idle = idleRing{
+		view:      view,
+		announced: &n.announced,
+		rng:       cfg.Rand,
+		interval:  cfg.ProbeInterval,
+		slots:     map[int]idleStream{},
+		due:       now + cfg.ProbeInterval, // so that peers first hear of this node together with its metadata
+	}
+	n.goodbyes = map[string]goodbye{}
+	n.Voting.Open(cfg.Rand)
+}
