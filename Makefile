@@ -1,5 +1,5 @@
 # Development tasks. `make` without a target lists them.
-.PHONY: help docs demo test race fuzz micro bench bench-large bench-quick bench-election papers papers-quick lint ci random chaos mutants safety-mutants alone compat released lab picture pins release
+.PHONY: help docs demo test race fuzz micro bench bench-large bench-quick bench-election bench-serf papers papers-quick lint ci random chaos mutants safety-mutants alone compat released lab picture pins release
 
 FUZZTIME ?= 30s
 LAB ?= lab.out
@@ -56,7 +56,7 @@ fuzz: ## run every fuzz target for FUZZTIME
 micro: ## run the micro-benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
 
-bench: ## benchmark nekton against its peers, and update docs/reference/benchmarks.md and the README; about 12 minutes and 6 GB
+bench: ## benchmark nekton against its peers, and update the tables of the docs and the README; about 18 minutes and 6 GB
 	@cd bench && go run . -write ..
 
 bench-large: ## print the rows of growth for 300 and 1,000 members; about 8 minutes of CPU and 8 GB
@@ -64,6 +64,9 @@ bench-large: ## print the rows of growth for 300 and 1,000 members; about 8 minu
 
 bench-quick: ## run the benchmarks at the smallest sizes, and update a temporary copy of the pages, as a smoke test
 	@cd bench && go run . -quick -write ..
+
+bench-serf: ## compare serf on memberlist and on the drop-in, and update that table; about 12 minutes
+	@go -C bench run ./serfs -agents 24 -rest 20s -hang 20s -write ..
 
 bench-election: ## compare leader election with etcd and hashicorp/raft, and update that table; needs etcd, and about 9 minutes
 	@go -C bench/election run . -write ../..

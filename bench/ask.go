@@ -60,7 +60,7 @@ func sendMany(messages int) (lost int64, err error) {
 	var nodes [2]*theirs
 	seed := ""
 	for i := range nodes {
-		m, addr, err := startMemberlist(name(i), nil, seed)
+		m, addr, err := kinds[0](name(i), nil, seed)
 		if err != nil {
 			return 0, err
 		}

@@ -82,13 +82,25 @@ func (c *cluster) traffic(span time.Duration) (packets, bytes float64) {
 }
 
 // usage is the traffic of a cluster, and the CPU time of this process in seconds.
-type usage struct{ packets, bytes, dials, cpu float64 }
+type usage struct {
+	packets, bytes, dials, cpu float64
+
+	busiest float64 // the bytes if every member sent as many as the one that sends most; only during sets it
+}
 
 // during returns the usage while f runs, divided by units.
 func (c *cluster) during(units float64, f func()) usage {
 	before := c.usage()
+	sentBefore := map[*host]int64{}
+	for _, h := range c.hosts {
+		sentBefore[h] = h.bytes.Load()
+	}
 	f()
-	return c.usage().minus(before, units)
+	u := c.usage().minus(before, units)
+	for _, h := range c.hosts {
+		u.busiest = max(u.busiest, float64(h.bytes.Load()-sentBefore[h])*float64(len(c.all))/units)
+	}
+	return u
 }
 
 // usage returns the usage so far.
@@ -103,7 +115,10 @@ func (c *cluster) usage() (u usage) {
 
 // minus returns the usage since an earlier one, divided by units.
 func (u usage) minus(a usage, units float64) usage {
-	return usage{(u.packets - a.packets) / units, (u.bytes - a.bytes) / units, (u.dials - a.dials) / units, (u.cpu - a.cpu) / units}
+	return usage{
+		packets: (u.packets - a.packets) / units, bytes: (u.bytes - a.bytes) / units,
+		dials: (u.dials - a.dials) / units, cpu: (u.cpu - a.cpu) / units,
+	}
 }
 
 // detect applies a fault to member i, which is not the seed, and returns the seconds until no other member lists it. It then restarts

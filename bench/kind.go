@@ -32,19 +32,24 @@ type peer interface {
 // is where the member listens.
 type kind func(name string, h *host, seed string) (m peer, addr string, err error)
 
-var kinds = [2]kind{startMemberlist, startNekton(nekton.Timing{})}
+var kinds = [2]kind{tunedMemberlist(func(*memberlist.Config) {}), startNekton(nekton.Timing{})}
 
 type ours struct{ *nekton.Node }
 
 func startNekton(timing nekton.Timing) kind {
+	return tunedNekton(func(c *nekton.Config) { c.Timing = timing })
+}
+
+func tunedNekton(tune func(*nekton.Config)) kind {
 	return func(name string, h *host, seed string) (peer, string, error) {
-		c := nekton.Config{Name: name, Timing: timing, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
+		c := nekton.Config{Name: name, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
 		if h != nil {
 			c.Listen, c.Network = ":7946", h
 		}
 		if seed != "" {
 			c.Join = []string{seed}
 		}
+		tune(&c)
 		n, err := nekton.Start(c)
 		if err != nil {
 			return nil, "", err
@@ -102,10 +107,18 @@ type theirs struct {
 	queue    memberlist.TransmitLimitedQueue
 }
 
-func startMemberlist(name string, h *host, seed string) (peer, string, error) {
+func tunedMemberlist(tune func(*memberlist.Config)) kind {
+	return func(name string, h *host, seed string) (peer, string, error) {
+		c := memberlist.DefaultLANConfig()
+		c.Name = name
+		tune(c)
+		return startMemberlist(c, h, seed)
+	}
+}
+
+func startMemberlist(c *memberlist.Config, h *host, seed string) (peer, string, error) {
 	m := &theirs{values: map[string]string{}, seen: map[string]bool{}}
-	c := memberlist.DefaultLANConfig()
-	c.Name, c.LogOutput, c.Delegate, c.Events = name, io.Discard, m, m
+	c.LogOutput, c.Delegate, c.Events = io.Discard, m, m
 	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
 	c.EnableCompression = h != nil // its default sends fewer bytes. Where CPU is measured, it is spared the work
 	if h != nil {

@@ -24,33 +24,38 @@ const (
 func (l *life) live(t *testing.T, start kind, members int) {
 	c := newCluster(t, start, members)
 	defer c.stop()
-	all := c.all
 	l.joins = append(l.joins, c.joined)
 
 	packets, bytes := c.traffic(calm)
 	l.packets, l.bytes = append(l.packets, packets), append(l.bytes, bytes)
 
-	for i := range changes {
-		value, began := fmt.Sprint("value ", i), time.Now()
-		all[i].publish(value)
-		others := slices.Delete(slices.Clone(all), i, i+1)
-		l.values = append(l.values, until(t, began, others, func(m peer) bool { return m.reads(name(i)) == value }))
-		pause()
-	}
+	l.values = append(l.values, c.changeOneByOne(t)...)
 	for i := range min(changes, (members-1)/2) {
 		l.deaths = append(l.deaths, c.detect(t, start, 2*i+1, c.crash))
 		l.losses = append(l.losses, c.detect(t, start, 2*i+2, c.loseHost))
 	}
 }
 
+// changeOneByOne returns how long single changes take to reach all members.
+func (c *cluster) changeOneByOne(t *testing.T) (took []float64) {
+	for i := range changes {
+		value, began := fmt.Sprint("value ", i), time.Now()
+		c.all[i].publish(value)
+		others := slices.Delete(slices.Clone(c.all), i, i+1)
+		took = append(took, until(t, began, others, func(m peer) bool { return m.reads(name(i)) == value }))
+		pause()
+	}
+	return took
+}
+
 // pause lets all calm down, and ends at a random moment of a protocol period.
 func pause() { time.Sleep(3*time.Second + rand.N(time.Second)) }
 
 // until waits until something holds of all members, and returns how many seconds that took.
-func until(t *testing.T, began time.Time, all []peer, holds func(peer) bool) float64 {
+func until[M any](t *testing.T, began time.Time, all []M, holds func(M) bool) float64 {
 	first := 0 // the member that was behind last time, so that a large cluster is seldom searched whole
 	for {
-		behind := slices.IndexFunc(slices.Concat(all[first:], all[:first]), func(m peer) bool { return !holds(m) })
+		behind := slices.IndexFunc(slices.Concat(all[first:], all[:first]), func(m M) bool { return !holds(m) })
 		if behind < 0 {
 			break
 		}

@@ -1,6 +1,7 @@
-// Bench compares nekton with memberlist, net/rpc and go-rendezvous. It prints every row that it measures, and with -write puts those that
-// docs/reference/benchmarks.md and the README list into their tables. Network-bound latencies are measured on an in-memory network in
-// virtual time, so machine load does not affect them. CPU time and memory are measured on loopback, or without sockets.
+// Bench compares nekton's three APIs with memberlist, a stand-in for libopenstorage/gossip, net/rpc and go-rendezvous. It prints every row
+// that it measures, and with -write puts those that the README and the docs list into their tables. Network-bound latencies are measured
+// on an in-memory network in virtual time, so machine load does not affect them. CPU time and memory are measured on loopback, or without
+// sockets.
 package main
 
 import (
@@ -31,11 +32,13 @@ type options struct {
 
 func main() {
 	log.SetFlags(0)
-	if setting := os.Getenv(packedEnv); setting != "" {
-		if err := runPackedHost(setting); err != nil {
-			log.Fatal(err)
+	for variable, run := range map[string]func(string) error{packedEnv: runPackedHost, victimEnv: runVictim} {
+		if setting := os.Getenv(variable); setting != "" {
+			if err := run(setting); err != nil {
+				log.Fatal(err)
+			}
+			return
 		}
-		return
 	}
 	var o options
 	flag.BoolVar(&o.quick, "quick", false, "use the smallest sizes, as a smoke test; -write then writes into a temporary copy")

@@ -63,5 +63,4 @@ func (b *bench) memoryRows() {
 	withValues := func(i int) float64 { return (large[i].withValues - small[i].withValues) / added }
 	b.figure("Heap per further member, up to {3*members}", bytes, bare)
 	b.figure("Heap per further member, with a value of 20 bytes", bytes, withValues)
-	b.figure("Heap for 10,000 members with such a value (computed)", bytes, func(i int) float64 { return 10_000 * withValues(i) })
 }

@@ -23,9 +23,8 @@ type process struct {
 
 // A footprint is what a process has used so far.
 type footprint struct {
-	cpu   float64 // seconds
-	rss   float64 // bytes
-	files float64
+	cpu float64 // seconds
+	rss float64 // bytes
 }
 
 // startProcesses starts a cluster of a program. The processes end when their input does, so they cannot outlive this one.
@@ -73,9 +72,6 @@ func (b *bench) meanFootprint(all []process) (mean footprint) {
 			mean.cpu += b.numberAfter(thread, "") / 1e9 / count
 		}
 		mean.rss += b.numberAfter(dir+"/status", "VmRSS:") * 1024 / count
-		files, err := os.ReadDir(dir + "/fd")
-		b.check(err)
-		mean.files += float64(len(files)) / count
 	}
 	return mean
 }
@@ -112,5 +108,4 @@ func (b *bench) processRows() {
 	what := fmt.Sprintf("An idle process among %d: ", idleProcesses)
 	b.figure(what+"CPU time per second", duration, func(i int) float64 { return (after[i].cpu - before[i].cpu) / span.Seconds() })
 	b.figure(what+"RSS", bytes, func(i int) float64 { return after[i].rss })
-	b.figure(what+"file descriptors", plain, func(i int) float64 { return after[i].files })
 }

@@ -23,6 +23,9 @@ const (
 
 const chartFile = "docs/reference/benchmarks.png"
 
+// otherPages have tables besides the page of benchmarks.
+func otherPages() []string { return []string{tables.README, "docs/gossip.md", "docs/memberlist.md"} }
+
 // A publication is the results of one run on their way into the pages.
 type publication struct {
 	options
@@ -31,7 +34,7 @@ type publication struct {
 	missing []string              // labels without a result
 }
 
-// publish writes the page of benchmarks, the README's table and the chart. With -rows, the rows of the other groups stay.
+// publish writes the page of benchmarks, the tables of the other pages and the chart. With -rows, the rows of the other groups stay.
 func publish(o options, results []result) (err error) {
 	if o.quick {
 		if o.root, err = copyPages(o.root); err != nil {
@@ -45,7 +48,9 @@ func publish(o options, results []result) (err error) {
 	if err := tables.Update(filepath.Join(o.root, tables.Benchmarks), p.writeBenchmarks); err != nil {
 		return err
 	}
-	err = tables.Update(filepath.Join(o.root, tables.README), func(page *tables.Page) error { return p.fill(page, tableMark) })
+	for _, name := range otherPages() {
+		err = errors.Join(err, tables.Update(filepath.Join(o.root, name), func(page *tables.Page) error { return p.fill(page, tableMark) }))
+	}
 	err = errors.Join(err, chart(filepath.Join(o.root, chartFile), results))
 	log.Print("The pages are in ", o.root)
 	if len(p.missing) > 0 {
@@ -107,7 +112,7 @@ func copyPages(root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, name := range []string{tables.Benchmarks, tables.README} {
+	for _, name := range append(otherPages(), tables.Benchmarks) {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil {
 			return "", err

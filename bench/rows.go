@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -42,6 +43,10 @@ func measureGroup(o options) {
 	test := testing.InternalTest{Name: o.group, F: func(t *testing.T) {
 		b := &bench{T: t, options: o, size: o.sizes(), out: out, hasPeer: true}
 		b.check(flag.Set("test.benchtime", b.size.benchtime))
+		if o.group == linkedGroup {
+			b.measureLinked()
+			return
+		}
 		i := slices.Index(groupNames(), o.group)
 		if i < 0 {
 			t.Fatal("no such group")
@@ -107,7 +112,20 @@ func (b *bench) charted(what string, of func(i int) []float64) {
 
 // percentiles emits the p50 and the p99 of durations in seconds.
 func (b *bench) percentiles(what string, of func(i int) []float64) {
-	b.emit(b.compare(what+", p50 / p99", func(i int) float64 { return median(of(i)) }, func(i int) string { return p50p99(of(i)) }))
+	b.percentilePairs(what, [2][2]float64{percentilesOf(of(0)), percentilesOf(of(1))})
+}
+
+// percentilePairs judges the two percentiles apart. The row is lost if either is.
+func (b *bench) percentilePairs(what string, of [2][2]float64) {
+	half := func(j int) result {
+		return b.compare(what, func(i int) float64 { return of[i][j] }, func(i int) string { return duration(of[i][j]) })
+	}
+	p50, p99 := half(0), half(1)
+	r := result{Label: what + ", p50 / p99", Loses: p50.Loses || p99.Loses}
+	for i := range of {
+		r.Cells = append(r.Cells, strings.Replace(p50.Cells[i]+" / "+p99.Cells[i], "** / **", " / ", 1))
+	}
+	b.emit(r)
 }
 
 // alone emits a row that has no peer.
@@ -115,9 +133,14 @@ func (b *bench) alone(what, figure string) {
 	b.emit(result{Label: what, Cells: []string{"–", figure}})
 }
 
-func p50p99(all []float64) string {
+func percentilesOf(all []float64) [2]float64 {
 	all = slices.Sorted(slices.Values(all))
-	return duration(all[len(all)/2]) + " / " + duration(all[len(all)*99/100])
+	return [2]float64{all[len(all)/2], all[len(all)*99/100]}
+}
+
+func p50p99(all []float64) string {
+	p := percentilesOf(all)
+	return duration(p[0]) + " / " + duration(p[1])
 }
 
 // plain shows a number with three significant digits, or as a whole number if it has more.

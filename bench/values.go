@@ -17,6 +17,8 @@ import (
 
 // freshness records when each change of a value reaches each member. A change has arrived when the member sees it or a later one.
 type freshness struct {
+	load churn
+
 	mu        sync.Mutex             // guards what follows
 	published map[string][]time.Time // by member and number of the change
 	from, to  time.Time              // only changes in this interval count
@@ -44,19 +46,60 @@ type churn struct {
 	members      int
 	size         int // of the value, in bytes
 	period, span time.Duration
-	roundTrip    time.Duration // if set, that of UDP and of TCP, which otherwise has no latency
+	roundTrip    time.Duration            // if set, that of UDP and of TCP, which otherwise has no latency
+	loss         float64                  // the share of UDP packets that are lost
+	warmUp       time.Duration            // at least one period, so that every member has a value
+	rename       func(name string) string // if set, it gives the members other names
 }
 
-// publish makes the next change at a member.
-func (f *freshness) publish(m peer, name string, load churn) {
+func (c churn) memberName(host string) string {
+	if c.rename == nil {
+		return host
+	}
+	return c.rename(host)
+}
+
+func newFreshness(load churn, warmUp time.Duration) *freshness {
+	from := time.Now().Add(warmUp)
+	return &freshness{load: load, published: map[string][]time.Time{}, from: from, to: from.Add(load.span)}
+}
+
+// repeat calls do for each member once per period, at a random phase.
+func repeat(members int, period time.Duration, do func(i int)) (stop func()) {
+	var loops sync.WaitGroup
+	done := make(chan struct{})
+	for i := range members {
+		loops.Go(func() {
+			for wait := rand.N(period); ; wait = period {
+				select {
+				case <-time.After(wait):
+					do(i)
+				case <-done:
+					return
+				}
+			}
+		})
+	}
+	return func() {
+		close(done)
+		loops.Wait()
+	}
+}
+
+func (f *freshness) keepPublishing(publish func(i int, value string)) (stop func()) {
+	return repeat(f.load.members, f.load.period, func(i int) { publish(i, f.nextValue(f.load.memberName(name(i)))) })
+}
+
+// nextValue records a change of a member.
+func (f *freshness) nextValue(name string) string {
 	f.mu.Lock()
+	defer f.mu.Unlock()
 	number := len(f.published[name])
 	f.published[name] = append(f.published[name], time.Now())
 	if f.counts(time.Now()) {
-		f.pending += load.members - 1
+		f.pending += f.load.members - 1
 	}
-	f.mu.Unlock()
-	m.publish(numberedValue(number, load.size))
+	return numberedValue(number, f.load.size)
 }
 
 func (f *freshness) counts(t time.Time) bool { return !t.Before(f.from) && t.Before(f.to) }
@@ -87,7 +130,7 @@ func (f *freshness) sampleOldest() {
 	defer f.mu.Unlock()
 	var oldest time.Duration
 	for i, seen := range f.seen {
-		self := name(i)
+		self := f.load.memberName(name(i))
 		for of, times := range f.published {
 			if of != self {
 				oldest = max(oldest, time.Since(times[max(seen[of]-1, 0)]))
@@ -134,30 +177,26 @@ func (f *freshness) finish(t *testing.T) {
 // changeValues measures a load for its span, after a warm-up, and keeps it up while those changes arrive. The usage is
 // per node and second.
 func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) {
-	warmUp := load.period // so that every member has a value
-	c := newCluster(t, start, load.members)
+	warmUp := max(load.period, load.warmUp)
+	renamed := func(name string, h *host, seed string) (peer, string, error) {
+		return start(load.memberName(name), h, seed)
+	}
+	c := newCluster(t, renamed, load.members)
 	defer c.stop()
 	if oneWay := load.roundTrip / 2; oneWay > 0 {
 		c.Delay(nektontest.Link{Only: nektontest.TCP}, oneWay, oneWay)
 		c.Delay(nektontest.Link{Only: nektontest.UDP}, oneWay-latency, oneWay-latency)
 	}
 	time.Sleep(20 * time.Second) // until the joins have been gossiped
-	f = &freshness{published: map[string][]time.Time{}, from: time.Now().Add(warmUp), to: time.Now().Add(warmUp + load.span)}
-	var writers sync.WaitGroup
-	done := make(chan struct{})
-	for i, m := range c.all {
-		m.watch(f.watcher())
-		writers.Go(func() {
-			for wait := rand.N(load.period); ; wait = load.period {
-				select {
-				case <-time.After(wait):
-					f.publish(m, name(i), load)
-				case <-done:
-					return
-				}
-			}
-		})
+	if load.loss > 0 {
+		c.Drop(nektontest.Link{Only: nektontest.UDP}, load.loss)
 	}
+	f = newFreshness(load, warmUp)
+	for _, m := range c.all {
+		m.watch(f.watcher())
+	}
+	stop := f.keepPublishing(func(i int, value string) { c.all[i].publish(value) })
+	defer stop()
 	time.Sleep(warmUp)
 	u = c.during(load.span.Seconds()*float64(load.members), func() {
 		for range load.span / time.Second {
@@ -166,26 +205,7 @@ func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) 
 		}
 	})
 	f.finish(t)
-	close(done)
-	writers.Wait()
 	return f, u
-}
-
-// valueRows measures steady change. The label is the name of the size.
-func (b *bench) valueRows(label string, members int, span time.Duration) {
-	var fresh [2]*freshness
-	var usages [2]usage
-	load := churn{members: members, size: valueSize, period: time.Second, span: span}
-	for i, start := range kinds {
-		b.virtual(func(t *testing.T) { fresh[i], usages[i] = changeValues(t, start, load) })
-	}
-	what := label + " members, each 1 change/s: "
-	b.percentiles(what+"delay", func(i int) []float64 { return fresh[i].delays })
-	b.share(what+"versions delivered", func(i int) float64 { return fresh[i].delivered() })
-	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return usages[i].bytes })
-	b.figure(what+"packets per node and second", plain, func(i int) float64 { return usages[i].packets })
-	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return usages[i].cpu })
-	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return usages[i].dials })
 }
 
 // changeRows measures what one change costs each member when changes seldom share a packet, including the idle traffic.

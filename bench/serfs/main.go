@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/bench/either"
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 func main() {
@@ -24,11 +26,12 @@ func main() {
 	size := flag.Int("agents", 64, "number of agents, a multiple of 8 and at least 24")
 	rest := flag.Duration("rest", 30*time.Second, "duration of the idle measurement")
 	hang := flag.Duration("hang", time.Minute, "duration of the phase in which eight agents are paused repeatedly")
+	root := flag.String("write", "", "write the table into the repository in this `directory`")
 	flag.Parse()
 	if *size < 3*groups || *size%groups != 0 {
 		exit(fmt.Errorf("-agents is %d, want a multiple of 8 and at least 24", *size))
 	}
-	exit(compare(*size, *rest, *hang))
+	exit(compare(*size, *rest, *hang, *root))
 }
 
 func exit(err error) {
@@ -56,7 +59,7 @@ type figures struct {
 	falsely      int          // agents that others have declared dead, although they never hung
 }
 
-func compare(size int, rest, hang time.Duration) error {
+func compare(size int, rest, hang time.Duration, root string) error {
 	dir, err := os.MkdirTemp("", "serfs")
 	if err != nil {
 		return err
@@ -68,9 +71,9 @@ func compare(size int, rest, hang time.Duration) error {
 	}
 	theirs, ours := programs[0], programs[1]
 	variants := []variant{
-		{"memberlist", [2]string{theirs, theirs}, false},
+		{"memberlist v0.7.0", [2]string{theirs, theirs}, false},
 		{"nekton", [2]string{ours, ours}, false},
-		{"nekton, fast crash detection", [2]string{ours, ours}, true},
+		{"nekton with fast crash detection", [2]string{ours, ours}, true},
 		{"half memberlist, half fast", programs, true},
 	}
 	f := make([]figures, len(variants))
@@ -81,36 +84,54 @@ func compare(size int, rest, hang time.Duration) error {
 		}
 		f[i].variant = v
 	}
-	row := func(what string, of func(*figures) string) {
-		for i := range f {
-			what += " | " + of(&f[i])
-		}
-		fmt.Println("|", what, "|")
+	lines := table(size, f, programs)
+	fmt.Println(strings.Join(lines, "\n"))
+	if root == "" {
+		return nil
 	}
-	row(fmt.Sprint(size, " serf agents"), func(f *figures) string { return f.name })
-	row("---", func(*figures) string { return "---:" })
-	row("Agent killed, detected by all", (*figures).detection)
-	row("Convergence after a mass join, one seed", func(f *figures) string { return seconds(f.joins) })
-	row("Idle CPU time, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.cpu/f[0].cpu) })
-	row("Idle allocations, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.garbage/f[0].garbage) })
-	row("User event propagation to all agents", func(f *figures) string { return seconds(f.events) })
-	row(fmt.Sprintf("Healthy agents declared failed while eight pause for 8 s of every 9, for %v", hang),
-		func(f *figures) string { return fmt.Sprint(f.falsely) })
-	return nil
+	return tables.Update(filepath.Join(root, "docs/memberlist.md"), func(page *tables.Page) error {
+		return page.Rewrite("make bench-serf", func([]string) []string { return lines })
+	})
 }
 
-// detection shows the detection latency. In a mixed cluster it depends on the library of the killed agent.
-func (f *figures) detection() string {
-	if f.programs[0] == f.programs[1] {
-		return seconds(slices.Concat(f.deaths[0], f.deaths[1]))
+func table(size int, f []figures, programs [2]string) (lines []string) {
+	row := func(what string, of func(*figures) string) {
+		cells := tables.Row{what}
+		for i := range f {
+			cells = append(cells, of(&f[i]))
+		}
+		lines = append(lines, cells.String())
 	}
-	return fmt.Sprintf("%s agent: %s; %s agent: %s", either.Libraries[1], seconds(f.deaths[1]), either.Libraries[0], seconds(f.deaths[0]))
+	row(fmt.Sprint(size, " serf agents: median (slowest)"), func(f *figures) string { return f.name })
+	row("---", func(*figures) string { return "---:" })
+	for i, library := range either.Libraries {
+		row("All detect a killed agent of "+library, func(f *figures) string { return seconds(f.deathsOf(programs[i])) })
+	}
+	row("A user event reaches all", func(f *figures) string { return seconds(f.events) })
+	row("Convergence when all join through one seed", func(f *figures) string { return seconds(f.joins) })
+	row("False positives while eight agents are paused for 8 s of every 9", func(f *figures) string { return fmt.Sprint(f.falsely) })
+	row("Idle allocations, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.garbage/f[0].garbage) })
+	row("Idle CPU time, relative to memberlist", func(g *figures) string { return fmt.Sprintf("%.2f", g.cpu/f[0].cpu) })
+	return lines
+}
+
+// deathsOf returns the detection latencies for the agents of one program. They differ in a mixed cluster.
+func (f *figures) deathsOf(program string) (took []float64) {
+	for i, p := range f.programs {
+		if p == program {
+			took = append(took, f.deaths[i]...)
+		}
+	}
+	return took
 }
 
 // seconds shows the median and the longest of some durations.
 func seconds(all []float64) string {
+	if len(all) == 0 {
+		return "–"
+	}
 	slices.Sort(all)
-	return fmt.Sprintf("%.2g s (max %.2g s)", all[len(all)/2], all[len(all)-1])
+	return fmt.Sprintf("%.2g s (%.2g s)", all[len(all)/2], all[len(all)-1])
 }
 
 const (

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/nekton-go/nekton/sim"
+)
+
+// The memberlist of 2016 takes no transport, so this group runs on loopback, in real time.
+
+const (
+	gossipers = 12
+	victimEnv = "NEKTON_BENCH_VICTIM" // a gossiperConfig in JSON
+)
+
+// runVictim is the main function of a process that is to be killed or frozen. Otherwise it ends when its input does.
+func runVictim(setting string) error {
+	slog.SetLogLoggerLevel(slog.LevelError)
+	var c gossiperConfig
+	if err := json.Unmarshal([]byte(setting), &c); err != nil {
+		return err
+	}
+	if _, err := c.start(); err != nil {
+		return err
+	}
+	_, err := io.Copy(io.Discard, os.Stdin)
+	return err
+}
+
+type gossipFigures struct {
+	usage
+	delays   []float64
+	detected [2]float64 // a killed and a frozen process
+}
+
+func (b *bench) gossipRows() {
+	if _, err := os.Stat("/proc/net/snmp"); err != nil {
+		b.Skip("this group needs Linux: ", err)
+	}
+	slog.SetLogLoggerLevel(slog.LevelError)
+	f := [2]gossipFigures{b.measureGossipers(true), b.measureGossipers(false)}
+	b.figure("Package `gossip`: all peers show a process crash", duration, func(i int) float64 { return f[i].detected[0] })
+	b.figure("Package `gossip`: all peers show a frozen process", duration, func(i int) float64 { return f[i].detected[1] })
+	const what = "Package `gossip`, 12 nodes rewrite 2 kB every 2 s: "
+	b.percentiles(what+"delay", func(i int) []float64 { return f[i].delays })
+	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return f[i].bytes })
+	b.figure(what+"packets per node and second", plain, func(i int) float64 { return f[i].packets })
+	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return f[i].dials })
+	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return f[i].cpu })
+}
+
+func (b *bench) measureGossipers(isStandIn bool) (f gossipFigures) {
+	c := gossiperConfig{IsStandIn: isStandIn, Addrs: b.freeAddrs(gossipers + 2), Intervals: sim.Original().GossipIntervals}
+	load := churn{members: gossipers, size: 2000, period: 2 * time.Second, span: b.size.window}
+	if i := &c.Intervals; b.quick {
+		for _, d := range []*time.Duration{&i.GossipInterval, &i.PushPullInterval, &i.ProbeInterval, &load.period} {
+			*d /= 10
+		}
+	}
+	var all []gossiper
+	for c.Index = range gossipers {
+		g, err := c.start()
+		b.check(err)
+		defer g.stop()
+		all = append(all, g)
+	}
+	f.usage, f.delays = b.rewriteRecords(all, load)
+
+	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
+	time.Sleep(3 * c.Intervals.ProbeInterval) // until they are no longer new
+	var detecting sync.WaitGroup
+	for i, signal := range []os.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+		b.check(victims[i].Signal(signal))
+		detecting.Go(func() {
+			f.detected[i] = until(b.T, time.Now(), all, func(g gossiper) bool { return !g.isUp(name(gossipers + i)) })
+		})
+	}
+	detecting.Wait()
+	b.check(nil)
+	return f
+}
+
+// rewriteRecords measures the usage first and then the delays, because polling for those takes CPU time.
+func (b *bench) rewriteRecords(all []gossiper, load churn) (usage, []float64) {
+	warmUp := 5 * load.period
+	f := newFreshness(load, warmUp+load.span)
+	stop := f.keepPublishing(func(i int, value string) { all[i].publish(value) })
+	defer stop()
+	time.Sleep(warmUp)
+	before := b.loopbackUsage()
+	time.Sleep(load.span)
+	u := b.loopbackUsage().minus(before, load.span.Seconds()*gossipers)
+
+	var watchers []func(of, value string)
+	for range all {
+		watchers = append(watchers, f.watcher())
+	}
+	stopPolling := repeat(len(all), 20*time.Millisecond, func(i int) {
+		for id, v := range all[i].records() {
+			if r, ok := v.Value.(record); ok && string(id) != name(i) {
+				watchers[i](string(id), r.Text)
+			}
+		}
+	})
+	defer stopPolling()
+	time.Sleep(load.span)
+	f.finish(b.T)
+	return u, f.delays
+}
+
+// startVictim returns when all list the new process. It is killed at the end of the group.
+func (b *bench) startVictim(c gossiperConfig, index int, all []gossiper) *os.Process {
+	c.Index = index
+	setting, err := json.Marshal(c)
+	b.check(err)
+	self, err := os.Executable()
+	b.check(err)
+	child := exec.CommandContext(b.Context(), self)
+	child.Env, child.Stderr = append(os.Environ(), victimEnv+"="+string(setting)), os.Stderr
+	_, err = child.StdinPipe()
+	b.check(err)
+	b.check(child.Start())
+	b.Cleanup(func() { _ = child.Wait() })
+	until(b.T, time.Now(), all, func(g gossiper) bool { return g.isUp(name(index)) })
+	return child.Process
+}
+
+// freeAddrs returns addresses below the ephemeral ports, which the nodes' own connections could take meanwhile.
+func (b *bench) freeAddrs(count int) (addrs []netip.AddrPort) {
+	for port := uint16(20_000); port < 21_000 && len(addrs) < count; port++ {
+		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
+		if l, err := net.Listen("tcp", addr.String()); err == nil {
+			b.check(l.Close())
+			addrs = append(addrs, addr)
+		}
+	}
+	if len(addrs) < count {
+		b.Fatal("too few ports are free")
+	}
+	return addrs
+}
+
+// loopbackUsage returns the traffic of all processes on loopback so far, with all headers, and the CPU time of this one.
+func (b *bench) loopbackUsage() (u usage) {
+	counter := func(file, label string, column int) float64 {
+		text, err := os.ReadFile(file)
+		b.check(err)
+		words := strings.Fields(string(text))
+		slices.Reverse(words) // the line of figures follows one of titles with the same label
+		count, err := strconv.ParseFloat(words[slices.Index(words, label)-column], 64)
+		b.check(err)
+		return count
+	}
+	u.bytes = counter("/proc/net/dev", "lo:", 1)
+	u.packets = counter("/proc/net/dev", "lo:", 2)
+	u.dials = counter("/proc/net/snmp", "Tcp:", 5) // ActiveOpens
+	u.cpu, _ = used()
+	return u
+}
