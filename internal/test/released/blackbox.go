@@ -92,7 +92,7 @@ func (s *suite) privatePart(object types.Object, hooks map[string]bool) string {
 	case file == hooksFile:
 		return object.Name()
 	case object.Pkg() != s.subject:
-		if path := object.Pkg().Path(); isInternal(path) && isPackageLevel(object) && !strings.HasSuffix(path, "/leak") {
+		if path := object.Pkg().Path(); isInternal(path) && isPackageLevel(object) && !isTestHelper(path) {
 			return object.Pkg().Name() + "." + object.Name()
 		}
 		return ""
@@ -107,6 +107,11 @@ func (s *suite) privatePart(object types.Object, hooks map[string]bool) string {
 		return ""
 	}
 	return object.Name()
+}
+
+// isTestHelper reports whether an internal package only serves tests, and shows nothing of the library.
+func isTestHelper(path string) bool {
+	return strings.HasSuffix(path, "/leak") || strings.HasSuffix(path, "/testkit")
 }
 
 func isPackageLevel(object types.Object) bool { return object.Parent() == object.Pkg().Scope() }

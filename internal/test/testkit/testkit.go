@@ -1,6 +1,6 @@
 // Package testkit has what the tests of many packages need: waiting for a condition, collecting a log, and skipping slow tests.
 //
-// Module memberlist does not use it. Its released tests run on later libraries, so they would freeze this package.
+// The black-box tests of releases run with today's version of it, so only add to it. Module memberlist does not use it.
 package testkit
 
 import (
