@@ -125,12 +125,8 @@ func (v *view) draw() {
 		}
 		n := nodes[by.Name]
 		n.Holds = map[string]string{}
-		if !by.Summary {
-			for _, name := range v.Names {
-				if _, known := by.Sees(name); !known {
-					n.Holds[name] = "unknown"
-				}
-			}
+		for _, name := range v.unlisted(by, nodes) {
+			n.Holds[name] = "unknown"
 		}
 		for _, m := range by.Members {
 			if nodes[m.Name] == nil {
@@ -157,6 +153,29 @@ func (v *view) draw() {
 		v.Nodes = v.Nodes[:mostDrawn]
 		slices.SortFunc(v.Nodes, func(a, b node) int { return cmp.Compare(a.Name, b.Name) })
 	}
+}
+
+// unlisted returns the members that a node does not know.
+//
+// A summary omits those, and also the ones that are alive. It is relative to the first answer, so it stands for the live members of that.
+// Only if its count leaves room for more does the node see others alive, presumably ones that are running.
+func (v *view) unlisted(by *report.Reply, nodes map[string]*node) (names []string) {
+	unexplained := by.Alive
+	for _, name := range v.Names {
+		own, isListed := by.Sees(name)
+		first, _ := v.all.Nodes[0].Sees(name)
+		isImplied := by.Summary && !first.Foreign && (first.State == report.Alive || first.State == report.Suspect)
+		switch {
+		case !isListed && !isImplied:
+			names = append(names, name)
+		case !isListed || own.State == report.Alive && !own.Foreign:
+			unexplained--
+		}
+	}
+	if by.Summary && unexplained > 0 {
+		return slices.DeleteFunc(names, func(name string) bool { return nodes[name].answers })
+	}
+	return names
 }
 
 // others returns the addresses of some nodes that responded.
