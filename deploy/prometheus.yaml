@@ -79,12 +79,36 @@ groups:
         for: 2m
         annotations:
           summary: "members of {{ $labels.job }} disagree on the number of live members; possible network partition"
-      # A failed member that was replaced under another name does not count, nor do the extra pods of a rollout of up to 30 minutes.
-      - alert: NektonMemberDown
-        # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day.
+      # A failure opens an incident, which holds the size that the cluster had just before. The incident closes when that size is back, so
+      # a later scale-in does not count. The extra pods of a rollout of up to 30 minutes neither raise the size nor close an incident
+      # that has alerted. These rules read their own previous results, so their order matters.
+      - record: job:nekton_members_down:max
+        expr: max by (job) (nekton_members_down)
+      - record: job:nekton_members_alive:peak1d
+        expr: max_over_time(min_over_time(job:nekton_members_alive:max[30m])[1d:5m])
+      - record: job:nekton_incident:bool
         expr: |
-          min by (job) (nekton_members_down) > 0
-            and on (job) job:nekton_members_alive:max < max_over_time(min_over_time(job:nekton_members_alive:max[30m])[1d:5m])
+          group by (job) (
+            increase(nekton_failed_total[2m]) > 0
+              or job:nekton_members_down:max > last_over_time(job:nekton_members_down:max[1d] offset 2m)
+              or last_over_time(job:nekton_incident:bool[1d]) == 1
+                and job:nekton_members_alive:max < last_over_time(job:nekton_members_alive:expected[1d])
+                and job:nekton_members_alive:max < job:nekton_members_alive:peak1d
+              or last_over_time(ALERTS{alertname="NektonMemberDown", alertstate="firing"}[30m])
+          ) and job:nekton_members_down:max > 0
+            or 0 * job:nekton_members_alive:max
+      - record: job:nekton_members_alive:expected
+        expr: |
+          last_over_time(job:nekton_members_alive:expected[1d]) and job:nekton_incident:bool == 1
+            or max_over_time(job:nekton_members_alive:max[3m]) < floor(quantile_over_time(0.5, job:nekton_members_alive:max[1h]))
+            or floor(quantile_over_time(0.5, job:nekton_members_alive:max[1h]))
+      - alert: NektonMemberDown
+        # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day. A scale-in within about 4
+        # minutes of the failure, or within 30 minutes after this alert, looks like a missing replacement.
+        expr: |
+          min by (job) (nekton_members_down) > 0 and job:nekton_incident:bool == 1
+            and job:nekton_members_alive:max < job:nekton_members_alive:expected
+            and job:nekton_members_alive:max < job:nekton_members_alive:peak1d
         for: 15m
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"

@@ -106,6 +106,62 @@ tests:
           - exp_labels: {job: j}
             exp_annotations: {summary: "every node of j misses a voter, so the cluster tolerates fewer failures"}
 
+  - name: a scale-in follows a replaced crash
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x59 9 9 10x5 8x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x80}
+    alert_rule_test: [{eval_time: 2h, alertname: NektonMemberDown, exp_alerts: []}]
+
+  - name: a replaced crash follows a scale-in
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x49 8x9 7 7 8x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x80}
+    alert_rule_test: [{eval_time: 2h, alertname: NektonMemberDown, exp_alerts: []}]
+
+  - name: an old pod is killed at the end of a rollout with an extra pod
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x49 11x9 10x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x80}
+    alert_rule_test: [{eval_time: 2h, alertname: NektonMemberDown, exp_alerts: []}]
+
+  - name: a second crash is not replaced
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x59 9 9 10x7 9x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x9 2x70}
+    alert_rule_test: [{<<: *memberDown, eval_time: 2h}]
+
+  - name: a crash ends a rolling restart
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x54 9 10 9 10 9 9x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x80}
+    alert_rule_test: [{<<: *memberDown, eval_time: 2h}]
+
+  - name: a rollout with an extra pod does not replace the failed member
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x49 9x29 10x14 9x40}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x49 1x90}
+    alert_rule_test: [{<<: *memberDown, eval_time: 2h}]
+
+  - name: a member crashes while nothing is scraped
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x59 stale _x20 9x60}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 stale _x20 1x60}
+    alert_rule_test: [{<<: *memberDown, eval_time: 2h}]
+
+  - name: a member crashes while nothing is scraped for over an hour
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x19 stale _x70 9x60}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x19 stale _x70 1x60}
+    alert_rule_test: [{<<: *memberDown, eval_time: 2h}]
+
   - name: a member crashes once a minute for 20 minutes
     interval: 1m
     input_series:
