@@ -74,7 +74,8 @@ func members(ctx context.Context, c *command) error {
 // printMembers prints the member table, with the members that need attention first.
 func printMembers(out io.Writer, a *report.Answer) error {
 	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left}
-	slices.SortStableFunc(a.Members, func(x, y report.Member) int {
+	rows := slices.Clone(a.Members) // the methods of a need them sorted by name
+	slices.SortStableFunc(rows, func(x, y report.Member) int {
 		return cmp.Or(cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State)), cmp.Compare(y.Failures, x.Failures))
 	})
 	header := "NAME\tADDRESS\tSTATE\tAGE\tRTT\tVERSION\tMETADATA"
@@ -95,8 +96,8 @@ func printMembers(out io.Writer, a *report.Answer) error {
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, header)
-	for i := range a.Members {
-		m := &a.Members[i]
+	for i := range rows {
+		m := &rows[i]
 		name, age, rtt, version := logs.Word(m.Name), "", "", ""
 		if m.Name == a.Name {
 			name += " *"

@@ -10,7 +10,8 @@ import (
 
 func TestMembersShowsDomains(t *testing.T) {
 	a := report.Answer{
-		Name: "a", Voters: []string{"a", "b"}, Members: []report.Member{{Name: "a", State: report.Alive}},
+		Name: "a", Voters: []string{"a", "b"},
+		Members:  []report.Member{{Name: "a", State: report.Alive}, {Name: "b", State: report.Failed}},
 		Provider: "QUORUM_PROVIDER_FAILURE_DOMAINS", VotersNeeded: 1,
 		Domains: []report.Domain{
 			{Name: "east", Active: true, Nodes: []string{"a"}, Voters: 1, VotersAlive: 1},
