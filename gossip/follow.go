@@ -95,7 +95,12 @@ func (g *Node) followStatus(c quorum.Change) {
 		r.met = true
 		g.hadQuorum = g.hadQuorum || c.Self
 	}
-	if !c.Self && g.runningLocked() {
-		g.changes.Info("gossip: peer status changed", string(c.ID), "peer", c.ID, "from", c.From.String(), "to", c.To.String())
+	if c.Self || !g.runningLocked() {
+		return
 	}
+	message := "gossip: peer status changed"
+	if c.To == types.NODE_STATUS_UP {
+		message = "gossip: peer status changed to UP" // summarized apart, so that joins never delay the line about a failure
+	}
+	g.changes.Info(message, string(c.ID), "peer", c.ID, "from", c.From.String(), "to", c.To.String())
 }
