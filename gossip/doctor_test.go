@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/status"
 	"github.com/nekton-go/nekton/types"
@@ -49,6 +50,7 @@ func (r released) Inspect(ctx context.Context, address string, q report.Question
 }
 
 func TestDoctorKnowsDomains(t *testing.T) {
+	testkit.SkipIfShort(t)
 	deactivate := func(s *sites) { s.activate("ex", fiveNodes()...) }
 	for _, c := range []struct {
 		name, released string

@@ -16,6 +16,7 @@ import (
 
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -93,7 +94,7 @@ func (r *trial) some() []string {
 
 func (r *trial) inject() {
 	name := r.names[r.rng.IntN(len(r.names))]
-	switch r.rng.IntN(8) {
+	switch r.rng.IntN(9) {
 	case 0:
 		r.partition(func(string) int { return r.rng.IntN(3) })
 	case 1:
@@ -112,7 +113,31 @@ func (r *trial) inject() {
 		for _, name := range r.some() {
 			r.publish(name)
 		}
+	case 8:
+		r.degrade(name)
 	}
+}
+
+// degrade gives a host a gray failure, which outlasts the next fault.
+func (r *trial) degrade(name string) {
+	switch r.rng.IntN(4) {
+	case 0:
+		r.note("cut the way to", name)
+		defer r.Cut(nektontest.Link{To: name, OneWay: true})()
+	case 1:
+		r.note("limit the MTU of", name)
+		defer r.LimitMTU(nektontest.Link{To: name}, 600)()
+	case 2:
+		r.note("drop packets of", name)
+		defer r.Drop(nektontest.Link{To: name}, 0.3)()
+	case 3:
+		r.note("pause", name)
+		r.Pause(name)
+		defer r.Pause()
+	}
+	r.inject()
+	time.Sleep(2 * time.Minute >> r.rng.IntN(5))
+	r.note("repair", name)
 }
 
 func (r *trial) partition(sideOf func(name string) int) {

@@ -108,6 +108,15 @@ func (c *gossipers) start(r release, id types.NodeId) {
 		g = releasedGossiper{o}
 	case current:
 		n := today.New(addrOf(id), id, c.started, intervals, types.GOSSIP_VERSION_2, clusterId, "")
+		if id[0]%2 == 0 { // both constructors take part
+			var err error
+			n, err = today.NewNode(today.Config{
+				Name: id, Listen: addrOf(id), Generation: c.started, GossipVersion: types.GOSSIP_VERSION_2, Cluster: clusterId,
+			})
+			if err != nil {
+				c.Fatal(err)
+			}
+		}
 		setListen(n, func(addr string) (transport.Transport, error) { return c.network.Listen(addr) })
 		g = n
 	case libopenstorage:

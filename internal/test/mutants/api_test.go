@@ -14,6 +14,12 @@ var apiMutants = []mutant{
 		"	s.exempt.Store(true)\n", ""},
 	{"a question in clear gets its answer in clear", "apitest.TestClearQuestionsGetEncryptedAnswers", "internal/seal/v2_stream.go",
 		" = true, sealed || s.ring.encrypts()", " = true, sealed"},
+	{"gossip: memberlist's protocol has no keys", "gossip.TestMemberlistsProtocolIsNoWayAroundTheKeys", "gossip/wires.go",
+		"Keyring: &g.keys, ", ""},
+	{"gossip: inactive domains vote", "gossip.TestRandomFaultsOfSites", "quorum/count.go",
+		"n.votes() && m.DomainActive(n.Domain)", "n.votes()"},
+	{"gossip: a status causes no event", "gossip.TestRandomFaultsOfSites", "gossip/follow.go",
+		"\tg.notify(c.ID)\n", ""},
 	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",
 		" || size > maxSnappy*len(packed)", ""},
 }
