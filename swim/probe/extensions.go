@@ -36,7 +36,7 @@ type probeExtensions struct {
 
 func newExtensions() (e extensions) {
 	e.timing.byHash = map[uint64]roundTrip{}
-	e.silent.dialedAt = map[string]time.Duration{}
+	e.silent.dialed = map[string]member.Stamp{}
 	e.schedule.newcomers.hasNewcomers = true
 	return e
 }
@@ -92,6 +92,9 @@ func (p *Prober) nextForExtensions() time.Duration {
 func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 	out := p.out.reset()
 	p.spread.members = view.Live()
+	if len(p.silent.dialed) > view.Suspects() {
+		p.silent.forgetEnded(view) // silent.go
+	}
 	if p.hasQueued() {
 		p.probeQueued(now, view) // admission.go
 	}
@@ -170,10 +173,10 @@ func (p *Prober) afterPingReq(now time.Duration, q *probe, relay member.Claim) {
 	}
 }
 
-func (p *Prober) afterRelayPing(now time.Duration, r *relay, target *member.Member, view member.View) {
+func (p *Prober) afterRelayPing(r *relay, target *member.Member, view member.View) {
 	r.refusal.stamp = target.Stamp
 	if p.cfg.DialSoon {
-		p.maybeDialAsRelay(now, r, target, view) // silent.go
+		p.maybeDialAsRelay(r, target, view) // silent.go
 	}
 	r.addrs = unadvertisedAddrs(*target, view) // addrs.go
 }
@@ -248,6 +251,9 @@ func (p *Prober) afterNack(now time.Duration, q *probe, nack *Message, view memb
 func (p *Prober) afterFailure(q *probe, v *Verdict) {
 	if q.why.IsStranger() {
 		p.admission.noteFinished(q) // admission.go
+	}
+	if q.retry.dialed && q.why.detectsFailure() {
+		p.silent.dialed[q.target.Name] = q.target.Stamp // silent.go
 	}
 	if q.refusal.refused {
 		v.Refused = true

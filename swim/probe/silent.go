@@ -2,7 +2,6 @@ package probe
 
 import (
 	"maps"
-	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -10,23 +9,23 @@ import (
 // Extension: silent suspects. A relay pings its target over TCP too, which may be the only path. But accusers repeat their probes in every
 // period, so each relay would dial the same suspects again and again. It dials a silent one once per suspicion.
 type silent struct {
-	dialedAt map[string]time.Duration // by suspect
+	dialed map[string]member.Stamp // the suspects that this node has dialed in vain, as a relay or for a probe of its own
 }
 
-// maxSilent is how many suspects may leave a relay's connection unanswered before it dials no further ones. So many suggest a partition.
+// maxSilent is how many suspects may leave a node's connection unanswered before it dials no more as a relay. That suggests a partition.
 // With half as many, a few failed hosts can hide a member that only TCP reaches.
 const maxSilent = 8
 
 // maybeDialAsRelay pings the target of a ping-req over TCP. The nack says whether it has refused that connection (crash.go).
-func (p *Prober) maybeDialAsRelay(now time.Duration, r *relay, target *member.Member, view member.View) {
+func (p *Prober) maybeDialAsRelay(r *relay, target *member.Member, view member.View) {
 	hasSpoken := r.request.Life != (member.Life{}) // the prober is verifying a refutation or a restart
 	if isSilent(target) && !hasSpoken {
 		s := &p.silent
 		s.forgetEnded(view)
-		if _, again := s.dialedAt[target.Name]; again || len(s.dialedAt) >= maxSilent {
+		if _, again := s.dialed[target.Name]; again || len(s.dialed) >= maxSilent {
 			return
 		}
-		s.dialedAt[target.Name] = now
+		s.dialed[target.Name] = target.Stamp
 	}
 	p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
 }
@@ -37,8 +36,8 @@ func isSilent(m *member.Member) bool {
 }
 
 func (s *silent) forgetEnded(view member.View) {
-	maps.DeleteFunc(s.dialedAt, func(name string, at time.Duration) bool {
+	maps.DeleteFunc(s.dialed, func(name string, stamp member.Stamp) bool {
 		m := view.Get(name)
-		return !isSilent(&m) || m.Since > at
+		return !isSilent(&m) || m.Stamp != stamp
 	})
 }
