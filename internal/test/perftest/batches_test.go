@@ -295,12 +295,13 @@ func TestSimultaneousChangesNeedNoRepair(t *testing.T) {
 	}
 }
 
-// Each of 25 rounds a second has room for one of 40 changes.
+// Each of 25 rounds a second has room for one of 64 changes. If all waited for their turn, push-pulls would bring them first, and
+// a node would send 134 kB and open 6 connections a second.
 func TestChangesDoNotQueueUpUnderOverload(t *testing.T) {
 	t.Parallel()
-	b := keepBusy(settle(t, 40, "set GossipInterval 800ms"), 800, time.Second)
+	b := keepBusy(settle(t, 64, "set GossipInterval 800ms"), 800, time.Second)
 	b.run(4 * time.Second)
-	if got := b.measure(everyPair, nil); got.p50 > 800*time.Millisecond/2 {
-		t.Error("three hops have taken more than a sixth of the interval each")
+	if got := b.measure(everyPair, nil); got.bytes > 110_000 || got.dials > 3 {
+		t.Error("want at most 110 kB and 3 connections")
 	}
 }

@@ -22,8 +22,8 @@ func TestAPartitionCostsFewConnections(t *testing.T) {
 // The last member has no UDP, and TCP only from a few others. Hosts that fail beside it give the relays silent suspects too.
 func TestAMemberThatOnlyARelaysTCPReachesStaysAlive(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ members, relays, failing int }{{3, 1, 0}, {8, 1, 2}, {24, 3, 0}, {24, 3, 6}} {
-		for seed := range seeds(6, 20) {
+	for _, tt := range []struct{ members, relays, failing int }{{3, 1, 0}, {8, 1, 2}, {24, 2, 0}, {24, 3, 6}} {
+		for seed := range 10 {
 			c := start(t, tt.members, setting{seed: seed})
 			c.run(6*time.Second + time.Duration(seed)*1100*time.Millisecond)
 			last := tt.members - 1
