@@ -37,9 +37,12 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 		p.nack(r)
 		return
 	}
+	if req.Name == view.Self().Name { // addrs.go: this node has taken the relay's address, and its ack would pass for a direct one
+		p.nack(r)
+		return
+	}
 	if target.Refused { // spread.go: in a large cluster, a target that has just crashed is not pinged again
-		answered := p.maybeAnswerAsWitness(now, r, &target)
-		if answered {
+		if p.maybeAnswerAsWitness(now, r, &target) {
 			return
 		}
 	}
