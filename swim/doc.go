@@ -75,7 +75,7 @@
 //
 // Each extension has one file, whose first comment says what it is for. Where it spans packages, the file has the same name in each. A
 // field comment that ends in such a name marks the extension that owns the field, and extensions.go says which extension runs at which
-// step. Only nekton's rules run these:
+// step. Only under nekton's rules do these change how a failure is detected:
 //
 //	schedule.go      all members share one probe schedule, so each is probed once per period
 //	retry.go         an overdue ping is repeated, also over TCP, before relays are asked
@@ -90,6 +90,10 @@
 //	stall.go         a pause of the local process postpones all timers
 //	reach.go         a node detects that its peers cannot reach it
 //	duplicates.go    received copies of an update count toward its retransmit limit
+//
+// A debugger still enters eight of those files under the papers' rules. Four keep records for the caller, or for rules that are off:
+// roundtrip.go, newcomers.go, stall.go and reach.go. Three are asked, and have nothing to change: recheck.go, isolation.go and
+// duplicates.go. And retry.go serves the probes of admission.
 //
 // These run under all rules, and are deviations from the papers:
 //

@@ -127,7 +127,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	case !r.isReplicated(&m) || order > 0: // that process is not listed yet
 		r.early.keep(string(id), earlyPiece{from: from, piece: delta, forward: forward, since: now})
 		return
-	case order < 0:
+	case order < 0: // a delayed delta of an earlier process
 		return
 	}
 	isFirst := r.store.Hash(types.NodeId(m.Name)) == 0
@@ -137,10 +137,10 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	}
 	r.out.Renew = r.out.Renew || merged.Invented
 	switch sender, d := view.Get(from), r.departures[m.Name]; {
-	case !merged.More || !sender.State.Live() || from == r.self:
-	case d != nil:
+	case !merged.More || !sender.State.Live() || from == r.self: // nothing is missing that the sender could supply
+	case d != nil: // the owner has left, and its Gone event waits for the rest
 		d.noteSource(from)
-	case !r.pull.isBusy(now):
+	case !r.pull.isBusy(now): // the rest was lost, or fits no packet
 		r.out.Missing = sender.Addr
 	}
 	if merged.News {
