@@ -48,7 +48,6 @@ const enoughForSeeds = 5 * time.Second
 // seekMissing resolves the addresses of the known nodes that are not members, until Stop. The seeds may have moved or been retired, and
 // the protocol forgets a failed member after a day. These addresses are kept apart from the seeds, which decide the result of Start.
 func (g *Node) seekMissing() {
-	defer g.group.Done()
 	select {
 	case <-time.After(enoughForSeeds):
 	case <-g.ctx.Done():

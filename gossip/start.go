@@ -16,6 +16,7 @@ import (
 	"github.com/nekton-go/nekton/internal/monitor"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/report"
@@ -129,9 +130,8 @@ func (g *Node) open() error {
 	g.counters = func() monitor.Counters { return monitor.Read(e, in, membership, &g.keys) }
 	g.mu.Unlock()
 	e.Run()
-	g.group.Add(2)
-	go g.watch()
-	go g.seekMissing()
+	spawn.Go(&g.group, g.watch)
+	spawn.Go(&g.group, g.seekMissing)
 	return nil
 }
 
@@ -165,7 +165,6 @@ func noMessages(context.Context, engine.Request) ([]byte, error) {
 // watch runs once per second until Stop: it passes the seeds to the protocols, restores overridden statuses, and logs changes of the
 // node's own status.
 func (g *Node) watch() {
-	defer g.group.Done()
 	status := types.NODE_STATUS_NOT_IN_QUORUM
 	g.seeds.Watch(g.ctx, time.Second, g.joinState, func(found []netip.AddrPort) {
 		g.do(func(now time.Duration, _ *node.Node) {
@@ -210,8 +209,8 @@ func (g *Node) Stop(leaveTimeout time.Duration) error {
 		for _, e := range []*engine.Engine{g.engine, g.memberlist.Load()} {
 			if e != nil {
 				h, m := e.Leave(ctx)
-				heard = heard + h
-				missed = missed + m
+				heard += h
+				missed += m
 			}
 		}
 	}
@@ -229,7 +228,8 @@ func (g *Node) Stop(leaveTimeout time.Duration) error {
 	g.node.Quorum.Stop()
 	g.endLoops()
 	g.mu.Unlock()
-	if g.late = missed > 0 && heard == 0; g.late {
+	g.late = missed > 0 && heard == 0
+	if g.late {
 		return errors.New("gossip: stop: node stopped, but no peer acknowledged the leave")
 	}
 	return nil

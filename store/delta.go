@@ -103,7 +103,7 @@ func addFitting(entries []*entry, room int, candidates tree.Map[*entry], skip ma
 		case skip[e]:
 		case n <= room:
 			entries = append(entries, e)
-			room = room - n
+			room -= n
 		case misses == maxMisses:
 			return entries, room
 		default:

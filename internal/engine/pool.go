@@ -97,7 +97,7 @@ func (p *pool) put(c *keptConn) {
 	for i, other := range slices.Backward(p.idle) {
 		if other.peer == c.peer {
 			oldest = i
-			same = same + 1
+			same++
 		}
 	}
 	if same >= maxIdlePerMember {

@@ -69,7 +69,7 @@ func (e *Engine) sendWithMessages(out *output) {
 		e.addMessages(p, fills)
 		if isGossip(*p) {
 			delay = gossipDelay
-			gossipDelay = gossipDelay + packetSpacing
+			gossipDelay += packetSpacing
 		}
 		e.sendPacket(p, out, delay)
 	}

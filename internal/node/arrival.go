@@ -77,7 +77,7 @@ func addGoodbyes(p *swim.Packet, goodbyes map[string]goodbye, wire swim.Wire) {
 		left := g.Claim // a copy, so that g does not escape to the heap for every update
 		if size := wire.ClaimSize(&left); size <= p.Room {
 			p.Claims = slices.Insert(p.Claims, 0, left)
-			p.Room = p.Room - size
+			p.Room -= size
 			i++
 		}
 	}

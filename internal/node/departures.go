@@ -131,7 +131,7 @@ func (ds *departures) maybeAsk(now time.Duration, name string) {
 			return
 		}
 		names = slices.Sorted(maps.Keys(ds.unmet))
-		ds.asks = ds.asks - 1
+		ds.asks--
 	}
 	ds.request = []byte{departureRequest}
 	ds.askPeer = name
