@@ -180,28 +180,30 @@ func TestAStrangerReportsTheCrash(t *testing.T) {
 }
 
 func TestAReplacedMemberStaysANoteForTheHour(t *testing.T) {
+	values := " role=web large=" + strings.Repeat("x", 100_000)
+	expectForAnHour(t, "web-1"+values, "web-3"+values, true)
+	expectForAnHour(t, "web-1", "web-3", true)
+}
+
+func TestAnUnreplacedCrashStaysAProblemForTheHour(t *testing.T) {
+	expectForAnHour(t, "node-4 role=db", "node-5", false)
+}
+
+// expectForAnHour lets a member's host fail, and then asks an old member and a newcomer about it.
+func expectForAnHour(t *testing.T, crashed, newcomer string, isReplaced bool) {
 	testkit.SkipIfShort(t)
-	for _, c := range []struct {
-		crashed, newcomer string
-		isReplaced        bool
-	}{
-		{"web-1 role=web large=" + strings.Repeat("x", 100_000), "web-3 role=web large=" + strings.Repeat("x", 100_000), true},
-		{"web-1", "web-3", true},
-		{"node-4 role=db", "node-5", false},
-	} {
-		withMembers(t, []string{c.crashed}, func(w *world) {
-			name := hostOf(c.crashed)
-			w.Split([]string{name})
-			w.nodes[name].Kill()
-			time.Sleep(20 * time.Second)
-			newcomer := w.deploy(c.newcomer)
-			for _, wait := range []time.Duration{0, 2 * time.Minute, 54 * time.Minute} {
-				time.Sleep(wait)
-				w.expectReplaced(w.nodes["a"], name, c.isReplaced)
-				w.expectReplaced(newcomer, name, c.isReplaced)
-			}
-		})
-	}
+	withMembers(t, []string{crashed}, func(w *world) {
+		name := hostOf(crashed)
+		w.Split([]string{name})
+		w.nodes[name].Kill()
+		time.Sleep(20 * time.Second)
+		later := w.deploy(newcomer)
+		for _, wait := range []time.Duration{0, 2 * time.Minute, 54 * time.Minute} {
+			time.Sleep(wait)
+			w.expectReplaced(w.nodes["a"], name, isReplaced)
+			w.expectReplaced(later, name, isReplaced)
+		}
+	})
 }
 
 func TestALoneSuffixIsGeneratedWithinOneShardGroup(t *testing.T) {
