@@ -295,4 +295,7 @@ func (c *Cluster[P]) end() {
 		}
 	}
 	c.ending.Wait()
+	for _, p := range c.running {
+		p.host.crash() // the process exits, which ends its idle connections and pending dials
+	}
 }
