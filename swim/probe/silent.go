@@ -8,13 +8,11 @@ import (
 
 // Extension: silent suspects. A relay pings its target over TCP too, which may be the only path. But accusers repeat their probes in every
 // period, so each relay would dial the same suspects again and again. It dials a silent one once per suspicion.
+//
+// The number of such suspects is not limited: failed hosts would use up the limit, and hide a member that only TCP reaches.
 type silent struct {
 	dialed map[string]member.Stamp // the suspects that this node has dialed in vain, as a relay or for a probe of its own
 }
-
-// maxSilent is how many suspects may leave a node's connection unanswered before it dials no more as a relay. That suggests a partition.
-// With half as many, a few failed hosts can hide a member that only TCP reaches.
-const maxSilent = 8
 
 // maybeDialAsRelay pings the target of a ping-req over TCP. The nack says whether it has refused that connection (crash.go).
 func (p *Prober) maybeDialAsRelay(r *relay, target *member.Member, view member.View) {
@@ -22,7 +20,7 @@ func (p *Prober) maybeDialAsRelay(r *relay, target *member.Member, view member.V
 	if isSilent(target) && !hasSpoken {
 		s := &p.silent
 		s.forgetEnded(view)
-		if _, again := s.dialed[target.Name]; again || len(s.dialed) >= maxSilent {
+		if _, again := s.dialed[target.Name]; again {
 			return
 		}
 		s.dialed[target.Name] = target.Stamp

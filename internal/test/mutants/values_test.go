@@ -16,7 +16,7 @@ var valuesMutants = []mutant{
 	{"the targets of a round get different changes", "perftest.TestSimultaneousChangesNeedNoRepair", "internal/node/values/values.go",
 		"r.makeFresh(m.Name)", ""},
 	{"fresh changes queue up", "perftest.TestChangesDoNotQueueUp", "internal/node/values/fresh.go", "r.fresh.fullRounds++", ""},
-	{"relays dial no suspect", "perftest.TestAMemberThatOnlyARelaysTCP", "swim/probe/silent.go", "maxSilent = 8", "maxSilent = 0"},
+	{"relays dial no suspect", "perftest.TestAMemberThatOnlyARelaysTCP", "swim/probe/silent.go", "; again {", "; again || true {"},
 	{"a failed pull ends the backoff from other peers", "internal/node/values.TestAFailedPullEndsNoBackoff", "internal/node/values/pull.go",
 		"return b.ends <= now", "return true"},
 	{"an older value takes the place of a newer one", "store.TestANewerValueWinsWhateverWasMissed", "store/merge.go",

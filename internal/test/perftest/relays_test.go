@@ -14,7 +14,7 @@ func TestAPartitionCostsFewConnections(t *testing.T) {
 	before := c.sim.Traffic.Streams
 	c.split(numbers(0, members/3), numbers(members/3, members))
 	c.run(15 * time.Second)
-	if dials := (c.sim.Traffic.Streams - before) / members; dials > 55 {
+	if dials := (c.sim.Traffic.Streams - before) / members; dials > 96*3/4 {
 		t.Errorf("%d connections per member", dials)
 	}
 }
@@ -22,7 +22,7 @@ func TestAPartitionCostsFewConnections(t *testing.T) {
 // The last member has no UDP, and TCP only from a few others. Hosts that fail beside it give the relays silent suspects too.
 func TestAMemberThatOnlyARelaysTCPReachesStaysAlive(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ members, relays, failing int }{{3, 1, 0}, {8, 1, 2}, {24, 2, 0}, {24, 3, 6}} {
+	for _, tt := range []struct{ members, relays, failing int }{{3, 1, 0}, {8, 1, 2}, {24, 2, 0}, {24, 3, 6}, {48, 4, 16}} {
 		for seed := range 10 {
 			c := start(t, tt.members, setting{seed: seed})
 			c.run(6*time.Second + time.Duration(seed)*1100*time.Millisecond)
