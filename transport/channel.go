@@ -13,7 +13,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nekton-go/nekton/types"
@@ -44,24 +43,6 @@ func NewMessageChannel(addr string) types.MessageChannel {
 	c := &channel{addr: addr, timeout: callTimeout}
 	c.life, c.end = context.WithCancel(context.Background())
 	return c
-}
-
-// NewRunnableMessageChannel returns a channel that listens at addr, given as "host:port", once RunOnRcvData is called.
-// RunOnRcvData runs handler in a new goroutine for each connection, and returns when the channel is closed and all
-// handlers have returned. If it cannot listen, it logs the error to [slog.Default] and returns.
-//
-// A client sends all of its messages on one connection, which is closed when handler returns. So handler should call
-// RcvData until that fails. Close frees the port before it returns, and does not wait for handlers.
-//
-// There is no authentication or encryption: any host that reaches the port can send messages of up to 16 MiB. Decode
-// into a concrete type, because JSON decoded into an interface value can take 20 times its size in memory.
-//
-// The channel serves up to 256 connections at a time. When another arrives, it closes the one that has been idle
-// longest, provided that it has been idle for more than a second.
-func NewRunnableMessageChannel(addr string, handler types.OnMessageRcv) types.MessageChannel {
-	l := &listening{addr: addr, handler: handler, peers: map[*streamConn]struct{}{}}
-	l.life, l.end = context.WithCancel(context.Background())
-	return l
 }
 
 // A channel exchanges messages with one peer.
@@ -228,140 +209,3 @@ func (c *channel) RunOnRcvData(time.Duration) {
 }
 
 func (c *channel) Close() { c.end() }
-
-// listening is a channel that accepts connections.
-type listening struct {
-	addr    string
-	handler types.OnMessageRcv
-	life    context.Context // ends with Close
-	end     context.CancelFunc
-
-	complained     time.Time // when an accept error was last logged; used only by serve
-	warnedOfUnread atomic.Bool
-
-	port sync.RWMutex // read-locked while a listener is being opened or is open
-
-	mu    sync.Mutex // guards what follows
-	peers map[*streamConn]struct{}
-}
-
-func (l *listening) SendData(any) error { return ErrNoPeer }
-func (l *listening) RcvData(any) error  { return ErrNoPeer }
-
-func (l *listening) Close() {
-	l.end()
-	l.port.Lock() // waits until the listener is closed
-	defer l.port.Unlock()
-}
-
-// listen opens the listener, unless the channel is closed.
-func (l *listening) listen() (net.Listener, error) {
-	l.port.RLock()
-	if l.life.Err() != nil {
-		l.port.RUnlock()
-		return nil, net.ErrClosed
-	}
-	listener, err := new(net.ListenConfig).Listen(l.life, "tcp", l.addr)
-	if err != nil {
-		l.port.RUnlock()
-		return nil, err
-	}
-	return &lockedListener{listener, &l.port}, nil
-}
-
-// A lockedListener holds a read lock until it is closed, which must happen once.
-type lockedListener struct {
-	net.Listener
-	port *sync.RWMutex
-}
-
-func (l *lockedListener) Close() error {
-	defer l.port.RUnlock()
-	return l.Listener.Close()
-}
-
-func (l *listening) RunOnRcvData(ioDeadline time.Duration) {
-	listener, err := l.listen()
-	if err != nil {
-		if l.life.Err() == nil {
-			slog.Error("transport: message channel cannot listen", "addr", l.addr, "error", err)
-		}
-		return
-	}
-	l.serve(listener, ioDeadline)
-}
-
-func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
-	if ioDeadline <= 0 {
-		ioDeadline = idleTimeout
-	}
-	closeListener := sync.OnceFunc(func() { _ = listener.Close() })
-	defer closeListener() // waits for the first call, so that the port is free
-	defer context.AfterFunc(l.life, closeListener)()
-	var handlers sync.WaitGroup
-	defer handlers.Wait()
-	for {
-		conn, err := accept(l.life, listener, l.complain)
-		if err != nil {
-			return
-		}
-		peer := &streamConn{Conn: conn}
-		for !l.enter(peer) {
-			time.Sleep(time.Millisecond) // soon a handler returns or its connection becomes idle
-		}
-		handlers.Add(1)
-		go func() {
-			defer handlers.Done()
-			defer l.leave(peer)
-			c := &channel{timeout: ioDeadline}
-			c.life, c.end = context.WithCancel(l.life)
-			defer c.Close()
-			c.use(peer)
-			l.handle(c)
-		}()
-	}
-}
-
-// handle runs the handler for one connection, and logs once if it leaves messages unread.
-func (l *listening) handle(c *channel) {
-	m := c.conn
-	l.handler(m.RemoteAddr().String(), c)
-	if c.life.Err() == nil && m.hasUnread() && !l.warnedOfUnread.Swap(true) {
-		slog.Warn("transport: a handler has returned with messages unread, which are lost; call RcvData until it fails", "addr", l.addr)
-	}
-}
-
-// complain logs an accept error, at most once a minute.
-func (l *listening) complain(err error) {
-	if l.complained.IsZero() || time.Since(l.complained) >= time.Minute {
-		l.complained = time.Now()
-		slog.Error("transport: message channel cannot accept connections", "addr", l.addr, "error", err)
-	}
-}
-
-// enter admits a connection, and reports whether there was a slot. If all slots are in use, it evicts the connection
-// that has been idle longest, unless that one was active recently.
-func (l *listening) enter(peer *streamConn) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.peers) == maxPeers {
-		var all ranking[*streamConn]
-		for c := range l.peers {
-			all.add(c, c.lastActive())
-		}
-		silent := all.victimBelow(silentBefore())
-		if silent == nil {
-			return false
-		}
-		_ = silent.Close()
-		delete(l.peers, silent)
-	}
-	l.peers[peer] = struct{}{}
-	return true
-}
-
-func (l *listening) leave(peer *streamConn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.peers, peer)
-}
