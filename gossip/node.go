@@ -185,28 +185,3 @@ func (g *Node) warn(about, message string, args ...any) {
 		g.logger.Warn("gossip: "+message, args...)
 	}
 }
-
-// Ping is part of [Gossiper].
-func (g *Node) Ping(nodeId types.NodeId, ipPort string) (took time.Duration, err error) {
-	g.mu.Lock()
-	e, ctx := g.engine, g.ctx
-	g.mu.Unlock()
-	var at []netip.AddrPort
-	if err = errNotRunning; e != nil {
-		at, err = g.resolve(ctx, ipPort)
-	}
-	for tries := 0; err == nil && tries < 3; tries++ {
-		if took, err = e.Ping(ctx, string(nodeId), at[0]); err == nil {
-			return took, nil
-		}
-		if old := g.memberlist.Load(); old != nil {
-			if took, err = old.Ping(ctx, string(nodeId)+g.meta.GossipVersion, at[0]); err == nil {
-				return took, nil
-			}
-		}
-		if errors.Is(err, engine.ErrNoAnswer) && tries < 2 {
-			err = nil
-		}
-	}
-	return 0, fmt.Errorf("gossip: ping %s at %s: %w", nodeId, ipPort, err)
-}

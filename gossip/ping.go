@@ -1,0 +1,44 @@
+package gossip
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/types"
+)
+
+const pingAttempts = 3
+
+// Ping is part of [Gossiper].
+func (g *Node) Ping(nodeId types.NodeId, ipPort string) (time.Duration, error) {
+	took, err := g.ping(string(nodeId), ipPort)
+	if err != nil {
+		return 0, fmt.Errorf("gossip: ping %s at %s: %w", nodeId, ipPort, err)
+	}
+	return took, nil
+}
+
+// ping tries nekton's protocol in each attempt, and then memberlist's if that is in use.
+func (g *Node) ping(name, address string) (time.Duration, error) {
+	g.mu.Lock()
+	e, ctx := g.engine, g.ctx
+	g.mu.Unlock()
+	if e == nil {
+		return 0, errNotRunning
+	}
+	addrs, err := g.resolve(ctx, address)
+	if err != nil {
+		return 0, err
+	}
+	for attempt := 1; ; attempt++ {
+		took, err := e.Ping(ctx, name, addrs[0])
+		if old := g.memberlist.Load(); err != nil && old != nil {
+			took, err = old.Ping(ctx, name+g.meta.GossipVersion, addrs[0])
+		}
+		if attempt == pingAttempts || !errors.Is(err, engine.ErrNoAnswer) {
+			return took, err
+		}
+	}
+}
