@@ -82,6 +82,8 @@ var shardMutants = []mutant{
 		"s.stable >= settle", "s.stable >= 0"},
 	{"replicas ignore zones", "shard.TestReplicasAreSpread", "shard/placement.go",
 		"		inZone[p.zones[best]]++\n", ""},
+	{"Route takes an inner refusal for the outer one", "shard.TestRouteRepeatsOnlyWhatWasNotHandled", "shard/refusal.go",
+		"case errors.As(err, new(*refusal)):", "case false:"},
 	{"a key starts without acknowledgments, in the simulation", "chaos.TestShardGuarantees", "shard/view.go",
 		" && p.Seen == v.Number\n", "\n"},
 	{"a tenure never expires, in the simulation", "chaos.TestShardGuarantees", "shard/session.go",
