@@ -155,7 +155,7 @@ func (n *Node) readAccount(now time.Duration, f *swim.Frame) {
 func (n *Node) Broken(now time.Duration, dial *swim.Dial, connRefused bool) {
 	if connRefused {
 		n.core.Refused(now, dial)
-		n.values.Refused(dial.Name)
+		n.values.Refused(n.core.View(), dial.Name)
 	}
 	n.idle.settle(&dial.First, nil, nil)
 	n.Voting.CallFailed(now, dial.First.Seq)

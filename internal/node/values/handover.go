@@ -64,9 +64,9 @@ func (h *handover) mayTake(m member.Member) bool {
 }
 
 // Refused notes that a member has refused a connection. It may have left too, with a message that this node has missed.
-func (r *Replicator) Refused(name string) {
-	if h := &r.handover; h.deadline != 0 {
-		h.exited = append(h.exited, name)
+func (r *Replicator) Refused(view member.View, name string) {
+	if view.Self().State == member.Left {
+		r.handover.exited = append(r.handover.exited, name)
 	}
 }
 

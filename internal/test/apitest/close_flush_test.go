@@ -184,6 +184,22 @@ func TestASetDuringCloseArrivesOrFails(t *testing.T) {
 	})
 }
 
+// The only peer is still listed, but refuses the connection that announces the leave.
+func TestTheLastMemberWarnsOfNoLostMetadata(t *testing.T) {
+	virtual(t, 2, withPosition, func(c *cluster) {
+		c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+		time.Sleep(3 * time.Second)
+		c.nodes[0].Kill()
+		c.setFinal(c.nodes[1], "9")
+		if err := c.nodes[1].Close(); err != nil {
+			c.Error(err)
+		}
+		if c.log.Count("final metadata") > 0 {
+			c.Error("a loss is logged, although no member was left to take the metadata")
+		}
+	})
+}
+
 // Without TCP, a large value reaches no member.
 func TestALeaveIsReportedWithoutMetadataThatCannotArrive(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
