@@ -75,6 +75,16 @@ func TestFailuresThatAreNotOfAMemberMoveNothing(t *testing.T) {
 			w.expect(0, -1)
 		})
 	})
+	t.Run("before the keys have worked anywhere", func(t *testing.T) {
+		testkit.SkipIfShort(t)
+		play(t, setup{members: 6, hasAgents: true, serves: true}, func(w *world) {
+			w.setBroken(true, "f")
+			time.Sleep(3 * minFailing)
+			w.setBroken(true, "d", "e")
+			time.Sleep(maxAttempt)
+			w.expect(0, -1)
+		})
+	})
 	t.Run("all members, one after another", func(t *testing.T) {
 		playWorking(t, func(w *world) {
 			for _, isBroken := range []bool{true, false} {

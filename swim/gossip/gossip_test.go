@@ -166,3 +166,24 @@ func TestChurnHasFrequentRounds(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondRoundWaitsForDuplicates(t *testing.T) {
+	const fanout, members, first, wait = 3, 100, time.Second, 200 * time.Millisecond
+	q := NewQueue[string](4, fanout)
+	q.Add("change", false)
+	for _, round := range []struct {
+		at   time.Duration
+		want int
+	}{{first, fanout}, {first + wait/2, 0}, {first + wait, fanout}} {
+		copies := 0
+		for range fanout {
+			q.TakeOften(round.at, wait, members, func(string) bool {
+				copies++
+				return true
+			})
+		}
+		if copies != round.want {
+			t.Errorf("the round at %v has %d copies, want %d", round.at, copies, round.want)
+		}
+	}
+}

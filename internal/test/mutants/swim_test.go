@@ -113,7 +113,7 @@ var swimMutants = []mutant{
 		"return 0"},
 	{"duplicates: a change costs more in a large group", "swim/gossip.TestFrequentItems", "swim/gossip/duplicates.go",
 		"weight = q.graphWeight(view.Live())", "weight = 1"},
-	{"duplicates: a change is repeated before they can arrive", "perftest.TestSteadyChangesAreCheap", "swim/gossip/duplicates.go",
+	{"duplicates: a change is repeated before they can arrive", "swim/gossip.TestASecondRoundWaits", "swim/gossip/duplicates.go",
 		"now < d.sentAt+wait", "now < d.sentAt"},
 	{"spread: all members ping a joiner at once", "perftest.TestNoEventSends", "swim/probe/admission.go",
 		"max(a.burst.next(), p.spread.heldUntil)", "a.burst.next()"},
