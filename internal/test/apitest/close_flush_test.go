@@ -186,18 +186,20 @@ func TestASetDuringCloseArrivesOrFails(t *testing.T) {
 
 // The only peer is still listed, but refuses the connection that announces the leave.
 func TestTheLastMemberWarnsOfNoLostMetadata(t *testing.T) {
-	virtual(t, 2, withPosition, func(c *cluster) {
-		c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
-		time.Sleep(3 * time.Second)
-		c.nodes[0].Kill()
-		c.setFinal(c.nodes[1], "9")
-		if err := c.nodes[1].Close(); err != nil {
-			c.Error(err)
-		}
-		if c.log.Count("final metadata") > 0 {
-			c.Error("a loss is logged, although no member was left to take the metadata")
-		}
-	})
+	for _, oneWay := range []time.Duration{time.Millisecond, 40 * time.Millisecond, 75 * time.Millisecond} {
+		virtual(t, 2, withPosition, func(c *cluster) {
+			c.Delay(nektontest.Link{}, oneWay, oneWay)
+			time.Sleep(3 * time.Second)
+			c.nodes[0].Kill()
+			c.setFinal(c.nodes[1], "9")
+			if err := c.nodes[1].Close(); err != nil {
+				c.Error(err)
+			}
+			if c.log.Count("final metadata") > 0 {
+				c.Errorf("delay %v: a loss is logged, although no member was left to take the metadata", oneWay)
+			}
+		})
+	}
 }
 
 // Without TCP, a large value reaches no member.
@@ -227,6 +229,34 @@ func TestALeaveIsReportedWithoutMetadataThatCannotArrive(t *testing.T) {
 			}
 		})
 	}
+}
+
+// n0 misses the leave, and can learn of it only from n1. That waits for the metadata of the old process, and then for that of the new.
+func TestALeaveThatARestartOvertakesIsPassedOn(t *testing.T) {
+	virtual(t, 3, withPosition, func(c *cluster) {
+		c.Delay(nektontest.Link{}, time.Millisecond, time.Millisecond)
+		time.Sleep(3 * time.Second)
+		gone := lastSeen(c, c.nodes[:2], "n2")
+		c.Cut(nektontest.Link{From: "n2", Only: nektontest.TCP})
+		c.Cut(nektontest.Link{From: "n0"})
+		c.setFinal(c.nodes[2], strings.Repeat("9", 5000))
+		go c.nodes[2].Close()
+		time.Sleep(10 * time.Millisecond)
+		c.nodes[2].Kill()
+		c.Heal()
+		c.Cut(nektontest.Link{From: "n1", Only: nektontest.TCP})
+		c.start(func(config *nekton.Config) {
+			config.Name, config.Network = "n2", c.Host("n2")
+			config.Values = map[string]any{"position": strings.Repeat("0", 5000)}
+		})
+		time.Sleep(time.Second)
+		c.Heal()
+		for _, e := range gone() {
+			if e.Member.State != nekton.Left {
+				c.Errorf("got %q, want a leave", e)
+			}
+		}
+	})
 }
 
 func TestAMemberThatHasLeftIsAtOnceNoMemberOwnerOrVote(t *testing.T) {

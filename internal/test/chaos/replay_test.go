@@ -131,6 +131,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 	runs := []selection{
 		{seed: 32820950, deployments: true},
 		singleFault(crashes, 194447601),
+		singleFault(massLeaves, 220731337),
 		singleFault(strays, 99877085),
 		singleFault(partitions, 220022258),
 		singleFault(brokenLinks, 167171372),

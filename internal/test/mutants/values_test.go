@@ -8,6 +8,8 @@ var valuesMutants = []mutant{
 		"n.IsHandedOver() && ", ""},
 	{"a restart hides a leave that waits for metadata", "apitest.TestALeaveIsReportedWithoutMetadata", "cluster.go",
 		"if next.State == Left {", "if true {"},
+	{"a leave that a restart overtakes is not passed on", "apitest.TestALeaveThatARestartOvertakes", "internal/node/event.go",
+		"begins && n.dropHeldLeave(now, m.Name)", "false"},
 	{"a lost batch is not requested", "perftest.TestSteadyChangesTravelInBatches", "internal/node/batch/repair.go",
 		"len(request.wanted) == 0", "true"},
 	{"a change waits for its batch for ever", "perftest.TestAFaultDelaysBatchedChanges", "internal/node/metadata.go",
