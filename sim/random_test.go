@@ -41,6 +41,14 @@ func TestInvariantsHoldInMinimizedRuns(t *testing.T) {
 			"set ProbeTimeout 900ms", "start d0/n0..d0/n2,d0/n4,d1/n5", "wait 1.1s",
 			"reject d0/n0,d0/n2 for 9s", "poweroff d0/n4", "wait 7.2s", "calm",
 		},
+		"a search for a forged instance ends in time although it waits for a shared round": {
+			"set ProbeTimeout 900ms", "start n0,n1,n4..n6",
+			"attack n6 with strangers for 600ms", "attack n6,n0,n5 with lies for 1s", "wait 1s", "calm",
+		},
+		"a search for a forged instance ends in time although a crowd interrupts it": {
+			"seed 19", "set ProbeTimeout 900ms", "start n0..n4",
+			"attack n3 with strangers for 600ms", "attack n3,n0,n2 with lies for 1s", "wait 1s", "calm",
+		},
 		"a node that cannot receive does not suspend the anti-entropy of its peers": {
 			"seed 194451001", "set ProbeTimeout 900ms", "start n0..n4", "voters all", "wait 3s",
 			"proxy n3 restarts for 20s", "wait 2.996s", "cut n0 to n2 for 600ms", "wait 2.3s",

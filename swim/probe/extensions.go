@@ -134,6 +134,9 @@ func (p *Prober) afterOpen(now time.Duration, q *probe) {
 
 // beforeTimeOut reports whether an extension has taken over a probe whose stage has ended.
 func (p *Prober) beforeTimeOut(now time.Duration, q *probe, view member.View) (prolonged bool) {
+	if q.why == Doubt {
+		q.retry.skipsDial = p.maySkipDial(q, view) // silent.go
+	}
 	if q.stage == direct {
 		return !p.isPlain(q) && p.maybeExtendDirectStage(now, q) // retry.go: up to two more pings, and one over TCP
 	}

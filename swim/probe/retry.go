@@ -12,6 +12,8 @@ type retry struct {
 	count    int  // pings after the first
 	dialed   bool // the TCP ping was sent
 	dialedAt time.Duration
+
+	skipsDial bool // silent.go
 }
 
 const maxRetries = 2
@@ -73,7 +75,7 @@ func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
 }
 
 func (p *Prober) dial(now time.Duration, q *probe) {
-	if !q.retry.dialed {
+	if !q.retry.dialed && !q.retry.skipsDial {
 		q.retry.dialed = true
 		q.retry.dialedAt = now
 		p.out.Dials = append(p.out.Dials, Dial{q.peer(), q.life, q.seq})

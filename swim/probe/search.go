@@ -10,6 +10,9 @@ import (
 // Extension: searches. An admission probe asks one relay at most, which in a partial partition may not reach the candidate either. So
 // after it has failed, this node asks k relays, then 2k, and so on, in rounds that are far enough apart for a relay to admit the candidate
 // itself. Relays ping only members that they list, so a search for an invented candidate sends nothing to its address.
+//
+// The rounds count from the start of the admission probe, and those for which it is too late are skipped, except the last. Otherwise a slow
+// probe or a mass start would prolong the search for a crashed or forged candidate until after the cluster has converged.
 type searches struct {
 	missing []missing
 	next    time.Duration // when the next round is due, if any candidate is missing
@@ -18,7 +21,8 @@ type searches struct {
 // missing is a candidate whose admission probe has failed.
 type missing struct {
 	target member.Claim
-	rounds int // so far
+	since  time.Duration // the start of that probe
+	rounds int           // so far, with the skipped ones
 }
 
 const (
@@ -36,18 +40,17 @@ func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
 		return
 	}
 	if len(s.missing) == 0 {
-		s.next = now + p.cfg.ProbeTimeout
+		s.next = max(now, q.start+p.searchInterval())
 	}
 	i := slices.IndexFunc(s.missing, func(m missing) bool { return m.target.Name == q.target.Name && m.target.Stamp.Life == q.life })
 	if i >= 0 {
 		s.missing[i].target = q.target
 	} else if len(s.missing) < maxMissing {
-		// A poor health score stretches the probe. Its time counts toward the rounds, or the search for a member that has crashed would go
-		// on long after the cluster has converged.
-		missed := int((now - q.start) / max(searchTimeouts*p.cfg.ProbeTimeout, 1))
-		s.missing = append(s.missing, missing{target: q.target, rounds: min(missed, searchRounds-1)})
+		s.missing = append(s.missing, missing{target: q.target, since: q.start})
 	}
 }
+
+func (p *Prober) searchInterval() time.Duration { return max(searchTimeouts*p.cfg.ProbeTimeout, 1) }
 
 func (s *searches) nextRound() time.Duration {
 	if len(s.missing) == 0 {
@@ -62,13 +65,16 @@ func (p *Prober) continueSearches(now time.Duration, view member.View) {
 	if now < s.nextRound() {
 		return
 	}
-	s.next = now + searchTimeouts*p.cfg.ProbeTimeout
+	due := now - (now-s.next)%p.searchInterval() // so that a slightly late timer skips no round
+	s.next = due + p.searchInterval()
 	if p.IsCrowded() {
 		return
 	}
 	s.missing = slices.DeleteFunc(s.missing, func(m missing) bool { return m.isOver(view) })
 	for i := range s.missing {
 		m := &s.missing[i]
+		past := int(max(due-m.since-1, 0) / p.searchInterval())
+		m.rounds = min(past, searchRounds-1)
 		p.search(now, m.target, min(p.cfg.IndirectProbes<<m.rounds, searchRequests/len(s.missing)), view)
 		m.rounds++
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // Extension: silent suspects. A relay pings its target over TCP too, which may be the only path. But accusers repeat their probes in every
-// period, so each relay would dial the same suspects again and again. It dials a silent one once per suspicion.
+// period, so they and their relays would dial the same suspects again and again. A relay dials a silent one once per suspicion. An
+// accuser that has several, as in a partition, dials again only when the suspect is about to be declared dead.
 //
 // The number of such suspects is not limited: failed hosts would use up the limit, and hide a member that only TCP reaches.
 type silent struct {
@@ -26,6 +27,19 @@ func (p *Prober) maybeDialAsRelay(r *relay, target *member.Member, view member.V
 		s.dialed[target.Name] = target.Stamp
 	}
 	p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+}
+
+// maySkipDial reports whether this node has dialed the target of a probe in vain, and will probe it again before its timeout can end.
+func (p *Prober) maySkipDial(q *probe, view member.View) bool {
+	stamp, hasDialed := p.silent.dialed[q.target.Name]
+	if !hasDialed || len(p.silent.dialed) == 1 {
+		return false // a single suspect costs little, and each attempt helps if its link is only lossy
+	}
+	m := view.Get(q.target.Name)
+	if !isSilent(&m) || m.Stamp != stamp || m.Suspicion.Refused > 0 {
+		return false
+	}
+	return q.deadline+2*p.cfg.ProbeInterval <= view.ShortestDeadline(m.Name)
 }
 
 // isSilent reports whether a member is suspect, and has neither sent anything nor refused a connection since.

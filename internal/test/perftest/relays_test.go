@@ -14,7 +14,7 @@ func TestAPartitionCostsFewConnections(t *testing.T) {
 	before := c.sim.Traffic.Streams
 	c.split(numbers(0, members/3), numbers(members/3, members))
 	c.run(15 * time.Second)
-	if dials := (c.sim.Traffic.Streams - before) / members; dials > 96*3/4 {
+	if dials := (c.sim.Traffic.Streams - before) / members; dials > 55 {
 		t.Errorf("%d connections per member", dials)
 	}
 }
