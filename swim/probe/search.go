@@ -73,7 +73,7 @@ func (p *Prober) continueSearches(now time.Duration, view member.View) {
 	s.missing = slices.DeleteFunc(s.missing, func(m missing) bool { return m.isOver(view) })
 	for i := range s.missing {
 		m := &s.missing[i]
-		past := int(max(due-m.since-1, 0) / p.searchInterval())
+		past := int(max(due-m.since-1, 0) / p.searchInterval()) // without the round that is due exactly now
 		m.rounds = min(past, searchRounds-1)
 		p.search(now, m.target, min(p.cfg.IndirectProbes<<m.rounds, searchRequests/len(s.missing)), view)
 		m.rounds++
