@@ -134,11 +134,8 @@ func (p *Prober) afterOpen(now time.Duration, q *probe) {
 
 // beforeTimeOut reports whether an extension has taken over a probe whose stage has ended.
 func (p *Prober) beforeTimeOut(now time.Duration, q *probe, view member.View) (prolonged bool) {
-	if q.why == Doubt {
-		q.retry.skipsDial = p.maySkipDial(q, view) // silent.go
-	}
 	if q.stage == direct {
-		return !p.isPlain(q) && p.maybeExtendDirectStage(now, q) // retry.go: up to two more pings, and one over TCP
+		return !p.isPlain(q) && p.maybeExtendDirectStage(now, q, view) // retry.go: up to two more pings, and one over TCP
 	}
 	if q.why.IsStranger() {
 		if q.wantsMoreRelays(view) { // detour.go: the target has refuted, so some member can reach it
@@ -157,8 +154,8 @@ func (p *Prober) beforeTimeOut(now time.Duration, q *probe, view member.View) (p
 func (p *Prober) beforePingReqs(now time.Duration, q *probe, view member.View) (k int) {
 	k = p.cfg.IndirectProbes
 	if !p.isPlain(q) {
-		p.prepareIndirectStage(now, q) // retry.go
-		k = p.countRelays(q, view)     // detour.go
+		p.prepareIndirectStage(now, q, view) // retry.go
+		k = p.countRelays(q, view)           // detour.go
 	}
 	p.pingOtherAddrs(q, view) // addrs.go
 	return k

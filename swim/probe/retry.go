@@ -12,8 +12,6 @@ type retry struct {
 	count    int  // pings after the first
 	dialed   bool // the TCP ping was sent
 	dialedAt time.Duration
-
-	skipsDial bool // silent.go
 }
 
 const maxRetries = 2
@@ -31,7 +29,7 @@ func (p *Prober) scheduleRetries(now time.Duration, q *probe) {
 }
 
 // maybeExtendDirectStage handles an overdue ack. It returns false if it is time to ask relays.
-func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
+func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe, view member.View) bool {
 	if p.maybeWaitForQueue(now, q) {
 		return true
 	}
@@ -43,7 +41,7 @@ func (p *Prober) maybeExtendDirectStage(now time.Duration, q *probe) bool {
 		q.retry.dialed = false // dial again, because the kernel repeats a lost SYN only after a second
 	}
 	if p.cfg.DialSoon || q.why.IsStranger() {
-		p.dial(now, q)
+		p.maybeDialAsProber(now, q, view) // silent.go
 	}
 	expectsNoAck := q.refusal.refused || q.next >= q.deadline
 	switch {
@@ -69,13 +67,13 @@ func (q *probe) shouldRetry(now time.Duration) bool {
 }
 
 // prepareIndirectStage sends the TCP ping if that is still to do, and leaves the relays enough time, however long the retries took.
-func (p *Prober) prepareIndirectStage(now time.Duration, q *probe) {
-	p.dial(now, q)
+func (p *Prober) prepareIndirectStage(now time.Duration, q *probe, view member.View) {
+	p.maybeDialAsProber(now, q, view) // silent.go
 	q.next = max(q.deadline, now+(q.deadline-q.start)*2/5, now+p.timing.shortestStage())
 }
 
 func (p *Prober) dial(now time.Duration, q *probe) {
-	if !q.retry.dialed && !q.retry.skipsDial {
+	if !q.retry.dialed {
 		q.retry.dialed = true
 		q.retry.dialedAt = now
 		p.out.Dials = append(p.out.Dials, Dial{q.peer(), q.life, q.seq})

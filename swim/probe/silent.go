@@ -2,6 +2,7 @@ package probe
 
 import (
 	"maps"
+	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -27,6 +28,14 @@ func (p *Prober) maybeDialAsRelay(r *relay, target *member.Member, view member.V
 		s.dialed[target.Name] = target.Stamp
 	}
 	p.out.Dials = append(p.out.Dials, Dial{Peer{target.Name, target.Addr}, r.request.Life, r.seq})
+}
+
+// maybeDialAsProber pings the target of a probe over TCP, unless that can wait for a later probe.
+func (p *Prober) maybeDialAsProber(now time.Duration, q *probe, view member.View) {
+	if q.why == Doubt && p.maySkipDial(q, view) {
+		return
+	}
+	p.dial(now, q)
 }
 
 // maySkipDial reports whether this node has dialed the target of a probe in vain, and will probe it again before its timeout can end.
