@@ -109,7 +109,7 @@ func (e *Engine) endDial(d *swim.Dial, err error) {
 		e.noteStall(d.To)
 	}
 	e.input(func(now time.Duration, n *node.Node) { // also without an error, since a caller of Until may wait for it
-		e.neighbors.note(n.Core().View(), d, err)
+		e.neighbors.note(n.Core().View(), e.cfg.Layer, d, err)
 		if err != nil {
 			n.Broken(now, d, transport.IsRefused(err))
 		}

@@ -56,6 +56,7 @@ func (e *Engine) receive(packet []byte, from netip.AddrPort, p *swim.Packet, out
 	message, why := e.cfg.Layer.Open(&out.buffers, packet)
 	if message == nil {
 		e.reject(why.String(), from)
+		e.noteKeyMismatch(why, from)
 		return
 	}
 	if err := e.cfg.Wire.ParsePacket(message, p); err != nil {

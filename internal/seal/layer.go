@@ -3,6 +3,7 @@ package seal
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"net"
 
@@ -45,6 +46,9 @@ type Layer interface {
 
 	// Private reports whether the layer accepts only traffic that was encrypted with one of its keys.
 	Private() bool
+
+	// KeysDigest identifies the current keys, their order and the policy.
+	KeysDigest() KeysDigest
 
 	// Stream returns the framing of one TCP connection. Zero fields of limits mean the defaults, and dialled says that this node has opened
 	// the connection. The framing's errors may be a *[RejectedError]. Its messages are in b, which the caller must not use for anything else
@@ -127,6 +131,23 @@ type crypt struct {
 func (c *crypt) Private() bool {
 	r := c.keyring.load()
 	return r != nil && r.policy == Required
+}
+
+// A KeysDigest is a hash of the state of a keyring. It is zero without keys.
+type KeysDigest [sha256.Size]byte
+
+// KeysDigest is part of [Layer].
+func (c *crypt) KeysDigest() KeysDigest {
+	r := c.keyring.load()
+	if r == nil {
+		return KeysDigest{}
+	}
+	state := []byte{byte(r.policy)}
+	for _, k := range r.keys {
+		state = append(state, byte(len(k.secret)))
+		state = append(state, k.secret...)
+	}
+	return sha256.Sum256(state)
 }
 
 func newCrypt(keys *Keyring) crypt {
