@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/attach"
@@ -56,7 +55,7 @@ func (n *Node) Inspect(ctx context.Context, address string, q report.Question) (
 	}
 	client := n.config.queryClient(n.inspector.Layer())
 	return query(address, q, func(q report.Question) (report.Answer, error) {
-		to, err := n.queryTarget(ctx, address, q.Referred)
+		to, err := n.queryTarget(ctx, address, q)
 		if err != nil {
 			return report.Answer{}, err
 		}
@@ -65,13 +64,11 @@ func (n *Node) Inspect(ctx context.Context, address string, q report.Question) (
 }
 
 // queryTarget returns the address to dial for a query, or why the node must not dial it.
-func (n *Node) queryTarget(ctx context.Context, address string, referred bool) (string, error) {
-	switch {
-	case referred:
-		if at, err := netip.ParseAddrPort(address); err != nil || !n.inspector.MayDial(at) {
-			return "", report.ErrNotDialed
-		}
-	case len(n.config.Networks) > 0:
+func (n *Node) queryTarget(ctx context.Context, address string, q report.Question) (string, error) {
+	if err := n.inspector.CheckReferral(address, q); err != nil {
+		return "", err
+	}
+	if !q.Referred && len(n.config.Networks) > 0 {
 		addrs, err := n.lookUpSeed(ctx, address)
 		if err != nil {
 			return "", err

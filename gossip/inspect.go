@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -31,12 +30,10 @@ func (g *Node) Inspect(ctx context.Context, address string, q report.Question) (
 		}
 		return a, err
 	}
-	if q.Referred {
-		if at, err := netip.ParseAddrPort(address); err != nil || in == nil || !in.MayDial(at) {
-			return report.Answer{}, fmt.Errorf("gossip: inspect %s: %w", logs.Word(address), report.ErrNotDialed)
-		}
-		q.Referred = false // the member list vouches for it
+	if err := in.CheckReferral(address, q); err != nil {
+		return report.Answer{}, fmt.Errorf("gossip: inspect %s: %w", logs.Word(address), err)
 	}
+	q.Referred = false // the client has no member list, and would apply a rule of its own
 	return g.client.Load().Inspect(ctx, g.withPort(address), q)
 }
 

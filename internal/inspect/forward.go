@@ -23,15 +23,25 @@ import (
 // forwardTimeout is how long another member may take to answer a forwarded query.
 const forwardTimeout = 2 * time.Second
 
-func isDialable(m member.Member) bool { return m.State != member.Unknown && m.State != member.Left }
-
-// MayDial reports whether the node may send a query to an address that a peer has named.
-func (in *Inspector) MayDial(addr netip.AddrPort) (may bool) {
+// CheckReferral returns [report.ErrNotDialed] if the address of a query comes from a peer, and is not that of a member. A node that has no
+// Inspector yet has no members, so in may be nil.
+func (in *Inspector) CheckReferral(address string, q report.Question) error {
+	if !q.Referred {
+		return nil
+	}
+	addr, err := netip.ParseAddrPort(address)
+	if err != nil || in == nil {
+		return report.ErrNotDialed
+	}
+	var m member.Member
 	in.engine.Read(func(_ time.Duration, n *node.Node) {
 		view := n.Core().View()
-		may = isDialable(view.Get(view.Whose(addr)))
+		m = view.Get(view.Whose(addr))
 	})
-	return may
+	if m.State == member.Unknown || m.State == member.Left {
+		return report.ErrNotDialed
+	}
+	return nil
 }
 
 // forward sends a query to the member q.Of, and returns the state of its ack without decoding it.
