@@ -36,6 +36,7 @@ type probeExtensions struct {
 
 func newExtensions() (e extensions) {
 	e.timing.byHash = map[uint64]roundTrip{}
+	e.timing.overdue = map[uint64]time.Duration{}
 	e.silent.dialed = map[string]member.Stamp{}
 	e.schedule.newcomers.hasNewcomers = true
 	return e
@@ -161,6 +162,12 @@ func (p *Prober) beforePingReqs(now time.Duration, q *probe, view member.View) (
 	return k
 }
 
+func (p *Prober) afterChoosingRelays(now time.Duration, q *probe, relays []member.Member) {
+	if !p.isPlain(q) {
+		p.waitForRelays(now, q, relays) // roundtrip.go
+	}
+}
+
 // afterPingReq probes the relay too. That detects simultaneous failures sooner, and shows whether this node is isolated. The relays of
 // that probe are not probed in turn, or one lost packet could set off probes of all members.
 func (p *Prober) afterPingReq(now time.Duration, q *probe, relay member.Claim) {
@@ -210,7 +217,7 @@ func (p *Prober) afterAck(now time.Duration, q *probe, from Peer, ack *Message, 
 	}
 	v := q.verdict()
 	v.OtherAddrs = ack.OtherAddrs
-	p.measureAck(now, q, ack, timed, &v) // roundtrip.go
+	p.measureAck(now, q, from, ack, timed, &v) // roundtrip.go
 
 	if slices.Contains(p.probes, q) { // the ack was not conclusive
 		p.keepLocating(now, q, ack, view) // addrs.go

@@ -20,6 +20,7 @@ type relay struct {
 	seq     uint32        // of the ping to the target
 	next    time.Duration // when to nack, and after that when to stop waiting
 	nacked  bool
+	awaited time.Duration // until when the prober waits for an ack
 
 	addrs   []netip.AddrPort // of the target, besides the advertised one (addrs.go)
 	refusal relayRefusal
@@ -50,6 +51,7 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
 	r.seq = p.rng.Uint32() // not the prober's number, which only has to be unique there
 	r.next = now + wait*4/5
+	r.awaited = now + min(req.Wait, p.cfg.ProbeInterval)
 	p.relays = append(p.relays, r)
 	p.out.send(Peer{target.Name, target.Addr}, Message{Kind: Ping, Seq: r.seq, Name: target.Name, Life: req.Life})
 
@@ -69,7 +71,7 @@ func (p *Prober) forwardAck(seq uint32) {
 	p.out.send(r.prober, ack)
 }
 
-// timeOutRelay sends the nack. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A).
+// timeOutRelay sends the nack. A late ack is still forwarded for another ProbeTimeout (Lifeguard §IV-A), and while the prober waits.
 func (p *Prober) timeOutRelay(now time.Duration, r *relay) {
 	if r.nacked {
 		p.relays = slices.DeleteFunc(p.relays, func(o *relay) bool { return o == r })
@@ -77,7 +79,7 @@ func (p *Prober) timeOutRelay(now time.Duration, r *relay) {
 	}
 	p.nack(r)
 	r.nacked = true
-	r.next = now + p.cfg.ProbeTimeout
+	r.next = max(now+p.cfg.ProbeTimeout, r.awaited)
 }
 
 func (p *Prober) nack(r *relay) {

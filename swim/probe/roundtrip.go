@@ -15,6 +15,10 @@ type timing struct {
 	typical time.Duration        // the smoothed round-trip time over all members: of scheduled probes, and see window.go
 	timed   timedPing
 
+	// overdue has the latest round trip of the members whose ack came too late to be sampled. Such a member may only have paused, so
+	// the value decides no retry. It may also be far away, so it counts when the member is a relay.
+	overdue map[uint64]time.Duration
+
 	admissions    int // in the current series (window.go)
 	lastAdmission time.Duration
 
@@ -44,10 +48,20 @@ func (t *timing) sample(name string, took time.Duration) {
 		r.smoothed += (rtt - r.smoothed) / 8
 	}
 	t.byHash[key] = r
+	delete(t.overdue, key)
 }
 
 // shortestStage returns the minimum duration of each stage of a probe: three typical round trips.
 func (t *timing) shortestStage() time.Duration { return 3 * t.typical }
+
+// waitForRelays prolongs the indirect stage to three round trips of the most distant relay: its own, an equal one to the target, and a
+// margin. The limit is the protocol period, which the paper always waits for (SWIM §3.1).
+func (p *Prober) waitForRelays(now time.Duration, q *probe, relays []member.Member) {
+	for _, relay := range relays {
+		roundTrip := max(p.RoundTrip(relay.Name), p.timing.overdue[member.Hash(relay.Name)])
+		q.next = max(q.next, now+min(3*roundTrip, p.cfg.ProbeInterval))
+	}
+}
 
 // ackOverdueAt returns when the ack of a ping that is sent now is overdue. That is after a third of the timeout for an unmeasured
 // member, and otherwise after at least a fifth, so that a short pause does not double the traffic.
@@ -82,14 +96,20 @@ func (p *Prober) maybeEndTiming(now time.Duration, from Peer, seq uint32) bool {
 	t.typical += (min(took, p.cfg.ProbeTimeout) - t.typical) / 8 // capped, so that one paused member changes little
 	if took <= max(p.cfg.ProbeTimeout, t.shortestStage()) {
 		t.sample(from.Name, took)
+	} else {
+		t.overdue[member.Hash(from.Name)] = took
 	}
 	return true
 }
 
 // measureAck adds the round trip of a probe to v and to the statistics. Only a UDP ack to a single ping counts, since any other includes
 // a timeout or a handshake. timed says that maybeEndTiming has taken the sample already.
-func (p *Prober) measureAck(now time.Duration, q *probe, ack *Message, timed bool, v *Verdict) {
+func (p *Prober) measureAck(now time.Duration, q *probe, from Peer, ack *Message, timed bool, v *Verdict) {
 	sentOnePing := q.stage == direct && q.retry.count == 0
+	answersFirstPing := from.Name == q.target.Name && ack.Seq == q.seq
+	if answersFirstPing && !sentOnePing && !timed && q.why.affectsMembership() {
+		p.timing.overdue[member.Hash(from.Name)] = now - q.start
+	}
 	if ack.Kind != Ack || !sentOnePing || q.refusal.afterFIN {
 		return
 	}
@@ -107,6 +127,7 @@ func (p *Prober) measureAck(now time.Duration, q *probe, ack *Message, timed boo
 // Forget drops the measurements of a member.
 func (p *Prober) Forget(name string) {
 	delete(p.timing.byHash, member.Hash(name))
+	delete(p.timing.overdue, member.Hash(name))
 	if p.timing.timed.name == name {
 		p.timing.timed = timedPing{}
 	}

@@ -199,6 +199,8 @@ var swimMutants = []mutant{
 		"r.leftOver = true", "r.leftOver = false"},
 	{"rounds: metadata changes get no extra rounds", "swim/gossip.TestChurnHasFrequentRounds", "swim/gossip/rounds.go",
 		"r.churn = r.fresh", "r.churn = false"},
+	{"roundtrip: a distant relay is not awaited", "swim/probe.TestADistantRelayIsAwaited", "swim/probe/roundtrip.go",
+		"min(3*roundTrip,", "min(0*roundTrip,"},
 	{"roundtrip: slow responses do not lengthen a probe", "perftest.TestLatePacketsCostNoMorePackets", "swim/probe/roundtrip.go",
 		"return 3 * t.typical", "return 0"},
 	{"schedule: each member always probes its successor", "swim/probe.TestEveryMemberIsProbedOncePerPeriod", "swim/probe/schedule.go",
