@@ -64,7 +64,7 @@ func (in *Inspector) Failures(name string) *Failures { return in.failures.byName
 func (in *Inspector) CountFlapping(n *node.Node) (count int) {
 	for name, f := range in.failures.byName {
 		m := report.Member{State: stateOf(n.Core().View().Get(name).State), Failures: f.Count()}
-		if m.State != "" && m.IsFlapping() {
+		if m.State != "" && m.IsFlapping() && !n.IsForgotten(name) {
 			count++
 		}
 	}

@@ -77,7 +77,7 @@ func (in *Inspector) testPaths(query context.Context) {
 	var began time.Duration
 	in.engine.Read(func(now time.Duration, n *node.Node) {
 		if n.IsOpen() && (in.paths.testedAt == 0 || now >= in.paths.testedAt+testInterval) {
-			members, began = pickTargets(now, n.Core().View()), max(1, now)
+			members, began = pickTargets(now, n), max(1, now)
 		}
 	})
 	if began == 0 {
@@ -108,9 +108,11 @@ func (in *Inspector) testPaths(query context.Context) {
 	})
 }
 
-func pickTargets(now time.Duration, view member.View) (members []member.Member) {
+func pickTargets(now time.Duration, n *node.Node) (members []member.Member) {
+	view := n.Core().View()
 	for m := range view.All() {
-		if (m.State == member.Suspect || m.State == member.Dead && now-m.Since < recentFailure) && len(members) < maxTested/2 {
+		isRecentFailure := m.State == member.Dead && now-m.Since < recentFailure && !n.IsForgotten(m.Name)
+		if (m.State == member.Suspect || isRecentFailure) && len(members) < maxTested/2 {
 			members = append(members, m)
 		}
 	}

@@ -77,6 +77,9 @@ func (in *Inspector) snapshot(now time.Duration, n *node.Node) report.Answer {
 	}
 	a.Voters, a.MissingVoters = Voters(n)
 	for m := range view.All() {
+		if n.IsForgotten(m.Name) {
+			continue
+		}
 		if m.State == member.Alive {
 			a.Alive++
 		}
@@ -119,7 +122,7 @@ func (in *Inspector) foreignMembers(listed []report.Member) (foreign []report.Me
 	}
 	other.Read(func(now time.Duration, n *node.Node) {
 		for m := range n.Core().View().All() {
-			if name := string(n.ID(m.Name)); !isListed[name] {
+			if name := string(n.ID(m.Name)); !isListed[name] && !n.IsForgotten(m.Name) {
 				r := in.describeMember(now, n, &m)
 				r.Name, r.Foreign, r.Path = name, true, ""
 				foreign = append(foreign, r)

@@ -47,6 +47,7 @@ type departures struct {
 	self      string
 	view      member.View
 	announced *announcements
+	forgotten forgotten
 	askDelay  time.Duration          // between two requests
 	missed    map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
 	unmet     map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
@@ -163,6 +164,7 @@ func (ds *departures) answer(now time.Duration, open, answer *swim.Frame) {
 		wanted[r.Text()] = true
 	}
 	list := slices.DeleteFunc(ds.all(), func(d Departure) bool { return len(wanted) > 0 && !wanted[d.Name] })
+	list = slices.DeleteFunc(list, ds.forgotten.has)
 	slices.SortFunc(list, func(a, b Departure) int { // Dead sorts before Left
 		return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(b.Since, a.Since), cmp.Compare(a.Name, b.Name))
 	})

@@ -56,6 +56,9 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	n.announced.commonIsValid = false
 	n.core.SetZone(m.Name, n.Zone(m.Name))
 	n.emitMissed(n.departures.follow(now, &m))
+	if m.State != member.Dead {
+		n.Recall(m.Name)
+	}
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed
 	}

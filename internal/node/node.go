@@ -8,6 +8,7 @@
 //	                                               parts.go       the features and zones that members announce
 //	                                               idle.go        idle connections, which reveal crashes
 //	                                               departures.go  failures and leaves that this node has missed
+//	                                               forget.go      failures that an operator has declared final
 //
 // Each part takes the time and a view of the members, and returns what it wants done. On memberlist's wire protocol only features and idle
 // connections are used, and the owner handles metadata and messages itself.
@@ -109,6 +110,7 @@ type run struct {
 	batches    *batch.Batcher
 	broadcasts *broadcast.Broadcaster
 	departures departures
+	forgotten  forgotten
 	announced  announcements
 	idle       idleRing
 	goodbyes   map[string]goodbye
@@ -248,6 +250,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.followCore(now)
 	batches := n.continueBatches(now) // first, because it may leave changes to gossip
 	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
+	n.dropForgottenDials(r)
 	r.Next = min(r.Next, batches.Next, n.endArrivals(now))
 	n.continueLeaves(now, r)
 	calls, next := n.Voting.Continue(now, n.core.View(), n.announced.appendOwn)

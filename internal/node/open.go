@@ -74,10 +74,12 @@ func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 		TakesCalls:   n.announced.having(repairsOverTCP),
 		RoundTrip:    n.core.RoundTrip,
 	})
+	n.forgotten = forgotten{}
 	n.departures = departures{
 		self:      n.cfg.Name,
 		view:      view,
 		announced: &n.announced,
+		forgotten: n.forgotten,
 		askDelay:  cfg.ProbeTimeout,
 		missed:    map[string]Departure{},
 		horizon:   cfg.Self.Stamp.Boot,

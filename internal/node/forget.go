@@ -1,0 +1,70 @@
+package node
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// An operator can declare that a failed process is gone for good. The node then no longer tries to reconnect to it, leaves it out of its
+// reports, and does not tell joining nodes of its failure.
+//
+// Forgetting is local, and is no evidence that the process has stopped. So its row stays a tombstone in the state Dead, which still guards
+// against old updates and against another cluster at its address. If the process runs after all, it rejoins like any failed member.
+
+// forgotten has the forgotten process of each member. An entry ends when the member is alive again or leaves.
+type forgotten map[string]member.Life
+
+func (f forgotten) has(d Departure) bool {
+	life, isMarked := f[d.Name]
+	return isMarked && d.Life == life
+}
+
+// Failure returns the latest process of a member if that has failed, whether this node has witnessed the failure or learned it from a peer.
+// It includes a process that is forgotten.
+func (n *Node) Failure(name string) (d Departure, ok bool) {
+	if !n.open {
+		return d, false
+	}
+	d, isMissed := n.Missed(name)
+	if !isMissed {
+		m := n.core.View().Get(name)
+		d = Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since}
+	}
+	return d, d.State == member.Dead
+}
+
+// Forget forgets a process, provided that it is the member's [Node.Failure]. It reports whether that has changed anything.
+func (n *Node) Forget(name string, life member.Life) bool {
+	d, hasFailed := n.Failure(name)
+	if !hasFailed || d.Life != life || n.IsForgotten(name) {
+		return false
+	}
+	maps.DeleteFunc(n.forgotten, func(name string, _ member.Life) bool { return !n.IsForgotten(name) }) // their tombstones have expired
+	n.forgotten[name] = life
+	return true
+}
+
+// Recall undoes Forget.
+func (n *Node) Recall(name string) { delete(n.forgotten, name) }
+
+// IsForgotten reports whether the [Node.Failure] of a member is forgotten.
+func (n *Node) IsForgotten(name string) bool {
+	if len(n.forgotten) == 0 {
+		return false
+	}
+	d, hasFailed := n.Failure(name)
+	return hasFailed && n.forgotten.has(d)
+}
+
+// dropForgottenDials removes the attempts to reconnect to forgotten members, except at seeds.
+func (n *Node) dropForgottenDials(r *swim.Ready) {
+	if len(n.forgotten) == 0 {
+		return
+	}
+	r.Dials = slices.DeleteFunc(r.Dials, func(d swim.Dial) bool {
+		return d.First.Kind == swim.FrameOpen && n.IsForgotten(n.core.View().Whose(d.To)) && !n.core.Repairs().IsSeed(d.To)
+	})
+}
