@@ -83,7 +83,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c, overtakesLeave: overtakesLeave})
 	if begins {
-		n.batches.Listed(&m)
+		n.batches.Listed(now, &m)
 		n.applyValues(now, n.values.Begin(now, n.core.View(), &m, c.Restarted && c.Was.Live()))
 	}
 	if overtakesLeave {

@@ -37,6 +37,7 @@ func (n *Node) usesBatches() bool {
 func (n *Node) receiveDelta(now time.Duration, from string, delta []byte) {
 	out := n.values.Receive(now, n.core.View(), from, delta)
 	n.applyValues(now, out)
+	n.batches.NoteEcho(now, delta)
 	if out.Churn && n.usesBatches() {
 		n.batches.NoteGossip(now, len(delta))
 	}
@@ -64,6 +65,9 @@ func (n *Node) continueBatches(now time.Duration) batch.Outcome {
 	}
 	if out.Gossip {
 		n.applyValues(now, n.values.Publish())
+	}
+	if out.News {
+		n.core.News()
 	}
 	if out.Lost {
 		n.core.Repairs().MembersChanged() // as then, changes in flight no longer explain a difference

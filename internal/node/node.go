@@ -249,7 +249,8 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	}
 	n.followCore(now)
 	batches := n.continueBatches(now) // first, because it may leave changes to gossip
-	n.core.Ready(now, n.waiting || n.values.WantsRounds() || n.broadcasts.WantsRounds(now), r)
+	wantsRounds := n.waiting || n.values.WantsRounds() || n.batches.WantsRounds(now) || n.broadcasts.WantsRounds(now)
+	n.core.Ready(now, wantsRounds, r)
 	n.dropForgottenDials(r)
 	r.Next = min(r.Next, batches.Next, n.endArrivals(now))
 	n.continueLeaves(now, r)

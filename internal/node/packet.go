@@ -69,6 +69,7 @@ func (n *Node) fillPackets(now time.Duration, r *swim.Ready) {
 	if !n.valuesFirst {
 		n.addValues(now, r, added)
 	}
+	n.batches.Piggyback(now, r.Packets)
 }
 
 // addValues adds changes of metadata. added says for each packet whose it has already.

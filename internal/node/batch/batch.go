@@ -20,7 +20,9 @@ type Batcher struct {
 	gap       time.Duration // between two batches
 	collector collector
 	submitter submitter
+	echoes    echoes
 	series    []*series
+	requests  []*request // of other members, from old to new
 	owners    owners
 	out       Outcome // for the next Ready
 }
@@ -40,6 +42,7 @@ type Outcome struct {
 	Packets   []swim.Packet
 	Changes   []Change      // to merge, without gossiping them
 	Gossip    bool          // this node's changes have to be gossiped after all
+	News      bool          // there is a new series, which a round of gossip should announce at once
 	Confirmed bool          // all of them have come back in batches
 	Lost      bool          // batches may be missing for good, so anti-entropy should not wait
 	Next      time.Duration // when to call Ready again
@@ -78,7 +81,9 @@ func (b *Batcher) Receive(now time.Duration, from string, raw []byte) error {
 	case kindFragment:
 		return b.receiveFragment(now, from, &p)
 	case kindRequest:
-		b.serve(b.view.Get(from), &p)
+		b.receiveRequest(now, from, &p)
+	case kindHead:
+		b.receiveHead(now, from, &p)
 	}
 	return nil
 }
@@ -88,6 +93,7 @@ func (b *Batcher) Ready(now time.Duration) Outcome {
 	next := b.continueCollecting(now)
 	next = min(next, b.continueSubmitting(now))
 	next = min(next, b.continueSeries(now))
+	b.continueServing(now)
 	out := b.out
 	out.Next = next
 	out.Confirmed = out.Confirmed && !out.Gossip && b.submitter.isIdle()

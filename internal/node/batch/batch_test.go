@@ -64,7 +64,7 @@ func newNode(t testing.TB, members int) testNode {
 func (n testNode) list(name string) {
 	n.table.Apply(0, claimOf(name), member.Own)
 	m := n.view.Get(name)
-	n.Listed(&m)
+	n.Listed(0, &m)
 }
 
 // open lets changes arrive until the node collects, and returns the time.
@@ -95,8 +95,10 @@ func bodyOf(deltas ...[]byte) []byte {
 	return pack(changes)
 }
 
+func seriesOfN0() seriesID { return seriesID{swim.Mark("n0", firstLife()), 200, 7} }
+
 func batchOf(seq uint64, body []byte) []byte {
-	return (&piece{kind: kindBatch, series: seriesID{swim.Mark("n0", firstLife()), 200, 7}, seq: seq, body: body}).encode()
+	return (&piece{kind: kindBatch, series: seriesOfN0(), seq: seq, body: body}).encode()
 }
 
 func TestABatchRestoresTheDeltasOfTheStore(t *testing.T) {
@@ -258,9 +260,10 @@ func FuzzUnpack(f *testing.F) {
 
 func FuzzReceive(f *testing.F) {
 	delta := deltaOf(f, "n1", "value")
-	id := seriesID{swim.Mark("n0", firstLife()), 200, 7}
+	id := seriesOfN0()
 	for _, p := range []piece{
 		{kind: kindChange, body: delta},
+		{kind: kindHead, series: id, seq: 9},
 		{kind: kindRequest, series: id, wanted: []uint64{1, 2}},
 		{kind: kindFragment, series: id, seq: 1, count: 1, body: bodyOf(deltaOf(f, "late", ""))},
 	} {

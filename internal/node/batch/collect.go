@@ -9,9 +9,9 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// The collector is the first alive member of the ring. It opens a series of batches when the cluster has more changes than there would be
-// batches, which is where gossip begins to make changes wait. It then sends empty batches too, so that silence reveals a loss. It closes
-// the series when too few changes are submitted, because the cluster is quiet or its members have returned to gossip.
+// The collector is one of the first alive members of the ring. It opens a series of batches when the cluster has more changes than there
+// would be batches, which is where gossip begins to make changes wait. It then sends empty batches too, so that silence reveals a loss. It
+// closes the series when too few changes are submitted, because the cluster is quiet or its members have returned to gossip.
 //
 // Every member measures the load, so that a successor can open its series at once.
 type collector struct {
@@ -23,6 +23,10 @@ type collector struct {
 	queue  []change // for the next batch; never more than fit into it
 	sendAt time.Duration
 	sent   bucket // each batch adds its share of an interval at maxBatches
+
+	// support is the number of submitted changes less that of gossiped ones, in the period that ends at reviewAt.
+	support  int
+	reviewAt time.Duration
 }
 
 // These are in gossip intervals.
@@ -30,6 +34,7 @@ const (
 	minLoad     = 3  // at which a series opens
 	maxLoad     = 6  // it closes so long after the last change, which bridges changes that all come at once, every second
 	minBusyTime = 4  // a single burst is over sooner
+	reviewTime  = 5  // after each such period, a series closes if most changes were gossiped
 	restTime    = 25 // between two series of a collector
 )
 
@@ -39,18 +44,27 @@ const maxBatches = 20
 // NoteGossip counts a change of size bytes that has arrived by gossip.
 func (b *Batcher) NoteGossip(now time.Duration, size int) {
 	c := &b.collector
-	if c.series != nil || size > maxChange {
+	if size > maxChange {
+		return
+	}
+	if c.series != nil {
+		c.support--
 		return
 	}
 	b.countChange(now)
-	isBusy := c.load.level(now) > minLoad*b.interval && now-c.busySince >= minBusyTime*b.interval
+	if c.load.level(now) <= minLoad*b.interval || now < c.restUntil || b.runningSeries(now) != nil {
+		return
+	}
+	rank, mayCollect := b.candidacy()
 	millis := b.interval.Milliseconds()
 	fitsWire := millis > 0 && millis <= math.MaxUint16
-	if isBusy && fitsWire && now >= c.restUntil && b.mayCollect() {
+	if mayCollect && fitsWire && now-c.busySince >= time.Duration(1+rank)*minBusyTime*b.interval {
 		self := b.view.Self()
-		c.series = b.addSeries(now, seriesID{markOf(&self), uint16(millis), uint16(b.cfg.Protocol.Rand.Uint32())})
+		c.series = b.findOrAddSeries(now, seriesID{markOf(&self), uint16(millis), uint16(b.cfg.Protocol.Rand.Uint32())})
 		c.load.emptyAt = now + maxLoad*b.interval // the members need time to switch
 		c.sendAt = now
+		c.support = 0
+		c.reviewAt = now + reviewTime*b.interval
 	}
 }
 
@@ -63,15 +77,23 @@ func (b *Batcher) countChange(now time.Duration) {
 	c.load.add(now, min(b.gap, maxLoad*b.interval-level))
 }
 
-// mayCollect reports whether this node is the collector of a cluster that can use one. If one round reaches all members, gossip is quicker.
-func (b *Batcher) mayCollect() bool {
+// candidates is how many members may collect. The second opens a series when the first does not, or has had to close it.
+const candidates = 2
+
+// candidacy returns the number of alive members before this node on the ring, and whether it is a candidate in a cluster that can use
+// batches. If one round reaches all members, gossip is quicker.
+func (b *Batcher) candidacy() (rank int, mayCollect bool) {
 	ring := b.view.Ring()
-	for i := range ring.Len() {
-		if m := ring.At(i); m.State == member.Alive {
-			return m.Name == b.self && b.view.Others() > b.cfg.Protocol.GossipNodes && b.cfg.AllSupport()
+	for i := 0; i < ring.Len() && rank < candidates; i++ {
+		switch m := ring.At(i); {
+		case m.State != member.Alive:
+		case m.Name == b.self:
+			return rank, b.view.Others() > b.cfg.Protocol.GossipNodes && b.cfg.AllSupport()
+		default:
+			rank++
 		}
 	}
-	return false
+	return rank, false
 }
 
 // collect queues a submitted delta. The owner gossips one that is not taken.
@@ -89,6 +111,7 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 		return nil
 	}
 	o.collected = submitted.to
+	c.support++
 	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner }) // submissions are cumulative
 	if len(pack(append(c.queue, submitted))) > maxBody {
 		if c.sent.level(now) > b.interval {
@@ -107,14 +130,30 @@ func (b *Batcher) continueCollecting(now time.Duration) (next time.Duration) {
 	if c.series == nil {
 		return member.Never
 	}
-	if c.load.level(now) == 0 || !b.mayCollect() {
+	if b.shouldClose(now) {
 		b.closeSeries(now)
 		return member.Never
+	}
+	if now >= c.reviewAt {
+		c.support = 0
+		c.reviewAt = now + reviewTime*b.interval
 	}
 	if now >= c.sendAt {
 		b.sendQueue(now)
 	}
 	return c.sendAt
+}
+
+// shouldClose reports whether the open series is no longer needed, or another collector may do better.
+func (b *Batcher) shouldClose(now time.Duration) bool {
+	c := &b.collector
+	if _, mayCollect := b.candidacy(); !mayCollect || c.load.level(now) == 0 {
+		return true
+	}
+	if chosen := b.runningSeries(now); chosen != nil && chosen != c.series {
+		return true // There are two after a pause or a partition.
+	}
+	return now >= c.reviewAt && c.support < 0
 }
 
 func (b *Batcher) sendQueue(now time.Duration) {

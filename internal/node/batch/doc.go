@@ -3,17 +3,22 @@
 //
 //	owner ── change ──▶ collector ── batch ──▶ relays ── batch ──▶ all members, the owner among them
 //
-//	collect.go  while changes are frequent, one member sends six numbered batches per GossipInterval
-//	submit.go   while those arrive, a member sends its changes there, and gossips any that does not come back
-//	series.go   a member forwards and unpacks each batch, and retains it for others
-//	repair.go   it requests the batches that the tree has lost
-//	owners.go   a batch names a process by four bytes
-//	pack.go     the format of a batch's changes
-//	piece.go    the format of the packets
+//	collect.go   while changes are frequent, one member sends six numbered batches per GossipInterval
+//	submit.go    while those arrive, a member sends its changes there, and gossips any that does not come back
+//	echo.go      it gossips all of them while they come back much later than with gossip
+//	series.go    a member forwards and unpacks each batch, and retains it for others
+//	announce.go  gossip names the series, so that members outside the tree learn of it
+//	repair.go    a member requests the batches that the tree does not bring
+//	serve.go     it answers such requests, also for batches that are still to come
+//	owners.go    a batch names a process by four bytes
+//	pack.go      the format of a batch's changes
+//	piece.go     the format of the packets
 //
 // Only the collector decides whether there are batches, and members need not agree on who that is. They use the one whose batches arrive,
 // so a failed or unreachable collector ends them without being detected first. Merging is the same as for gossip: a change may take both
 // ways, in any order, and anti-entropy repairs what both have lost.
+//
+// A member outside the tree could also make the collector close its series. But then one broken link would triple everyone's traffic.
 //
 // A second instance of package broadcast could carry the batches too. But it delivers in order, so each loss would delay the later batches,
 // and it retains everything for 30 s.

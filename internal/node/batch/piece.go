@@ -13,6 +13,7 @@ import (
 //	4 │ 1 batch    │ series 8 │ seq │ scope 1 │ limit 8 │ body
 //	4 │ 2 request  │ series 8 │ narrow 1 │ seq │ seq …
 //	4 │ 3 fragment │ series 8 │ seq │ index 1 │ count 1 │ part of the body
+//	4 │ 4 head     │ series 8 │ seq
 type piece struct {
 	kind         byte
 	series       seriesID
@@ -34,6 +35,7 @@ const (
 	kindBatch
 	kindRequest
 	kindFragment
+	kindHead
 )
 
 // IsPiece reports whether a piece of a packet is for this package.
@@ -59,6 +61,8 @@ func (p *piece) encode() []byte {
 	case kindFragment:
 		b = binary.AppendUvarint(b, p.seq)
 		b = append(b, byte(p.index), byte(p.count))
+	case kindHead:
+		b = binary.AppendUvarint(b, p.seq)
 	}
 	return append(b, p.body...)
 }
@@ -67,7 +71,7 @@ func (p *piece) encode() []byte {
 func parsePiece(b []byte) (p piece, ok bool) {
 	r := fields.Reader{B: b[1:]}
 	p.kind = r.Byte()
-	if p.kind > kindFragment {
+	if p.kind > kindHead {
 		return p, true
 	}
 	if p.kind != kindChange {
@@ -92,6 +96,9 @@ func parsePiece(b []byte) (p piece, ok bool) {
 		p.index = int(r.Byte())
 		p.count = int(r.Byte())
 		ok = p.index < p.count && p.count <= maxFragments && len(r.B) <= fragmentSize
+	case kindHead:
+		p.seq = r.Number()
+		ok = true
 	}
 	p.body = r.B
 	return p, ok && !r.Bad && p.seq <= maxSeq

@@ -9,18 +9,32 @@ import (
 )
 
 // A member knows that it lacks a batch from a later one, or from the silence of an open series. It asks one member after another. The
-// responses come in fragments, which get a packet each once a batch has been missing for an interval: the path may drop large packets.
+// responses come in fragments, which get a packet each for a while once a batch has been missing for an interval: the path may drop large
+// packets.
 type search struct {
-	restUntil time.Duration
-	failures  int // requests since the last response
+	restUntil   time.Duration
+	narrowUntil time.Duration
+	failures    int // requests since the last response
 }
 
 const (
 	maxRequested = 32  // batches at a time
-	maxResponse  = 64  // packets, which fit the default buffer of a socket
 	fragmentSize = 128 // bytes
 	maxFragments = maxBody / fragmentSize
 )
+
+// A node takes the tree for broken once it has lost this many batches in a row, and requests one coming batch for each further one, up to
+// maxLookahead. Those requests end by themselves when the tree works again.
+const (
+	maxTreeLosses = 4
+	maxLookahead  = 16
+)
+
+// lookahead returns how many batches to request before they are due.
+func (s *series) lookahead() int {
+	lost := min(s.head()-s.treeHead, maxTreeLosses+maxLookahead)
+	return max(int(lost)-maxTreeLosses, 0)
+}
 
 // slack returns how late a batch of a collector may be without being lost. Its path has a few hops more or fewer each time.
 func (b *Batcher) slack(collector string, interval time.Duration) time.Duration {
@@ -50,58 +64,45 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 			break
 		}
 		request.wanted = append(request.wanted, seq)
-		request.isNarrow = request.isNarrow || now-expected >= s.interval()
+		if now-expected >= s.interval() {
+			s.search.narrowUntil = now + retention*s.interval()
+		}
 	}
 	if len(request.wanted) == 0 {
 		return next
 	}
+	request.isNarrow = now < s.search.narrowUntil
+	if last := request.wanted[len(request.wanted)-1]; last > s.head() {
+		for i := range min(s.lookahead(), maxRequested-len(request.wanted)) {
+			request.wanted = append(request.wanted, last+1+uint64(i))
+		}
+	}
 	for _, m := range b.chooseSupplier(s) {
 		b.post(m, request.encode()).From = b.self // behind a NAT, the address would not tell
+		slack = max(slack, b.slack(m.Name, s.interval()))
 	}
 	s.search.restUntil = now + slack*time.Duration(1+s.search.failures/8)
 	s.search.failures++
 	return s.search.restUntil
 }
 
-// chooseSupplier returns the member to ask, if there is one. Three kinds take turns: one of this node's zone, which is cheap, any member,
-// since the whole zone may lack the batch, and the latest source, since most members may be unreachable.
+// chooseSupplier returns the member to ask, if there is one. The first is of this node's zone, which is cheap. Then any members follow,
+// since the whole zone may lack the batch, and every third is the latest source, since most members may be unreachable. If the tree is
+// broken, the source comes first.
 func (b *Batcher) chooseSupplier(s *series) []member.Member {
+	turn := s.search.failures
+	if s.lookahead() > 0 {
+		turn += 2
+	}
 	ring := b.view.Ring()
-	switch turn, source := s.search.failures%3, b.view.Get(s.source); {
+	switch source := b.view.Get(s.source); {
 	case turn == 0 && b.view.IsZoned():
 		zones, own := b.view.Zones()
 		ring = zones[own].Ring
-	case turn == 2 && b.isPeer(source):
+	case turn%3 == 2 && b.isPeer(source):
 		return []member.Member{source}
 	}
 	return ring.Pick(b.cfg.Protocol.Rand, 1, b.isPeer)
-}
-
-// serve answers a request with the batches that are here.
-func (b *Batcher) serve(to member.Member, request *piece) {
-	s := b.findSeries(request.series)
-	if s == nil || !to.State.Live() {
-		return
-	}
-	perPacket := maxFragments
-	if request.isNarrow {
-		perPacket = 1
-	}
-	var pieces [][]byte
-	for _, seq := range request.wanted {
-		if l := s.at(seq); l != nil {
-			fragments := slices.Collect(slices.Chunk(l.body, fragmentSize))
-			for i, body := range fragments {
-				p := piece{kind: kindFragment, series: s.id, seq: seq, index: i, count: len(fragments), body: body}
-				pieces = append(pieces, p.encode())
-			}
-		}
-	}
-	pieces = pieces[:min(len(pieces), maxResponse*perPacket)]
-	for packet := range slices.Chunk(pieces, perPacket) {
-		slices.Reverse(packet) // receivers expect the newest first
-		b.post(to, packet...)
-	}
 }
 
 func (b *Batcher) receiveFragment(now time.Duration, from string, p *piece) error {

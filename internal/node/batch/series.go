@@ -11,11 +11,13 @@ import (
 // A series is the batches of one collector in one busy period, numbered from 1. They are unpacked as they arrive, in any order.
 type series struct {
 	id         seriesID
+	began      time.Duration // when this node has learned of it
 	floor      uint64        // the batches up to this one are no longer retained or requested
 	slots      []*slot       // the later ones, up to the newest that is known to exist
 	advancedAt time.Duration // when that became known
 	isClosed   bool          // the final batch has arrived
 	source     string        // the member that has last sent a batch
+	treeHead   uint64        // the newest batch that the tree has brought
 	search     search
 }
 
@@ -65,15 +67,30 @@ func (b *Batcher) findSeries(id seriesID) *series {
 	return nil
 }
 
-// addSeries returns nil if there are too many.
-func (b *Batcher) addSeries(now time.Duration, id seriesID) *series {
+// findOrAddSeries returns nil if there are too many.
+func (b *Batcher) findOrAddSeries(now time.Duration, id seriesID) *series {
+	if s := b.findSeries(id); s != nil {
+		return s
+	}
 	if len(b.series) >= maxSeries {
 		b.out.Lost = true
 		return nil
 	}
-	s := &series{id: id, advancedAt: now}
+	s := &series{id: id, began: now, advancedAt: now}
 	b.series = append(b.series, s)
+	b.echoes.trialAt = now // the collector may be a better one
+	b.out.News = true
 	return s
+}
+
+// runningSeries returns the series whose batches keep coming, or nil. Of several, all members choose the same.
+func (b *Batcher) runningSeries(now time.Duration) (running *series) {
+	for _, s := range b.series {
+		if !s.isClosed && !s.isSilent(now) && (running == nil || s.id.collector <= running.id.collector) {
+			running = s
+		}
+	}
+	return running
 }
 
 // collectorOf returns the collector of a series. Its state is Unknown if that process is not listed.
@@ -108,10 +125,7 @@ func (b *Batcher) slot(now time.Duration, s *series, seq uint64) *slot {
 
 // receiveBatch handles a batch from the tree. It is forwarded also if a request has brought it first.
 func (b *Batcher) receiveBatch(now time.Duration, from string, p *piece) error {
-	s := b.findSeries(p.series)
-	if s == nil {
-		s = b.addSeries(now, p.series)
-	}
+	s := b.findOrAddSeries(now, p.series)
 	if s == nil || s == b.collector.series {
 		return nil
 	}
@@ -126,6 +140,7 @@ func (b *Batcher) receiveBatch(now time.Duration, from string, p *piece) error {
 		}
 	}
 	l.isForwarded = true
+	s.treeHead = max(s.treeHead, p.seq)
 	b.relay(*p).Forward(p.route)
 	return nil
 }
@@ -145,24 +160,24 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 	}
 	for i := range changes {
 		b.countChange(now)
-		b.deliver(l, &changes[i], source)
+		b.deliver(now, l, &changes[i], source)
 	}
 	return nil
 }
 
-func (b *Batcher) deliver(l *slot, c *change, source string) {
+func (b *Batcher) deliver(now time.Duration, l *slot, c *change, source string) {
 	switch o := b.owners.find(c.owner); {
 	case o == nil:
 		l.strangers = append(l.strangers, c.owner)
 	case o.name != b.self:
 		b.out.Changes = append(b.out.Changes, Change{c.delta(o.process), source})
 	case o.life == b.view.Self().Stamp.Life:
-		b.confirm(c.to)
+		b.confirm(now, c.to)
 	}
 }
 
 // Listed notes that a process has been listed, and delivers its changes that have arrived before that.
-func (b *Batcher) Listed(m *member.Member) {
+func (b *Batcher) Listed(now time.Duration, m *member.Member) {
 	b.owners.noteListed(m)
 	mark := markOf(m)
 	for _, s := range b.series {
@@ -171,7 +186,7 @@ func (b *Batcher) Listed(m *member.Member) {
 				l.strangers = slices.Delete(l.strangers, i, i+1)
 				changes, _ := unpack(l.body)
 				own := slices.IndexFunc(changes, func(c change) bool { return c.owner == mark })
-				b.deliver(l, &changes[own], "")
+				b.deliver(now, l, &changes[own], "")
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -11,42 +10,31 @@ import (
 // A submitter sends this node's changes to the collector. A change is confirmed when it comes back in a batch, since this node can then
 // supply that batch to others. Each submission has all unconfirmed changes, so a lost one leaves no gap in the versions.
 type submitter struct {
-	isPossible bool         // there was a collector at the last Ready
+	isPossible bool         // at the last Ready, there was a collector that this node would use
 	hasChanged bool         // since the last submission
+	isGossiped bool         // the caller has gossiped changes since the last Ready
 	base       []byte       // the digest of what is confirmed, or left to gossip
 	pending    []submission // from old to new
 	sent       bucket       // each submission adds the gap between two batches
 	retryAt    time.Duration
-
-	backoff     time.Duration // it doubles with each timeout in a row
-	gossipUntil time.Duration
 }
 
 type submission struct {
-	version  uint64
+	sentChange
 	digest   []byte
-	deadline time.Duration
+	deadline time.Duration // when to gossip it, if it is unconfirmed
 }
 
-// These are in gossip intervals.
-const (
-	submitTimeout = 2 // after which an unconfirmed change is gossiped
-	minBackoff    = 5 // for which later changes are gossiped too
-	maxBackoff    = 160
-)
-
-// Submit takes over the latest changes of this node's metadata, unless there is no collector.
+// Submit takes over the latest changes of this node's metadata, unless gossip is the better way.
 func (b *Batcher) Submit() (ok bool) {
 	b.submitter.hasChanged = b.submitter.isPossible
 	return b.submitter.isPossible
 }
 
-// Withdraw leaves all changes so far to gossip.
+// Withdraw leaves all changes so far to gossip, and those until the next Ready.
 func (b *Batcher) Withdraw() {
-	u := &b.submitter
-	u.base = b.cfg.Store.AppendDigest(u.base[:0], types.NodeId(b.self))
-	u.pending = nil
-	u.hasChanged = false
+	b.submitter.isGossiped = true
+	b.submitter.isPossible = false
 }
 
 func (u *submitter) isIdle() bool { return !u.hasChanged && len(u.pending) == 0 }
@@ -70,15 +58,18 @@ func (u *submitter) deadline() time.Duration {
 func (b *Batcher) continueSubmitting(now time.Duration) (next time.Duration) {
 	u := &b.submitter
 	if now >= u.deadline() {
-		u.backoff = min(max(2*u.backoff, minBackoff*b.interval), maxBackoff*b.interval)
-		u.gossipUntil = now + u.backoff
+		b.preferGossip(now)
 	}
-	to, found := b.findCollector(now)
-	u.isPossible = found && now >= u.gossipUntil
+	s, to := b.findCollector(now)
+	u.isPossible = s != nil && !b.echoes.prefersGossip
 	switch {
+	case u.isGossiped:
+		b.accompanyGossip(now, s, to)
+		b.leaveToGossip(now)
 	case u.isIdle():
 	case !u.isPossible:
-		b.fallBack()
+		b.accompanyGossip(now, s, to)
+		b.fallBack(now)
 	case now >= u.due(b.interval):
 		b.submit(now, to)
 	}
@@ -88,21 +79,52 @@ func (b *Batcher) continueSubmitting(now time.Duration) (next time.Duration) {
 	return min(u.due(b.interval), u.deadline())
 }
 
-// findCollector returns a member whose batches arrive here often enough, and can reach all others.
-func (b *Batcher) findCollector(now time.Duration) (m member.Member, found bool) {
-	for _, s := range slices.Backward(b.series) {
-		if s.isClosed || s.isSilent(now) || s.interval() > b.interval {
-			continue
-		}
-		if m = b.collectorOf(s); m.State == member.Alive {
-			return m, b.view.Self().State == member.Alive && b.cfg.AllSupport()
-		}
+// findCollector returns a series whose batches come often enough and can reach all members, and its collector. The series may be nil.
+func (b *Batcher) findCollector(now time.Duration) (*series, member.Member) {
+	s := b.runningSeries(now)
+	if s == nil || s.interval() > b.interval || b.view.Self().State != member.Alive || !b.cfg.AllSupport() {
+		return nil, member.Member{}
 	}
-	return m, false
+	m := b.collectorOf(s)
+	if m.State != member.Alive {
+		return nil, m
+	}
+	return s, m
 }
 
-func (b *Batcher) fallBack() {
-	b.Withdraw()
+// accompanyGossip sends further copies of the changes that this node gossips although a series runs. One is the trial, if that is due. The
+// other goes to the source of the batches: a node that has few working links would otherwise gossip mostly on the broken ones.
+func (b *Batcher) accompanyGossip(now time.Duration, s *series, collector member.Member) {
+	if s == nil || !b.echoes.prefersGossip {
+		return
+	}
+	delta := b.cfg.Store.AppendDelta(nil, types.NodeId(b.self), b.submitter.base)
+	own, _, ok := parseDelta(delta)
+	if !ok {
+		return
+	}
+	if now >= b.echoes.trialAt {
+		b.preferGossip(now)
+		b.echoes.trial = sentChange{own.to, now}
+		b.sendChange(now, collector, delta)
+	}
+	if source := b.view.Get(s.source); b.isPeer(source) {
+		b.post(source, delta)
+	}
+}
+
+// leaveToGossip forgets the changes so far.
+func (b *Batcher) leaveToGossip(now time.Duration) {
+	u := &b.submitter
+	u.base = b.cfg.Store.AppendDigest(u.base[:0], types.NodeId(b.self))
+	u.pending = nil
+	u.hasChanged = false
+	u.isGossiped = false
+	b.noteGossiped(now)
+}
+
+func (b *Batcher) fallBack(now time.Duration) {
+	b.leaveToGossip(now)
 	b.out.Gossip = true
 }
 
@@ -117,29 +139,40 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 	}
 	own, _, ok := parseDelta(delta)
 	if !ok {
-		b.fallBack()
+		b.fallBack(now)
 		return
 	}
 	if u.hasChanged {
-		u.pending = append(u.pending, submission{own.to, b.cfg.Store.AppendDigest(nil, self), now + submitTimeout*b.interval})
+		timeout := min(b.interval+b.maxEcho(), echoTimeout*b.interval)
+		u.pending = append(u.pending, submission{sentChange{own.to, now}, b.cfg.Store.AppendDigest(nil, self), now + timeout})
 		u.hasChanged = false
 	}
 	u.sent.add(now, b.gap)
 	u.retryAt = now + b.gap + b.slack(to.Name, b.interval)
-	if to.Name == b.self {
+	b.sendChange(now, to, delta)
+}
+
+func (b *Batcher) sendChange(now time.Duration, collector member.Member, delta []byte) {
+	if collector.Name == b.self {
 		_ = b.collect(now, delta) // it is well formed
 	} else {
-		b.post(to, (&piece{kind: kindChange, body: delta}).encode())
+		b.post(collector, (&piece{kind: kindChange, body: delta}).encode())
 	}
 }
 
 // confirm notes that a batch has this node's changes up to a version.
-func (b *Batcher) confirm(version uint64) {
+func (b *Batcher) confirm(now time.Duration, version uint64) {
+	b.judgeTrial(now, version)
 	u := &b.submitter
-	for len(u.pending) > 0 && u.pending[0].version <= version {
-		u.base = u.pending[0].digest
-		u.pending = u.pending[1:]
-		u.backoff = 0
-		b.out.Confirmed = true
+	echoed := 0
+	for echoed < len(u.pending) && u.pending[echoed].isEchoedBy(version) {
+		echoed++
 	}
+	if echoed == 0 {
+		return
+	}
+	b.judgeEcho(now, now-u.pending[0].at)
+	u.base = u.pending[echoed-1].digest
+	u.pending = u.pending[echoed:]
+	b.out.Confirmed = true
 }

@@ -1,0 +1,142 @@
+package batch
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/multicast"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/types"
+)
+
+// A node's change comes back to it in a batch, and also when it is gossiped. The time of that echo shows how long the change takes to
+// reach the node's nearest peers, whatever the cause of a delay is. So a node submits its changes only while their echoes in batches are
+// not much later than those of gossip. Otherwise it gossips them, and now and then submits one too, as a trial.
+//
+// Round-trip times would be a worse guide. Probes measure each of them too rarely in a large cluster, and they show neither an MTU black
+// hole nor the detours of the tree.
+type echoes struct {
+	gossiped   sentChange    // the gossiped change whose echo is being timed
+	gossipTime time.Duration // the moving average of those echoes
+
+	lateEchoes    int           // consecutive ones in batches
+	lateSince     time.Duration // the arrival of the first of them
+	prefersGossip bool
+
+	trial   sentChange
+	trialAt time.Duration // the earliest time for the next trial
+	backoff time.Duration // before that trial
+}
+
+// A sentChange awaits its echo. The zero value awaits none.
+type sentChange struct {
+	version uint64
+	at      time.Duration
+}
+
+func (c sentChange) isEchoedBy(version uint64) bool { return c.version != 0 && c.version <= version }
+
+// echoTimeout is the number of gossip intervals for which a node waits for an echo at most.
+const echoTimeout = 2
+
+// Packet loss and pauses make some echoes late, and a bad collector all of them. So a node returns to gossip only after this many in a
+// row, and when that has lasted for this many gossip intervals.
+const (
+	maxLateEchoes = 3
+	maxLateTime   = 3
+)
+
+// The pause between two trials doubles within these limits, in gossip intervals.
+const (
+	minBackoff = 2
+	maxBackoff = 160
+)
+
+// noteGossiped begins to time the echo of this node's latest change, unless that of an earlier one may still come.
+func (b *Batcher) noteGossiped(now time.Duration) {
+	e := &b.echoes
+	isWaiting := e.gossiped.version != 0 && now-e.gossiped.at < echoTimeout*b.interval
+	if !isWaiting && b.view.Others() > 0 {
+		_, version, _ := b.cfg.Store.Version(types.NodeId(b.self))
+		e.gossiped = sentChange{uint64(version), now}
+	}
+}
+
+// NoteEcho looks for the echo of a gossiped change in a delta that gossip has brought.
+func (b *Batcher) NoteEcho(now time.Duration, delta []byte) {
+	e := &b.echoes
+	if e.gossiped.version == 0 {
+		return
+	}
+	if id, _, _ := store.About(delta); string(id) != b.self {
+		return
+	}
+	if c, _, ok := parseDelta(delta); ok && e.gossiped.isEchoedBy(c.to) {
+		took := min(now-e.gossiped.at, echoTimeout*b.interval)
+		e.gossipTime = (cmp.Or(e.gossipTime, took) + took) / 2
+		e.gossiped = sentChange{}
+	}
+}
+
+// maxEcho returns how long an echo in a batch may take: a quarter longer than one of gossip. The gossip graph has a few short cycles, so
+// that counts as no shorter than any collector would need, with the wait for its batch.
+func (b *Batcher) maxEcho() time.Duration {
+	return max(b.echoes.gossipTime, b.shortestDetour()+b.gap) * 5 / 4
+}
+
+// shortestDetour returns how long an echo would take if the collector and all relays were as near as this node's nearest neighbor.
+func (b *Batcher) shortestDetour() time.Duration {
+	ring := b.view.Ring()
+	if b.view.IsZoned() {
+		if zones, own := b.view.Zones(); zones[own].Len() > 1 {
+			ring = zones[own].Ring
+		}
+	}
+	var nearest time.Duration
+	position := ring.Search(b.view.Self().Place)
+	for i := range multicast.FanOut {
+		if roundTrip := b.cfg.RoundTrip(ring.At(position + 1 + i).Name); roundTrip > 0 {
+			nearest = min(cmp.Or(nearest, roundTrip), roundTrip)
+		}
+	}
+	hops := 2 // to the collector, and from there to a root
+	for reached := multicast.FanOut; reached < b.view.Live(); reached *= multicast.FanOut {
+		hops++
+	}
+	return time.Duration(hops) * nearest / 2
+}
+
+// judgeEcho counts the echo of a submission.
+func (b *Batcher) judgeEcho(now, took time.Duration) {
+	e := &b.echoes
+	if took <= b.maxEcho() {
+		e.lateEchoes = 0
+		e.backoff = 0
+		return
+	}
+	if e.lateEchoes == 0 {
+		e.lateSince = now
+	}
+	e.lateEchoes++
+	if e.lateEchoes >= maxLateEchoes && now-e.lateSince >= maxLateTime*b.interval {
+		b.preferGossip(now)
+	}
+}
+
+// judgeTrial resumes the submissions if a batch has brought the trial back in time.
+func (b *Batcher) judgeTrial(now time.Duration, version uint64) {
+	e := &b.echoes
+	if e.trial.isEchoedBy(version) {
+		e.prefersGossip = e.prefersGossip && now-e.trial.at > b.maxEcho()
+		e.trial = sentChange{}
+	}
+}
+
+// preferGossip ends the submissions, and schedules the next trial.
+func (b *Batcher) preferGossip(now time.Duration) {
+	e := &b.echoes
+	e.prefersGossip = true
+	e.lateEchoes = 0
+	e.backoff = min(max(2*e.backoff, minBackoff*b.interval), maxBackoff*b.interval)
+	e.trialAt = now + e.backoff
+}

@@ -1,0 +1,85 @@
+package batch
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// A request is answered with the batches that are here, and with the others when they arrive. So a member that the tree does not reach can
+// request the coming batches from a peer, and has them one hop later than that peer.
+//
+// A node keeps only the latest request of each member, so a packet with many of them draws a single response.
+type request struct {
+	piece
+	from    string
+	until   time.Duration
+	packets int // that the response may still take
+}
+
+const (
+	maxResponse = 64 // packets, which fit the default buffer of a socket
+	maxRequests = 32 // that a node keeps
+
+	// requestTime is for how many gossip intervals a request is kept. The batches of maxLookahead take about half of that.
+	requestTime = 5
+)
+
+func (b *Batcher) receiveRequest(now time.Duration, from string, p *piece) {
+	if !b.view.Get(from).State.Live() {
+		return
+	}
+	b.requests = slices.DeleteFunc(b.requests, func(r *request) bool { return r.from == from })
+	if len(b.requests) == maxRequests {
+		b.requests = slices.Delete(b.requests, 0, 1)
+	}
+	p.body = nil // it points into the packet
+	b.requests = append(b.requests, &request{piece: *p, from: from, until: now + requestTime*b.interval, packets: maxResponse})
+}
+
+// continueServing answers the requests as far as it can, and drops those that are done.
+func (b *Batcher) continueServing(now time.Duration) {
+	b.requests = slices.DeleteFunc(b.requests, func(r *request) bool {
+		s := b.findSeries(r.series)
+		if s == nil || now >= r.until {
+			return true
+		}
+		if fragments := r.takeFragments(s); len(fragments) > 0 {
+			b.respond(b.view.Get(r.from), r, fragments)
+		}
+		return len(r.wanted) == 0 || r.packets == 0
+	})
+}
+
+// takeFragments returns the pieces of the wanted batches that are here, which are then no longer wanted.
+func (r *request) takeFragments(s *series) (pieces [][]byte) {
+	r.wanted = slices.DeleteFunc(r.wanted, func(seq uint64) bool {
+		l := s.at(seq)
+		if l == nil || l.isMissing() {
+			return seq <= s.floor
+		}
+		fragments := slices.Collect(slices.Chunk(l.body, fragmentSize))
+		for i, body := range fragments {
+			p := piece{kind: kindFragment, series: s.id, seq: seq, index: i, count: len(fragments), body: body}
+			pieces = append(pieces, p.encode())
+		}
+		return true
+	})
+	return pieces
+}
+
+func (b *Batcher) respond(to member.Member, r *request, fragments [][]byte) {
+	perPacket := maxFragments
+	if r.isNarrow {
+		perPacket = 1
+	}
+	for packet := range slices.Chunk(fragments, perPacket) {
+		if r.packets == 0 || !to.State.Live() {
+			return
+		}
+		r.packets--
+		slices.Reverse(packet) // receivers expect the newest first
+		b.post(to, packet...)
+	}
+}
