@@ -31,6 +31,7 @@ type Broadcaster struct {
 	rumors     rumors
 	order      order
 	packets    []swim.Packet // for the next Ready
+	replies    int           // the pieces in them that answer the latest packet
 	due        []Message
 	freshRumor bool
 }
@@ -108,10 +109,15 @@ func (b *Broadcaster) Receive(now time.Duration, view member.View, from string, 
 	}
 	r := response{to: view.Get(from), room: maxCallResponse}
 	b.receivePiece(now, view, from, raw, &r)
-	for _, piece := range r.pieces {
+	for _, piece := range r.pieces[:min(len(r.pieces), maxReplies-b.replies)] {
 		b.post(r.to, piece)
+		b.replies++
 	}
 }
+
+// maxReplies limits the pieces that answer one packet, however often it repeats a request. It leaves room for the requests of a member
+// that has gaps in many sequences.
+const maxReplies = 4 * maxRequested
 
 // receivePiece handles a piece about a sequence, and adds to r what answers it.
 func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from string, raw []byte, r *response) {
@@ -165,6 +171,7 @@ func (b *Broadcaster) Ready(now time.Duration, view member.View) (out Outcome) {
 	out.Packets, out.Dials, out.Next = b.packets, b.repair.takeDials(view), min(out.Next, next)
 	b.due = nil
 	b.packets = nil
+	b.replies = 0
 	return out
 }
 
