@@ -108,7 +108,7 @@ func (c *Core) checkReach(now time.Duration) {
 func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
 	r := &c.reach
 	peer := list.From.Name
-	if c.cfg.Rules != Nekton || peer == "" {
+	if c.cfg.Rules != Nekton || peer == "" || c.isReplaced(&list.From.Claim) {
 		return
 	}
 	isRejoining := dial.Verify && c.view.Live() == 1
@@ -128,4 +128,12 @@ func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
 	}
 	r.witness = peer
 	r.apart = apart
+}
+
+// isReplaced reports whether a process has left, or another one has its name. It may still answer, with an outdated list. It must not
+// become the witness, since its name does not lead to it, and nothing would clear its evidence.
+func (c *Core) isReplaced(process *member.Claim) bool {
+	m := c.view.Get(process.Name)
+	isOlder := m.State.Live() && process.Stamp.Life.Compare(m.Stamp.Life) < 0
+	return isOlder || process.State == member.Left || process.Name == c.cfg.Self.Name
 }
