@@ -1,7 +1,6 @@
 package nekton
 
 import (
-	"log/slog"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/attach"
@@ -21,8 +20,6 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 		case node.Changed:
 			m := e.Change.Member
 			if e.Change.Replaced {
-				n.log(slog.LevelError, "duplicate node name: replaced by a newer process, shutting down; Config.Name must be unique",
-					"name", n.name, "addr", m.Addr, "other", e.Change.Heir.Addr)
 				go n.stop(false, ErrReplaced) // in another goroutine, because stop waits for this one
 			}
 			if _, listed := n.Member(m.Name); listed && e.Change.Restarted && e.Change.Was.Live() && m.Name != n.name {
@@ -50,16 +47,6 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 			n.server.EnqueueBroadcast(e.Name, e.Text)
 		case node.Skipped:
 			n.server.NoteLostBroadcasts(e.Name, e.Count)
-		case node.Conflict:
-			const message = "duplicate node name: this node replaces an older process; Config.Name must be unique"
-			if n.pace.Due(message) {
-				self, _ := n.Member(n.name)
-				n.log(slog.LevelWarn, message, "name", n.name, "addr", self.Addr, "other", e.Rival.Addr)
-			}
-		case node.Rejected:
-			if message := "dropped metadata or a broadcast from a member"; n.pace.Due(message) {
-				n.log(slog.LevelWarn, message, "member", e.Name, "error", e.Err)
-			}
 		}
 	}
 }

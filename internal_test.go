@@ -94,13 +94,6 @@ func TestAnEventSaysWhatIsNew(t *testing.T) {
 	}
 }
 
-// A key has to be replaced when it has encrypted four billion times, which is long before its nonces run out.
-func TestTheLogAsksForAnotherKeyInTime(t *testing.T) {
-	if first := wornOut(1 << 32); wornOut(1<<32-1) != 0 || first == 0 || wornOut(1<<33-1) != first || wornOut(1<<33) == first {
-		t.Error("it asks too early, too late, or not again")
-	}
-}
-
 // startAt starts a node on loopback, and returns where it listens.
 func startAt(t *testing.T, c Config) (*Node, string) {
 	t.Helper()

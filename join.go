@@ -3,7 +3,6 @@ package nekton
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -25,8 +24,7 @@ func (n *Node) WaitJoined(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	var why error
-	n.engine.Do(func(now time.Duration, us *node.Node) { why = n.whyAlone(now, us) })
+	why := n.engine.WhyAlone()
 	if err = cmp.Or(n.CloseCause(), withEnd(ctx, err)); n.CloseCause() == nil && why != nil {
 		err = fmt.Errorf("%w; %w", why, err)
 	}
@@ -61,28 +59,6 @@ func (n *Node) haveTried(addr netip.AddrPort, err error) {
 // engine's lock held.
 func (n *Node) joined(*node.Node) bool {
 	return n.engine.HasJoinedLocked() || n.alone() && !n.seeds.ExpectsOthers()
-}
-
-// whyAlone explains why the node has no peer. It is called with the engine's lock held.
-func (n *Node) whyAlone(now time.Duration, us *node.Node) error {
-	core := us.Core()
-	if core.View().Others() > 0 {
-		return errors.New("members have responded and their metadata is still in transit; the link may be slow")
-	}
-	var aloneSince time.Duration // earlier attempts say nothing about why the last peer was lost
-	for m := range core.View().All() {
-		if m.Name != n.name {
-			aloneSince = max(aloneSince, m.Since)
-		}
-	}
-	found := n.seeds.OutcomeSince(time.Now().Add(aloneSince - now))
-	switch unmet := core.Unmet(); {
-	case found.Err != nil || !found.Others:
-		return found.Err
-	case len(unmet) > 0 && unmet[len(unmet)-1].At > aloneSince:
-		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise, and firewalls on the way")
-	}
-	return errors.New("a peer responded but is not a member yet")
 }
 
 // discover calls Config.Discover unless a call is in progress, waits for it for a while, and returns the latest result.

@@ -70,9 +70,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 		n.end(err)
 		return nil, errors.Join(err, t.Close())
 	}
-	if c.Keys != nil {
-		n.keyLog.Check(n.config.Logger, c.Keys)
-	}
+	n.keyLog.NoteInitial(n.config.Logger, c.Keys)
 	return n, nil
 }
 
@@ -95,7 +93,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	n.likely = carrier.Likely(n.config.Network, at)
 	protocol.Networks = n.config.Networks
 	us, err := node.New(node.Config{
-		Name: n.name, Release: inspect.Release(), Parts: node.KeptRequests | node.HidesLeaseHints | node.Batches, Protocol: protocol,
+		Name: n.name, Parts: node.KeptRequests | node.HidesLeaseHints | node.Batches, Protocol: protocol,
 		Zone:          n.config.Zone,
 		Store:         storeLimits(),
 		NoIdleStreams: n.config.Timing.NoIdleStreams || !carrier.HasPackets(t),
@@ -118,7 +116,8 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	n.inspector = inspect.New(n.report)
 	n.engine = engine.New(us, engine.Config{
 		Transport: t, Advertise: at, Layer: seal.V2(&n.keys), Wire: wirev2.New(n.config.Cluster), Networks: n.config.Networks,
-		Logger: n.config.Logger, Follow: n.follow, Serve: n.server.Serve, Tried: n.haveTried, Inspector: n.inspector, WarnsOfUDP: true,
+		Logger: n.config.Logger, Follow: n.follow, Serve: n.server.Serve, Tried: n.haveTried, Inspector: n.inspector,
+		Seeds: []*seeds.Seeds{n.seeds}, IsAdvertiseSet: n.config.Advertise != "", ClosesIfReplaced: true,
 	})
 	for topic, h := range n.config.Handlers {
 		n.register(topic, h)

@@ -56,19 +56,16 @@ func WAN() Timing {
 	}
 }
 
-// forEver caps the durations of a Timing. The core multiplies them, and a [time.Duration] overflows after about 290 years.
-const forEver = 365 * 24 * time.Hour
-
 // protocol returns the settings of the protocol core, with the defaults applied.
 func (t Timing) protocol() swim.Config {
-	interval := min(cmp.Or(t.ProbeInterval, time.Second), forEver)
+	interval := cmp.Or(t.ProbeInterval, time.Second)
 	protocol := node.Protocol(types.GossipIntervals{
 		ProbeInterval:    interval,
 		ProbeTimeout:     cmp.Or(t.ProbeTimeout, min(interval/2, 500*time.Millisecond)),
 		SuspicionMult:    cmp.Or(t.SuspicionMult, 4),
-		GossipInterval:   min(cmp.Or(t.GossipInterval, 200*time.Millisecond), forEver),
-		PushPullInterval: min(cmp.Or(t.PushPullInterval, 30*time.Second), forEver),
+		GossipInterval:   cmp.Or(t.GossipInterval, 200*time.Millisecond),
+		PushPullInterval: cmp.Or(t.PushPullInterval, 30*time.Second),
 	})
-	protocol.ForgivenPause = min(t.ForgivenPause, forEver)
+	protocol.ForgivenPause = min(t.ForgivenPause, node.MaxInterval)
 	return protocol
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
@@ -48,32 +49,21 @@ func (n *Node) logWarnings() {
 	}
 }
 
-const (
-	settled     = 10              // protocol periods before a node warns
-	mostMembers = node.MaxMembers // that a node can list
-)
-
-// warnings returns the conditions that hold now. Those that take a path test are in package engine.
+// warnings returns the conditions that hold now. Those that a node of any API can have are in package engine.
 //
 // They are not derived from the findings of package report. Those compare the answers of all nodes, and one answer lacks most of these
 // facts, such as the voter lists of peers and the results of Discover. Building it would also copy the member list at every check.
 func (n *Node) warnings() (list []warning) {
 	add := func(message string, facts ...any) { list = append(list, warning{message, facts}) }
-	if uses := wornOut(n.keys.Uses()); uses > 0 {
-		add("the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
-	}
 	if n.discovery.hangs() {
 		add("Config.Discover times out; check the discovery service, and that the function returns when its context ends")
 	} else if n.discovery.findsNothing() && n.alone() {
 		add("Config.Discover returns no address, and this node is alone; unless it is the first member, check the query, or set Config.Join")
 	}
 	n.engine.Do(func(now time.Duration, node *node.Node) {
-		core, enough := node.Core(), settled*n.config.Timing.protocol().ProbeInterval
+		core, enough := node.Core(), engine.SettledPeriods*n.config.Timing.protocol().ProbeInterval
 		if !node.IsOpen() {
 			return
-		}
-		if n.alone() && n.seeds.ExpectsOthers() {
-			add("cannot reach any other member; retrying", "error", n.whyAlone(now, node))
 		}
 		if rival := node.Voting.Conflict(); rival != nil {
 			add("conflicting voter lists: the other list has a quorum, so this node reports none and grants no leases; "+
@@ -84,20 +74,8 @@ func (n *Node) warnings() (list []warning) {
 				"restart them with the right Config.Voters, or call Node.ChangeVoters", "voters", node.Voting.List(), "other", loser)
 		}
 		view := core.View()
-		if core.CutOff() || view.Others() == view.Suspects() {
+		if core.CutOff() || view.Others() == view.Suspects() || now < enough {
 			return
-		}
-		if view.Live() == mostMembers && core.Stats().Full > 0 {
-			add("member limit reached; ignoring additional members", "listed", view.Live())
-		}
-		if now < enough {
-			return
-		}
-		switch addr := view.Self().Addr; {
-		case core.Apart() && n.config.Advertise != "":
-			add("peers respond but cannot reach this node, so they do not list it; check Config.Advertise", "addr", addr)
-		case core.Apart():
-			add("peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT", "addr", addr)
 		}
 		switch never := unknownVoters(node); {
 		case slices.ContainsFunc(never, n.looksLikeAddress):
@@ -157,9 +135,3 @@ func (n *Node) namesOf(most int) (names []string) {
 	}
 	return names
 }
-
-// wornOut rounds uses down to a multiple of maxKeyUses, so that the warning repeats at each multiple.
-func wornOut(uses uint64) uint64 { return uses / maxKeyUses * maxKeyUses }
-
-// maxKeyUses is the number of encryptions with one key that triggers the first warning. The key's nonces last 65,000 times as long.
-const maxKeyUses = 1 << 32

@@ -57,7 +57,7 @@ func (g *Node) seekMissing() {
 		self, alone := g.joinState()
 		return self, alone || g.GetSelfStatus() != types.NODE_STATUS_UP // without quorum, it is just as urgent
 	}
-	seeds.New(g.missingNames, g.resolve).Watch(g.ctx, seeds.RefreshInterval, state, func(addrs []netip.AddrPort) {
+	g.sought.Watch(g.ctx, seeds.RefreshInterval, state, func(addrs []netip.AddrPort) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.missing = addrs
@@ -118,21 +118,29 @@ func (g *Node) joined() (done bool, err error) {
 		return true, nil
 	case found.Open:
 		return false, nil
-	case found.Self || found.Err == nil:
+	case found.Self:
 		return true, nil
 	}
-	return true, fmt.Errorf("could not join through any seed, retrying in the background: %w", found.Err)
+	if err := g.seeds.Failures(time.Time{}); err != nil {
+		return true, fmt.Errorf("could not join through any seed, retrying in the background: %w", err)
+	}
+	return true, nil
 }
 
 // tried records the result of a join attempt over nekton's protocol. A peer that closes the connection may support only
 // memberlist's protocol, so the node falls back to that.
 func (g *Node) tried(at netip.AddrPort, err error) {
 	if !transport.IsHangUp(err) || g.onMemberlist(true) == nil {
-		g.seeds.Tried(at, err)
+		g.recordAttempt(at, err)
 		return
 	}
 	g.do(func(now time.Duration, n *node.Node) {
 		g.here = without(g.here, at) // until its protocol is known
 		n.Join(now, g.here)
 	})
+}
+
+func (g *Node) recordAttempt(at netip.AddrPort, err error) {
+	g.seeds.Tried(at, err)
+	g.sought.Tried(at, err)
 }

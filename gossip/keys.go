@@ -16,7 +16,7 @@ func (g *Node) SetKeys(keys ...[]byte) error {
 	if err := g.setKeys(keys); err != nil {
 		return fmt.Errorf("gossip: set keys: %w", err)
 	}
-	g.keyLog.Check(g.logger, keys)
+	g.keyLog.NoteChange(g.logger, keys)
 	return nil
 }
 

@@ -89,6 +89,7 @@ type run struct {
 	members    map[types.NodeId]listing
 
 	seeds   *seeds.Seeds
+	sought  *seeds.Seeds     // see seekMissing
 	places  []string         // seed addresses, "host:port"
 	found   []netip.AddrPort // what they resolve to
 	missing []netip.AddrPort // the addresses of the known nodes that are not members
@@ -107,9 +108,7 @@ func NewNode(c Config) (*Node, error) {
 	if err := errors.Join(invalid, g.problem, g.setKeys(c.Keys)); err != nil {
 		return nil, fmt.Errorf("gossip: %w: %w", nekton.ErrConfig, err)
 	}
-	if c.Keys != nil {
-		g.keyLog.Check(g.logger, c.Keys)
-	}
+	g.keyLog.NoteInitial(g.logger, c.Keys)
 	return g, nil
 }
 

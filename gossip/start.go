@@ -63,7 +63,7 @@ func (g *Node) begin(c types.GossipStartConfiguration) error {
 	}
 	g.mu.Lock()
 	g.run = run{
-		provider: c.QuorumProviderType, seeds: seeds.New(g.seedNames, g.resolve),
+		provider: c.QuorumProviderType, seeds: seeds.New(g.seedNames, g.resolve), sought: seeds.NewIdle(g.missingNames, g.resolve),
 		changes: logs.NewSummarizer(g.logger), members: map[types.NodeId]listing{},
 	}
 	g.active = g.activeDomains(c.ActiveMap)
@@ -122,6 +122,7 @@ func (g *Node) open() error {
 		Transport: sockets, Advertise: at, Layer: seal.V2(&g.keys), Wire: g.wire(),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
 		Follow: g.follow, Serve: noMessages, Tried: g.tried, Other: g.onMemberlist, Inspector: in,
+		Seeds: []*seeds.Seeds{g.seeds, g.sought}, IsAdvertiseSet: g.advertise != "",
 	})
 	g.mu.Lock()
 	g.engine = e

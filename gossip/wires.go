@@ -61,7 +61,7 @@ func (g *Node) openMemberlist() *engine.Engine {
 	layer, _ := seal.V1(seal.Config{Keyring: &g.keys, NoCompression: true}) // this config is always valid
 	e := own.Beside(n, engine.Config{
 		Advertise: at, Layer: layer, Wire: wirev1.Wire{}, Logger: g.logger,
-		Follow: g.follow, Serve: noMessages, Tried: g.seeds.Tried,
+		Follow: g.follow, Serve: noMessages, Tried: g.recordAttempt,
 		Program: engine.Program{Admit: g.admit, Unite: g.unite, State: g.state, Merge: g.merge},
 	})
 	e.Do(func(now time.Duration, n *node.Node) { n.Join(now, targets) })

@@ -31,6 +31,11 @@ func (e *Engine) dial(d swim.Dial) {
 	if _, waits := e.openJoins.Load(d.To); waits && d.First.Join {
 		return
 	}
+	if d.First.Kind == swim.FrameOpen {
+		for _, list := range e.cfg.Seeds {
+			list.Dialing(d.To)
+		}
+	}
 	end := func(err error) { e.endDial(&d, err) }
 	if d.First.Kind == swim.FramePing && d.First.Idle == 0 {
 		if e.cfg.Dials != nil && !e.cfg.Dials(d.First.Name) {
@@ -114,6 +119,9 @@ func (e *Engine) endDial(d *swim.Dial, err error) {
 			n.Broken(now, d, transport.IsRefused(err))
 		}
 	})
+	if d.First.Kind == swim.FrameOpen && (transport.IsRefused(err) || errors.As(err, new(*RefusedError))) {
+		e.dialNextSeed()
+	}
 }
 
 // runDial opens a connection for the node, and carries its frames until the conversation ends.

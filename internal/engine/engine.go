@@ -7,7 +7,7 @@
 //
 // input.go has that cycle, packet.go UDP, dial.go and serve.go the two ends of a TCP connection, and ask.go and respond.go those of
 // a request, with kept.go and pool.go for its connection. program.go has what only memberlist's wire protocol needs, and backpressure.go
-// and writes.go adapt gossip to an application's own transport.
+// and writes.go adapt gossip to an application's own transport. warnings.go logs the faults that a node of any API can have.
 package engine
 
 import (
@@ -23,6 +23,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/nekton-go/nekton/internal/engine/seeds"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
@@ -57,10 +58,14 @@ type Config struct {
 	Tried func(addr netip.AddrPort, err error)
 	// Other returns the engine for traffic in memberlist's wire protocol, or nil; see Engine.Beside. It is called without any lock.
 	Other func(stream bool) *Engine
-	// Inspector serves diagnostic queries. It may be nil.
+	// Inspector serves diagnostic queries. Without one, the engine neither announces its release nor checks for lasting conditions.
 	Inspector Inspector
-	// WarnsOfUDP makes the engine log why its probes get no acks over UDP. It needs an Inspector.
-	WarnsOfUDP bool
+	// Seeds has the lists of addresses through which the owner joins, and in which it records the results of Tried.
+	Seeds []*seeds.Seeds
+
+	// These select the wording of warnings.
+	IsAdvertiseSet   bool // the application has chosen the advertised address
+	ClosesIfReplaced bool // the owner shuts down when a newer process takes the node's name
 
 	Program // only on memberlist's wire protocol
 }
@@ -121,7 +126,7 @@ func (e *Engine) Run() {
 	spawn.Go(&e.group, e.readPackets)
 	spawn.Go(&e.group, func() { e.streams.Serve(e.serve) })
 	if e.cfg.Inspector != nil {
-		spawn.Go(&e.group, e.watchPaths)
+		spawn.Go(&e.group, e.watch)
 	}
 }
 
@@ -143,7 +148,12 @@ func (e *Engine) openNode() {
 	_, _ = crand.Read(seed[:]) // it never fails
 	rng := rand.New(rand.NewChaCha8(seed))
 	life := member.NewLife(e.cfg.Generation, time.Now(), rng)
-	e.Do(func(now time.Duration, n *node.Node) { n.Open(now, e.cfg.Advertise, life, e.wireForNode(), rng) })
+	e.Do(func(now time.Duration, n *node.Node) {
+		if e.cfg.Inspector != nil {
+			n.SetRelease(e.cfg.Inspector.Release())
+		}
+		n.Open(now, e.cfg.Advertise, life, e.wireForNode(), rng)
+	})
 }
 
 // Self returns this node's own row of the membership list.

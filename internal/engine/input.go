@@ -95,8 +95,12 @@ func (e *Engine) noteEvent(event *node.Event) {
 	if e.cfg.Inspector != nil {
 		e.cfg.Inspector.NoteEvent(e.node, event)
 	}
+	if !e.cfg.Wire.Memberlist() {
+		e.warnOfEvent(event)
+	}
 	switch event.Kind {
 	case node.Changed:
+		e.countPeer(&event.Change)
 		e.noteAccusation(&event.Change)
 	case node.Pinged:
 		e.notePingResult(event.Ping)

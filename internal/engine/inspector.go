@@ -19,6 +19,8 @@ import (
 type Inspector interface {
 	// Attach is called once, by New, before any other method.
 	Attach(*Engine)
+	// Release returns the version of nekton that the node announces.
+	Release() string
 	// NoteEvent and NoteAck observe each event and each ack over UDP. They are called with the lock held.
 	NoteEvent(*node.Node, *node.Event)
 	NoteAck(from netip.AddrPort, seq uint32)

@@ -1,12 +1,23 @@
 package engine
 
-import "github.com/nekton-go/nekton/swim"
+import (
+	"errors"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine/seeds"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
 
 // joining tracks whether the node has caught up with a cluster. It depends on what the node knows, and not on how a connection ended:
 // a push-pull may break after it has brought everything, and then no further one is due. The engine's lock guards it.
 type joining struct {
 	synced bool // the node has merged a peer's membership list, or found that its own is equal to one
 	done   bool // synced, and every member on that list has answered and sent its values, or failed to
+
+	// peers counts the live members that events have reported. A new member is reported once its metadata has arrived.
+	peers int
 }
 
 // noteFrame is called after the node has taken a frame. Three kinds complete the peer's list: its answer to our push-pull, the
@@ -34,3 +45,74 @@ func (e *Engine) updateJoining() {
 
 // HasJoinedLocked reports whether the node has ever known all that another member knew. The caller holds the lock, as within Do or Until.
 func (e *Engine) HasJoinedLocked() bool { return e.joining.done }
+
+// countPeer is called for each change of a member.
+func (e *Engine) countPeer(c *member.Change) {
+	switch isLive := c.Member.State.Live(); {
+	case c.Member.Name == e.node.Core().View().Self().Name:
+	case isLive && !c.Was.Live():
+		e.joining.peers++
+	case !isLive && c.Was.Live():
+		e.joining.peers--
+	}
+}
+
+// dialNextSeed is called when an address has refused a push-pull. A node that is alone tries only six addresses per second, because
+// each may be silent and hold a socket. One that refuses holds none, so a seed that was never tried takes its turn.
+func (e *Engine) dialNextSeed() {
+	var d swim.Dial
+	e.input(func(_ time.Duration, n *node.Node) {
+		if view := n.Core().View(); view.Others() > 0 || !view.Self().State.Live() {
+			return
+		}
+		for _, list := range e.cfg.Seeds {
+			if addr, ok := list.TakeUndialed(); ok {
+				d = n.PushPull(addr)
+				return
+			}
+		}
+	})
+	if d.First.Kind != 0 {
+		e.dial(d)
+	}
+}
+
+// WhyAlone explains why the node has no peer. It returns nil if the seeds name no other node.
+func (e *Engine) WhyAlone() error {
+	var aloneSince time.Duration // earlier attempts say nothing about why the last peer was lost
+	var hasResponders, hasUnreachablePeer bool
+	e.Read(func(_ time.Duration, n *node.Node) {
+		view, unmet := n.Core().View(), n.Core().Unmet()
+		for m := range view.All() {
+			if m.Name != view.Self().Name {
+				aloneSince = max(aloneSince, m.Since)
+			}
+		}
+		hasResponders = view.Others() > 0
+		hasUnreachablePeer = len(unmet) > 0 && unmet[len(unmet)-1].At > aloneSince
+	})
+	if hasResponders {
+		return errors.New("members have responded and their metadata is still in transit; the link may be slow")
+	}
+	list := e.seedsOfOthers()
+	if list == nil {
+		return nil
+	}
+	if err := list.Failures(e.began.Add(aloneSince)); err != nil {
+		return err
+	}
+	if hasUnreachablePeer {
+		return errors.New("a peer responded but is unreachable at its advertised address; check its Config.Advertise, and firewalls on the way")
+	}
+	return errors.New("a peer responded but is not a member yet")
+}
+
+// seedsOfOthers returns the first list of seeds that names another node, or nil.
+func (e *Engine) seedsOfOthers() *seeds.Seeds {
+	for _, list := range e.cfg.Seeds {
+		if list.ExpectsOthers() {
+			return list
+		}
+	}
+	return nil
+}

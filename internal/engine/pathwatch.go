@@ -6,31 +6,19 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"
 )
 
-// watchPaths is the only code that tests paths without a query. It runs at most one test in each interval, until Close.
+// checkPaths is the only code that tests paths without a query. It runs at most one test.
 //
 // It tests only for a reason: a stalled connection, a failed dial, or a long time without an ack. Periodic large pings would add a third to
 // the idle traffic.
-func (e *Engine) watchPaths() {
-	acks := ackCount{since: time.Now()}
-	for {
-		select {
-		case <-time.After(logs.CheckInterval):
-		case <-e.life.Done():
-			return
-		}
-		if e.cfg.WarnsOfUDP {
-			e.checkAcks(&acks)
-		}
-		q, latest := e.symptoms.next()
-		if q != nil {
-			e.investigate(q, latest)
-		}
+func (e *Engine) checkPaths() {
+	q, latest := e.symptoms.next()
+	if q != nil {
+		e.investigate(q, latest)
 	}
 }
 
@@ -117,8 +105,11 @@ type ackCount struct {
 	since time.Time
 }
 
-// noAcksAfter is how long acks must be missing to be a symptom.
-const noAcksAfter = 20 * time.Second
+// Acks must be missing for both this time and this many protocol periods to be a symptom.
+const (
+	noAcksAfter   = 20 * time.Second
+	noAcksPeriods = 4
+)
 
 // checkAcks notes or clears the symptom noAcks. Its target is a random member that is alive.
 func (e *Engine) checkAcks(last *ackCount) {
@@ -129,8 +120,10 @@ func (e *Engine) checkAcks(last *ackCount) {
 		*last = ackCount{count, time.Now()}
 		e.symptoms.clear(symptom{kind: noAcks})
 	}
-	hasOtherCause := core.CutOff() || core.Apart()
-	if hasOtherCause || time.Since(last.since) < noAcksAfter {
+	period := e.node.Protocol().ProbeInterval
+	sendsProbes := period > 0 && core.View().Self().State.Live()
+	hasOtherCause := !sendsProbes || core.CutOff() || core.Apart()
+	if hasOtherCause || time.Since(last.since) < max(noAcksAfter, noAcksPeriods*period) {
 		return
 	}
 	rng := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))

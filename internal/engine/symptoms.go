@@ -39,7 +39,7 @@ type inquiry struct {
 	symptom
 	latest sighting // guarded by the lock of symptoms
 
-	// Only watchPaths uses these:
+	// Only checkPaths uses these:
 	tested    time.Time
 	confirmed int // path tests in a row that have found a cause
 	isLogged  bool

@@ -53,6 +53,9 @@ func (in *Inspector) Attach(e *engine.Engine) {
 	in.engine, in.wire, in.layer = e, e.Wire(), seal.ForQueries(e.Layer())
 }
 
+// Release is part of [engine.Inspector].
+func (in *Inspector) Release() string { return Release() }
+
 // Layer returns the encryption layer for queries that this node sends.
 func (in *Inspector) Layer() seal.Layer { return in.layer }
 

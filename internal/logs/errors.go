@@ -1,14 +1,27 @@
 package logs
 
 import (
-	"errors"
-	"fmt"
+	"slices"
+	"strings"
 )
 
 // JoinErrors is like errors.Join, but keeps the message on one line.
-func JoinErrors(a, b error) error {
-	if a == nil || b == nil {
-		return errors.Join(a, b)
+func JoinErrors(errs ...error) error {
+	list := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
+	if len(list) == 0 {
+		return nil
 	}
-	return fmt.Errorf("%w; %w", a, b)
+	return &joinedErrors{list}
+}
+
+type joinedErrors struct{ list []error }
+
+func (e *joinedErrors) Unwrap() []error { return e.list }
+
+func (e *joinedErrors) Error() string {
+	texts := make([]string, len(e.list))
+	for i, err := range e.list {
+		texts[i] = err.Error()
+	}
+	return strings.Join(texts, "; ")
 }

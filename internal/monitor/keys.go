@@ -8,21 +8,45 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/seal"
 )
 
-// A KeyLog logs key lists that are valid but unsafe. The zero value is ready for use, and it is safe for concurrent use.
+// A KeyLog logs changes of a key list, and lists that are valid but unsafe. The zero value is ready for use, and it is safe for concurrent
+// use.
 type KeyLog struct {
 	latest atomic.Value // a hash of the latest list
 }
 
-// Check logs the weaknesses of a key list, unless it equals the previous one.
-func (l *KeyLog) Check(logger *slog.Logger, keys [][]byte) {
-	hash := sha256.Sum256(fmt.Appendf(nil, "%q", keys))
-	previous := l.latest.Swap(hash)
-	if previous == hash {
+// NoteChange logs a list of SetKeys and its weaknesses, unless it equals the previous one.
+func (l *KeyLog) NoteChange(logger *slog.Logger, keys [][]byte) {
+	if !l.isNew(keys) {
 		return
 	}
+	names := inspect.Fingerprints(keys)
+	for i, key := range keys {
+		if len(key) == 0 {
+			names[i] = "none"
+		}
+	}
+	logger.Info("nekton: keys changed", "fingerprints", names)
+	warnOfKeys(logger, keys)
+}
+
+// NoteInitial logs the weaknesses of Config.Keys.
+func (l *KeyLog) NoteInitial(logger *slog.Logger, keys [][]byte) {
+	if keys != nil && l.isNew(keys) {
+		warnOfKeys(logger, keys)
+	}
+}
+
+// isNew records a list, and reports whether it differs from the previous one.
+func (l *KeyLog) isNew(keys [][]byte) bool {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q", keys))
+	return l.latest.Swap(hash) != hash
+}
+
+func warnOfKeys(logger *slog.Logger, keys [][]byte) {
 	if len(keys) == 0 {
 		logger.Warn("nekton: encryption is disabled: the key list is empty or contains only none")
 	}

@@ -52,11 +52,15 @@ const (
 	maxPacket    = 1400             // bytes, which fit one Ethernet frame with the headers of a tunnel
 )
 
+// MaxInterval caps an application's durations. The core multiplies them, and a [time.Duration] overflows after about 290 years.
+const MaxInterval = 365 * 24 * time.Hour
+
 // Protocol returns the settings of the core for an application's intervals.
 func Protocol(i types.GossipIntervals) swim.Config {
 	return swim.Config{
-		ProbeInterval: i.ProbeInterval, ProbeTimeout: i.ProbeTimeout, SuspicionMult: i.SuspicionMult, IndirectProbes: 3,
-		GossipInterval: i.GossipInterval, GossipNodes: 3, RetransmitMult: 4, PushPullInterval: i.PushPullInterval,
+		ProbeInterval: min(i.ProbeInterval, MaxInterval), ProbeTimeout: min(i.ProbeTimeout, MaxInterval),
+		GossipInterval: min(i.GossipInterval, MaxInterval), PushPullInterval: min(i.PushPullInterval, MaxInterval),
+		SuspicionMult: i.SuspicionMult, IndirectProbes: 3, GossipNodes: 3, RetransmitMult: 4,
 		HealInterval: healInterval, TombstoneTTL: tombstoneTTL, MaxMembers: MaxMembers, Budget: maxPacket,
 	}
 }

@@ -170,6 +170,9 @@ func (n *Node) Close(now time.Duration, left bool) {
 // Protocol returns the settings of the core, as they were given to New.
 func (n *Node) Protocol() swim.Config { return n.cfg.Protocol }
 
+// SetRelease replaces Config.Release, from the next Open on.
+func (n *Node) SetRelease(release string) { n.cfg.Release = release }
+
 // IsOpen reports whether the node is a member.
 func (n *Node) IsOpen() bool { return n.open }
 

@@ -50,6 +50,9 @@ type Layer interface {
 	// KeysDigest identifies the current keys, their order and the policy.
 	KeysDigest() KeysDigest
 
+	// KeyUses is [Keyring.Uses].
+	KeyUses() uint64
+
 	// Stream returns the framing of one TCP connection. Zero fields of limits mean the defaults, and dialled says that this node has opened
 	// the connection. The framing's errors may be a *[RejectedError]. Its messages are in b, which the caller must not use for anything else
 	// until it is done with the last of them.
@@ -132,6 +135,9 @@ func (c *crypt) Private() bool {
 	r := c.keyring.load()
 	return r != nil && r.policy == Required
 }
+
+// KeyUses is part of [Layer].
+func (c *crypt) KeyUses() uint64 { return c.keyring.Uses() }
 
 // A KeysDigest is a hash of the state of a keyring. It is zero without keys.
 type KeysDigest [sha256.Size]byte

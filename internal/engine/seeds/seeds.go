@@ -2,11 +2,10 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -14,9 +13,6 @@ import (
 
 	"github.com/nekton-go/nekton/internal/logs"
 )
-
-// ErrSelf is the result of a join attempt that reached the node itself.
-var ErrSelf = errors.New("the address is this node's own")
 
 // Seeds holds the seed names, their addresses, and the result of trying each address. It is safe for concurrent use.
 type Seeds struct {
@@ -29,16 +25,9 @@ type Seeds struct {
 	hosts     map[string]*host // by name
 	resolved  chan struct{}    // nil, or closed when a look-up ends
 	refreshed time.Time
-	addrs     []netip.AddrPort
-	nameErr   error                      // why some names have no address
-	tried     map[netip.AddrPort]attempt // the latest
-	met       bool                       // a push-pull has succeeded, with a seed or another node
-}
-
-// An attempt is the result of trying one address.
-type attempt struct {
-	err error // nil: another node has answered; ErrSelf: this one
-	end time.Time
+	addrs     []netip.AddrPort // sorted
+	nameErr   error            // why some names have no address
+	attempts
 }
 
 // A host is the result of resolving one name.
@@ -50,8 +39,17 @@ type host struct {
 
 // New returns the seeds that names lists. lookUp resolves one name.
 func New(names func(context.Context) ([]string, error), lookUp func(context.Context, string) ([]netip.AddrPort, error)) *Seeds {
-	return &Seeds{names: names, lookUp: lookUp, tried: map[netip.AddrPort]attempt{}}
+	s := NewIdle(names, lookUp)
+	s.nameErr = errLookingUp
+	return s
 }
+
+// NewIdle is New for seeds that are needed only later. They count as an empty list until the first Find has resolved them.
+func NewIdle(names func(context.Context) ([]string, error), lookUp func(context.Context, string) ([]netip.AddrPort, error)) *Seeds {
+	return &Seeds{names: names, lookUp: lookUp, attempts: attempts{tried: map[netip.AddrPort]attempt{}}}
+}
+
+var errLookingUp = errors.New("still resolving the seed addresses")
 
 // RefreshInterval is how long resolved addresses are reused.
 const RefreshInterval = 30 * time.Second
@@ -88,7 +86,7 @@ func (s *Seeds) Watch(ctx context.Context, interval time.Duration, state func() 
 // time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per RefreshInterval.
 func (s *Seeds) Find(ctx context.Context, self netip.AddrPort, alone bool) []netip.AddrPort {
 	s.mu.Lock()
-	s.tried[self] = attempt{err: ErrSelf}
+	s.recordLocked(self, attempt{err: ErrSelf})
 	due := alone || s.nameErr != nil || time.Since(s.refreshed) >= RefreshInterval
 	s.mu.Unlock()
 	if due {
@@ -111,7 +109,7 @@ func (s *Seeds) refresh(ctx context.Context) {
 	}
 	hosts := map[string]*host{}
 	for _, name := range names {
-		p := s.hosts[name]
+		p := cmp.Or(hosts[name], s.hosts[name])
 		if p == nil {
 			p = &host{err: fmt.Errorf("%s: DNS lookup still in progress", name)}
 		}
@@ -128,15 +126,16 @@ func (s *Seeds) refresh(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addrs = nil
+	errs := []error{nameErr}
 	for _, name := range names {
 		s.addrs = append(s.addrs, hosts[name].addrs...)
-		nameErr = logs.JoinErrors(nameErr, hosts[name].err)
+		errs = append(errs, hosts[name].err)
 	}
 	slices.SortFunc(s.addrs, netip.AddrPort.Compare)
 	s.addrs = slices.Compact(s.addrs)
-	s.nameErr = nameErr
+	s.nameErr = logs.JoinErrors(errs...)
 	s.refreshed = time.Now()
-	maps.DeleteFunc(s.tried, func(at netip.AddrPort, _ attempt) bool { return !slices.Contains(s.addrs, at) })
+	s.recountLocked()
 }
 
 // awaitLookUps waits for the pending look-ups, but only briefly once there is an address to try.
@@ -203,67 +202,3 @@ func (s *Seeds) Wait() {
 	s.mu.Unlock()
 	group.Wait()
 }
-
-// Tried records the result of a join attempt: nil if another node responded.
-func (s *Seeds) Tried(at netip.AddrPort, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.met = s.met || err == nil
-	if slices.Contains(s.addrs, at) { // the node also tries addresses that are not seeds
-		s.tried[at] = attempt{err, time.Now()}
-	}
-}
-
-// An Outcome summarizes the join attempts.
-type Outcome struct {
-	Open   bool  // an address was not tried yet
-	Met    bool  // a push-pull with another node has succeeded
-	Self   bool  // an address is our own
-	Others bool  // an address is not our own
-	Err    error // the failures of look-ups and join attempts
-}
-
-// Outcome summarizes the join attempts so far.
-func (s *Seeds) Outcome() Outcome { return s.OutcomeSince(time.Time{}) }
-
-// ExpectsOthers reports whether the seeds name another node, or may do so once they are resolved.
-func (s *Seeds) ExpectsOthers() bool {
-	found := s.Outcome()
-	return found.Open || found.Err != nil || found.Others
-}
-
-// OutcomeSince is like Outcome, but an address counts as untried if its latest attempt has ended before a time.
-func (s *Seeds) OutcomeSince(since time.Time) Outcome {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	o := Outcome{Open: s.refreshed.IsZero(), Met: s.met, Err: s.nameErr}
-	if o.Open {
-		o.Err = errLookingUp
-	}
-	for _, at := range s.addrs {
-		latest, tried := s.tried[at]
-		err := latest.err
-		if errors.Is(err, ErrSelf) {
-			o.Self = true
-			continue
-		}
-		o.Others = true
-		var dial *net.OpError
-		switch {
-		case !tried || latest.end.Before(since):
-			o.Open = true
-			err = errNoAnswerYet
-		case err == nil:
-			continue
-		case errors.As(err, &dial):
-			err = dial.Err // the OpError would name the address again
-		}
-		o.Err = logs.JoinErrors(o.Err, fmt.Errorf("%v: %w", at, err))
-	}
-	return o
-}
-
-var (
-	errNoAnswerYet = errors.New("no response yet")
-	errLookingUp   = errors.New("still resolving the seed addresses")
-)

@@ -1,0 +1,101 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/node"
+)
+
+// Every node on nekton's wire protocol logs these warnings, whatever its API. Module memberlist words its own for the settings of that
+// library, and so do its releases, which run on this engine.
+
+// warnOfEvent is called with the lock held.
+func (e *Engine) warnOfEvent(event *node.Event) {
+	log := e.cfg.Logger
+	switch {
+	case event.Kind == node.Changed && event.Change.Replaced:
+		message := "nekton: duplicate node name: replaced by a newer process, so this one stays out of the cluster; stop it"
+		if e.cfg.ClosesIfReplaced {
+			message = "nekton: duplicate node name: replaced by a newer process, shutting down; Config.Name must be unique"
+		}
+		log.Error(message, "name", event.Name, "addr", event.Change.Member.Addr, "other", event.Change.Heir.Addr)
+	case event.Kind == node.Conflict && e.pace.Due("conflict"):
+		log.Warn("nekton: duplicate node name: this node replaces an older process; Config.Name must be unique",
+			"name", event.Name, "addr", e.node.Core().View().Self().Addr, "other", event.Rival.Addr)
+	case event.Kind == node.Rejected && e.pace.Due("rejected"):
+		log.Warn("nekton: dropped metadata or a broadcast from a member", "member", event.Name, "error", event.Err)
+	}
+}
+
+// watch checks for lasting conditions until Close.
+func (e *Engine) watch() {
+	acks := ackCount{since: time.Now()}
+	for {
+		select {
+		case <-time.After(logs.CheckInterval):
+		case <-e.life.Done():
+			return
+		}
+		if !e.cfg.Wire.Memberlist() {
+			e.warnOfWornKey()
+			e.warnIfAlone()
+			e.Read(e.warnOfMembership)
+			e.checkAcks(&acks)
+		}
+		e.checkPaths()
+	}
+}
+
+// maxKeyUses is the number of encryptions with one key that triggers the first warning. The key's nonces last 65,000 times as long.
+const maxKeyUses = 1 << 32
+
+func (e *Engine) warnOfWornKey() {
+	uses := e.cfg.Layer.KeyUses() / maxKeyUses * maxKeyUses // the warning repeats at each multiple
+	if uses > 0 && e.pace.DueLasting("worn key", uses) {
+		e.cfg.Logger.Warn("nekton: the primary key has reached its usage limit; rotate it with Node.SetKeys", "uses", uses)
+	}
+}
+
+func (e *Engine) warnIfAlone() {
+	if !e.isAlone() || e.seedsOfOthers() == nil {
+		return
+	}
+	if other := e.Sibling(); other != nil && !other.isAlone() {
+		return
+	}
+	why := e.WhyAlone()
+	if e.pace.DueLasting("alone", why) {
+		e.cfg.Logger.Warn("nekton: cannot reach any other member; retrying", "error", why)
+	}
+}
+
+// isAlone reports whether the node is a member, and has reported no live peer to its owner.
+func (e *Engine) isAlone() (is bool) {
+	e.Read(func(_ time.Duration, n *node.Node) { is = n.Core().View().Self().State.Live() && e.joining.peers == 0 })
+	return is
+}
+
+// SettledPeriods is how many protocol periods a node runs before it warns of what its peers do not know yet.
+const SettledPeriods = 10
+
+// warnOfMembership is called with the lock held.
+func (e *Engine) warnOfMembership(now time.Duration, n *node.Node) {
+	core, view := n.Core(), n.Core().View()
+	if !view.Self().State.Live() || core.CutOff() || view.Others() == view.Suspects() {
+		return
+	}
+	if view.Live() == n.Protocol().MaxMembers && core.Stats().Full > 0 && e.pace.DueLasting("full") {
+		e.cfg.Logger.Warn("nekton: member limit reached; ignoring additional members", "listed", view.Live())
+	}
+	if !core.Apart() || now < SettledPeriods*n.Protocol().ProbeInterval {
+		return
+	}
+	message := "nekton: peers respond but cannot reach this node, so they do not list it; check for an inbound firewall or NAT"
+	if e.cfg.IsAdvertiseSet {
+		message = "nekton: peers respond but cannot reach this node, so they do not list it; check Config.Advertise"
+	}
+	if addr := view.Self().Addr; e.pace.DueLasting("apart", addr) {
+		e.cfg.Logger.Warn(message, "addr", addr)
+	}
+}

@@ -1,0 +1,104 @@
+//go:build go1.25
+
+package engine_test
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
+	"github.com/nekton-go/nekton/internal/inspect"
+	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/types"
+)
+
+// These warnings take too long to provoke through an API, so the tests use engines without one.
+
+// A usedLayer reports a chosen number of encryptions.
+type usedLayer struct {
+	seal.Layer
+	uses *atomic.Uint64
+}
+
+func (l usedLayer) KeyUses() uint64 { return l.uses.Load() }
+
+// bare is a network of engines that share a log.
+type bare struct {
+	*testing.T
+	nektontest.Network
+	log  testkit.Log
+	uses atomic.Uint64
+}
+
+func (b *bare) start(c node.Config, maxMembers int) *engine.Engine {
+	c.Protocol = node.Protocol(types.GossipIntervals{
+		ProbeInterval: time.Second, ProbeTimeout: time.Second / 2, SuspicionMult: 4, GossipInterval: time.Second / 5,
+	})
+	c.Protocol.MaxMembers = maxMembers
+	n, err := node.New(c)
+	if err != nil {
+		b.Fatal(err)
+	}
+	t, err := carrier.Listen(b.Host(c.Name), ":7946")
+	if err != nil {
+		b.Fatal(err)
+	}
+	e := engine.New(n, engine.Config{
+		Transport: t, Advertise: t.LocalAddr(), Layer: usedLayer{seal.V2(nil), &b.uses}, Wire: wirev2.New(""), Inspector: inspect.New(nil),
+		Logger: slog.New(slog.NewTextHandler(&b.log, nil)), Follow: func(time.Duration, *node.Node, []node.Event) {},
+	})
+	e.Run()
+	b.Cleanup(func() { _ = e.Close(false) })
+	return e
+}
+
+func (b *bare) expectAfterAMinute(count int, message string) {
+	b.Helper()
+	time.Sleep(time.Minute)
+	if got := b.log.Count(message); got != count {
+		b.Errorf("%q is logged %d times, want %d:\n%s", message, got, count, &b.log)
+	}
+}
+
+// A key has to be replaced when it has encrypted four billion times, which is long before its nonces run out.
+func TestTheLogAsksForAnotherKeyInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bare{T: t}
+		b.start(node.Config{Name: "a"}, 10)
+		for i, uses := range []uint64{1<<32 - 1, 1 << 32, 1<<33 - 1, 1 << 33} {
+			b.uses.Store(uses)
+			b.expectAfterAMinute((i+1)/2, "reached its usage limit")
+		}
+	})
+}
+
+func TestReachedLimitsAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bare{T: t}
+		small := b.start(node.Config{Name: "small", Store: store.Config{MaxValue: 10}}, 2)
+		for _, name := range []string{"first", "second"} {
+			e := b.start(node.Config{Name: name}, 10)
+			e.Do(func(_ time.Duration, n *node.Node) {
+				_ = n.Values.Set(time.Now(), "key", make([]byte, 100))
+				n.Publish()
+			})
+			if err := e.Join(t.Context(), "small", small.Self().Addr); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		b.expectAfterAMinute(1, "member limit reached")
+		if b.log.Count("dropped metadata") == 0 {
+			t.Errorf("the rejected value is not logged:\n%s", &b.log)
+		}
+	})
+}
