@@ -5,6 +5,8 @@ package released
 import (
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -42,7 +44,13 @@ func (s batchSocket) ReadFrom(b []byte) (int, net.Addr, error) {
 	return size, from, err
 }
 
-// Releases up to 0.6 know no batches. Each change has a key of its own, so that no later one hides its loss.
+// releaseKnowsBatches is true since 0.7.
+func releaseKnowsBatches() bool {
+	_, err := os.Stat(filepath.Join(os.Getenv("NEKTON_RELEASED_TREE"), "internal", "node", "batch"))
+	return err == nil
+}
+
+// A node that knows no batches ends them. Each change has a key of its own, so that no later one hides its loss.
 func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 	play(t, func(c *cluster) {
 		c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
@@ -72,7 +80,8 @@ func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 			}
 			joiner := start(old, fmt.Sprint("old", round), &toOld)
 			keepBusy(time.Second / 2)
-			if keepBusy(time.Second) || toOld.Load() > 0 {
+			isBatched := keepBusy(time.Second)
+			if !releaseKnowsBatches() && (isBatched || toOld.Load() > 0) {
 				c.Errorf("batches go on, and the released node has got %d packets about them", toOld.Load())
 			}
 			time.Sleep(time.Second)
