@@ -7,6 +7,9 @@ SEEDS ?= 100000
 FROM ?= $(shell .ci/seed)
 DURATION ?= 20m
 
+# No version of staticcheck both builds with Go 1.25 and reads the packages of Go 1.27.
+STATICCHECK = $(if $(filter go1.25%,$(shell go env GOVERSION)),v0.6.1,v0.8.2)
+
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
@@ -80,7 +83,7 @@ papers-quick: ## run those experiments in tiny clusters, as a smoke test
 lint: ## run gofmt, go vet and staticcheck
 	@test -z "$$(git ls-files '*.go' | xargs gofmt -l | tee -a /dev/stderr)"
 	go vet -tags examples work
-	go run honnef.co/go/tools/cmd/staticcheck@v0.6.1 -tags examples work
+	go run honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK) -tags examples work
 
 pins: ## make the nested modules require the current commit, and commit that
 	.ci/pins

@@ -15,6 +15,10 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
+        go: [stable]
+        include:
+          - os: ubuntu-latest
+            go: "1.25" # the oldest that CONTRIBUTING.md allows
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
@@ -23,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # not the latest: the staticcheck of make lint has to support it
+          go-version: ${{ matrix.go }}
           cache-dependency-path: "**/go.sum"
       - name: Demo
         run: go run ./cmd/nekton demo

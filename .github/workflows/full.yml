@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # not the latest: the staticcheck of make lint has to support it
+          go-version: stable
           cache-dependency-path: "**/go.sum"
       - name: Check everything
         # As root, because some checks install packages or create network namespaces.

@@ -272,6 +272,18 @@ func TestVotersFilesAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
+func TestEveryPartOfAValueIsRejectedWithAdvice(t *testing.T) {
+	for _, text := range []string{`-1.5e+3`, `true`, `null`, `"\u00e9\ud83d"`, `{"a": [-1]}`, `[-1, “é”]`, "\x80\xe2\x80\x00"} {
+		for start := range len(text) {
+			for end := start; end <= len(text); end++ {
+				if got, err := parseVoters([]byte(text[start:end])); err == nil || !strings.Contains(err.Error(), "want a JSON array") {
+					t.Errorf("%q gives %q, %v", text[start:end], got, err)
+				}
+			}
+		}
+	}
+}
+
 func FuzzVotersFile(f *testing.F) {
 	f.Add([]byte(five))
 	f.Add([]byte("\xff\xfe[\x00\"\x00a\x00\"\x00]\x00"))

@@ -89,8 +89,13 @@ func syntaxCause(text []byte, n int) string {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return "the file is empty; "
 	}
-	before := bytes.TrimSpace(text[:n-1])
-	switch r, _ := utf8.DecodeRune(text[n-1:]); {
+	// Go versions differ in how much of the offending character they count, and in the offset for a text that ends too early.
+	at := min(max(n, 1), len(text)) - 1
+	for at > 0 && !utf8.RuneStart(text[at]) {
+		at--
+	}
+	before := bytes.TrimSpace(text[:at])
+	switch r, _ := utf8.DecodeRune(text[at:]); {
 	case bytes.Count(before, []byte(`"`))%2 == 1: // inside a name
 	case r == 0:
 		return "save the file as UTF-8; "
