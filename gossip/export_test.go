@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -17,6 +18,13 @@ func On(network *transport.Network, g Gossiper, old *atomic.Int64) Gossiper {
 		return &counting{carrier, old}, err
 	}
 	return g
+}
+
+// OnHost puts a node of New on a host of package nektontest.
+func OnHost(host nekton.Network, g Gossiper) *Node {
+	n := g.(*Node)
+	n.network = host
+	return n
 }
 
 type counting struct {

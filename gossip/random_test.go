@@ -46,6 +46,8 @@ type process struct {
 	mirror map[types.NodeId]types.NodeInfo
 }
 
+// There are two kinds of trials. One has clean partitions, any configuration and an exact model. The other breaks single links:
+// see links_test.go.
 func TestRandomFaultsOfSites(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
@@ -56,13 +58,19 @@ func TestRandomFaultsOfSites(t *testing.T) {
 			})
 		})
 	}
+	for _, seed := range linkSeeds() {
+		t.Run(fmt.Sprint("links=", seed), func(t *testing.T) { playBrokenLinks(t, seed) })
+	}
 }
 
 func (r *trial) run() {
 	r.names = append(fiveNodes(), "e3", "w3")[:4+r.rng.IntN(4)]
 	r.name(r.names...)
-	if r.rng.IntN(4) == 0 {
+	switch r.rng.IntN(4) {
+	case 0:
 		r.provider = types.QUORUM_PROVIDER_DEFAULT
+	case 1:
+		r.provider = exclusive
 	}
 	if r.rng.IntN(2) == 0 {
 		r.config.Keys = [][]byte{testKey("a")}
@@ -246,16 +254,39 @@ func (r *trial) reaches(a, b string) bool {
 // hasQuorum is the rule of the guide.
 func (r *trial) hasQuorum(name string) bool {
 	p := r.processes[name]
-	voters, alive := 0, 0
-	for id, n := range p.cluster {
-		if n.QuorumMember && r.isActive(p, string(id)) {
+	voters, alive := r.count(name,
+		func(voter string) bool { return r.isActive(p, voter) },
+		func(voter string) bool { return r.reaches(name, voter) && !r.withholds(voter, name) })
+	return r.isActive(p, name) && 2*alive > voters
+}
+
+// withholds reports whether a voter has deactivated a domain that is active on a node, which has no majority by the voter's map.
+func (r *trial) withholds(voter, name string) bool {
+	v := r.processes[voter]
+	isDropped, differs := map[string]bool{}, false
+	for id, n := range v.cluster {
+		if n.QuorumMember && !r.isActive(v, string(id)) {
+			isDropped[n.ClusterDomain] = true
+			differs = differs || r.isActive(r.processes[name], string(id))
+		}
+	}
+	voters, alive := r.count(name,
+		func(other string) bool { return !isDropped[other[:1]] },
+		func(other string) bool { return r.reaches(name, other) })
+	return r.provider == exclusive && differs && voters > 0 && 2*alive <= voters
+}
+
+// count returns how many of a node's quorum members count, and how many of those vote.
+func (r *trial) count(name string, counts, votes func(voter string) bool) (voters, alive int) {
+	for id, n := range r.processes[name].cluster {
+		if n.QuorumMember && counts(string(id)) {
 			voters++
-			if r.reaches(name, string(id)) {
+			if votes(string(id)) {
 				alive++
 			}
 		}
 	}
-	return r.isActive(p, name) && 2*alive > voters
+	return voters, alive
 }
 
 func (r *trial) checkEach(check func(name string)) {

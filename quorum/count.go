@@ -15,14 +15,16 @@ type tally struct {
 }
 
 // tally counts the votes. A majority of zero members is one, so a cluster without quorum members never has quorum.
-func (m *Machine) tally() (t tally) {
+func (m *Machine) tally() tally { return m.tallyOf(m.DomainActive, m.hasVoteOf) }
+
+func (m *Machine) tallyOf(isActive func(domain string) bool, votes func(*node) bool) (t tally) {
 	for _, domain := range m.counted {
-		if m.DomainActive(domain) {
+		if isActive(domain) {
 			t.Members++
 		}
 	}
 	for _, n := range m.nodes {
-		if n.votes() && m.DomainActive(n.Domain) {
+		if isActive(n.Domain) && votes(n) {
 			t.Alive++
 		}
 	}
@@ -36,10 +38,12 @@ func (m *Machine) Count() (members, alive, needed int) {
 	return t.Members, t.Alive, t.Needed
 }
 
-// Votes reports whether a node is a live quorum member that [Machine.HandleApart] has not excluded.
-func (m *Machine) Votes(id types.NodeId) bool { return m.nodes[id] != nil && m.nodes[id].votes() }
+// Votes reports whether a node is a live quorum member that neither [Machine.HandleApart] nor [Machine.HandlePeerMap] has excluded.
+func (m *Machine) Votes(id types.NodeId) bool { return m.nodes[id] != nil && m.hasVoteOf(m.nodes[id]) }
 
-func (n *node) votes() bool { return n.QuorumMember && n.Alive() && !n.apart }
+func (m *Machine) hasVoteOf(n *node) bool { return n.isPresent() && !m.withholdsVote(n) }
+
+func (n *node) isPresent() bool { return n.QuorumMember && n.Alive() && !n.apart }
 
 // Alive reports whether the node counts as alive. A node without quorum does; otherwise a cluster could never regain
 // quorum.
@@ -58,6 +62,9 @@ func (m *Machine) InQuorum() bool {
 func (m *Machine) DomainActive(domain string) bool {
 	return !m.rule().domains || m.cfg.ActiveMap[domain] == types.CLUSTER_DOMAIN_STATE_ACTIVE
 }
+
+// Provider returns the provider of the latest Start.
+func (m *Machine) Provider() types.QuorumProvider { return m.cfg.Provider }
 
 // SelfStatus returns the status of this node.
 func (m *Machine) SelfStatus() types.NodeStatus { return m.nodes[m.self].Status }

@@ -9,10 +9,11 @@
 //
 // A node has quorum while it sees a majority of the quorum members (voters) alive. The provider selects the exact rule:
 //
-//	DEFAULT          alive >= members/2 + 1, over all domains
-//	FAILURE_DOMAINS  the same over active domains only; a node in an
-//	                 inactive domain never has quorum
-//	NOOP             always has quorum
+//	DEFAULT            alive >= members/2 + 1, over all domains
+//	FAILURE_DOMAINS    the same over active domains only; a node in an
+//	                   inactive domain never has quorum
+//	EXCLUSIVE_DOMAINS  as FAILURE_DOMAINS, with two more rules: see below
+//	NOOP               always has quorum
 //
 // Here members is the number of quorum members in the last UpdateCluster, and alive is the number of quorum members
 // whose status is UP, NOT_IN_QUORUM or SUSPECT_NOT_IN_QUORUM. A peer that has itself lost quorum still counts as alive.
@@ -63,6 +64,18 @@
 //
 // Each outcome in the first block raises NODE_LEAVE. A live peer becomes UP regardless of its previous status. Neither
 // SUSPECT_DOWN nor DOWN counts as alive, so the end of probation raises no event.
+//
+// # Exclusive domains
+//
+// Two nodes can share a voter and yet not reach each other. Under FAILURE_DOMAINS both are then UP, and each shows the other as DOWN.
+// EXCLUSIVE_DOMAINS prevents that with two rules, in exclusive.go:
+//
+//  1. A peer that is known to run is SUSPECT_DOWN wherever the diagram above says DOWN; see [Machine.HandlePeerRunning].
+//  2. A voter that has deactivated a domain counts only for a node that has a majority without that domain; see
+//     [Machine.HandlePeerMap]. Otherwise the majorities of two active maps would need no common voter.
+//
+// The caller has to find out those facts from other nodes. Package gossip does so with a roll call, whose documentation in
+// internal/node/rollcall has the safety argument.
 //
 // # Differences from libopenstorage/gossip
 //

@@ -29,6 +29,7 @@ type Machine struct {
 	nodes   map[types.NodeId]*node
 	counted map[types.NodeId]string        // the quorum members from UpdateCluster, with their domains
 	suspect map[types.NodeId]time.Duration // end of probation for each SUSPECT_DOWN peer
+	spared  map[types.NodeId]time.Duration // the peers that are SUSPECT_DOWN only because they are known to run, and until when
 
 	changes  []Change
 	siblings []types.NodeId
@@ -48,6 +49,9 @@ type node struct {
 	judged  bool           // the status came from the failure detector in this run
 	apart   bool           // the peer is alive, but its vote does not count: see HandleApart
 	waiting []types.NodeId // the peer has failed, and pings to these siblings are outstanding
+
+	runsUntil time.Duration // see HandlePeerRunning
+	inactive  []string      // see HandlePeerMap
 }
 
 const never = time.Duration(math.MaxInt64)
@@ -68,7 +72,8 @@ var ErrUnknownNode = errors.New("unknown node")
 func New(self types.NodeId, domain string) *Machine {
 	own := &node{Node: Node{Status: types.NODE_STATUS_NOT_IN_QUORUM, Domain: domain}}
 	return &Machine{
-		self: self, status: own.Status, timeout: never, nodes: map[types.NodeId]*node{self: own}, suspect: map[types.NodeId]time.Duration{},
+		self: self, status: own.Status, timeout: never, nodes: map[types.NodeId]*node{self: own},
+		suspect: map[types.NodeId]time.Duration{}, spared: map[types.NodeId]time.Duration{},
 	}
 }
 
@@ -83,7 +88,8 @@ func (m *Machine) Start(cfg StartConfig) {
 	m.cfg, m.running, m.status = cfg, true, types.NODE_STATUS_NOT_IN_QUORUM
 	for _, id := range m.Nodes() {
 		n := m.nodes[id]
-		if n.apart = false; n.judged {
+		n.apart, n.runsUntil, n.inactive = false, 0, nil
+		if n.judged {
 			n.judged = false
 			m.set(id, types.NODE_STATUS_DOWN)
 		}
@@ -95,6 +101,7 @@ func (m *Machine) Start(cfg StartConfig) {
 func (m *Machine) Stop() {
 	m.running, m.rivaled, m.timeout, m.siblings = false, false, never, nil
 	clear(m.suspect)
+	clear(m.spared)
 	for _, n := range m.nodes {
 		n.waiting = nil
 	}
@@ -161,6 +168,9 @@ func (m *Machine) NextDeadline() (at time.Duration, ok bool) {
 	for _, until := range m.suspect {
 		at = min(at, until)
 	}
+	for _, until := range m.spared {
+		at = min(at, until)
+	}
 	return at, at < never
 }
 
@@ -170,15 +180,18 @@ func (m *Machine) HandleTimeout(now time.Duration) {
 		m.timeout = never
 		m.HandleEvent(now, types.TIMEOUT)
 	}
-	if len(m.suspect) == 0 {
+	if len(m.suspect)+len(m.spared) == 0 {
 		return // the common case
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.spared)) {
+		m.setDown(now, id)
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.suspect)) {
 		switch {
 		case now < m.suspect[id]:
 		case m.SelfStatus() == types.NODE_STATUS_UP:
 			delete(m.suspect, id)
-			m.set(id, types.NODE_STATUS_DOWN)
+			m.setDown(now, id)
 		default:
 			m.suspect[id] = after(now, m.cfg.Probation) // this node may be the partitioned one
 		}
@@ -300,7 +313,12 @@ func (m *Machine) judge(now time.Duration, id types.NodeId, status types.NodeSta
 	} else if _, waits := m.suspect[id]; !waits {
 		m.suspect[id] = after(now, m.cfg.Probation)
 	}
-	m.set(id, status)
+	delete(m.spared, id)
+	if status == types.NODE_STATUS_DOWN {
+		m.setDown(now, id)
+	} else {
+		m.set(id, status)
+	}
 	m.HandleEvent(now, event)
 }
 
@@ -378,6 +396,7 @@ func (m *Machine) RemoveNode(id types.NodeId) error {
 func (m *Machine) forget(id types.NodeId) {
 	delete(m.nodes, id)
 	delete(m.suspect, id)
+	delete(m.spared, id)
 	delete(m.cfg.Domains, id)
 }
 
@@ -389,6 +408,7 @@ func (m *Machine) SetStatus(id types.NodeId, status types.NodeStatus) error {
 		return fmt.Errorf("quorum: set status of node %q: %w", id, ErrUnknownNode)
 	}
 	n.judged = false
+	delete(m.spared, id)
 	m.set(id, status)
 	return nil
 }

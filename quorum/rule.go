@@ -6,6 +6,8 @@ import "github.com/nekton-go/nekton/types"
 type rule struct {
 	domains bool                  // only nodes in active failure domains count
 	needed  func(members int) int // how many quorum members must be alive
+
+	exclusive bool // the rules of exclusive.go apply too
 }
 
 // ruleOf returns the rule of a provider. An unknown value selects FAILURE_DOMAINS, as in libopenstorage/gossip, and
@@ -15,6 +17,8 @@ func ruleOf(p types.QuorumProvider) (r rule, known bool) {
 	switch p {
 	case types.QUORUM_PROVIDER_DEFAULT:
 		return rule{needed: majority}, true
+	case types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS:
+		return rule{domains: true, needed: majority, exclusive: true}, true
 	case types.QUORUM_PROVIDER_NOOP:
 		return rule{needed: func(int) int { return 0 }}, true
 	}

@@ -48,7 +48,7 @@ func (a *Answer) isGossip() bool {
 func (a *Answer) isOldGossip() bool { return a.isGossip() && a.Provider == "" }
 
 func (a *Answer) usesDomains() bool {
-	return a.Provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS.String()
+	return a.Provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS.String() || a.Provider == types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS.String()
 }
 
 func (a *Answer) isDeactivated() bool { return !a.DomainOf(a.Name).Active }

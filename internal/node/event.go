@@ -21,7 +21,7 @@ const (
 	Message                   // a broadcast. Text
 	Pinged                    // the result of a ping, such as Node.Ping. Ping
 	Conflict                  // another process claims a member's name; on wire protocol v2, this node's name. Rival
-	Rejected                  // metadata or a broadcast was not accepted. Err
+	Rejected                  // metadata, a broadcast or a roll call was not accepted. Err
 	Missed                    // a departure that this node has learned from a peer: see Node.Missed
 	Skipped                   // broadcasts of a member are lost for this node. Count
 	NewVoters                 // this node has another voter list
@@ -58,6 +58,9 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	n.emitMissed(n.departures.follow(now, &m))
 	if m.State != member.Dead {
 		n.Recall(m.Name)
+	}
+	if n.rollCall != nil {
+		n.rollCall.Follow(now, &c)
 	}
 	if c.Was == member.Unknown && !m.State.Live() {
 		return // it left before we met it, or never existed

@@ -90,6 +90,7 @@ func (n *Node) handlePing(now time.Duration, f, ack *swim.Frame) {
 	n.applyIdle(now, n.idle.accept(f, ack))
 	n.serveMemberCalls(now, f, ack)
 	n.serveBroadcasts(now, f, ack)
+	n.serveRoll(now, f, ack)
 }
 
 // handleAck passes the response to a call on to the parts. Each recognizes its own calls by their sequence number.
@@ -99,6 +100,7 @@ func (n *Node) handleAck(now time.Duration, dial *swim.Dial, f, answer *swim.Fra
 	n.Voting.HandleAck(now, n.core.View(), dial.First.Seq, f.State)
 	n.broadcasts.CallEnded(now, dial.First.Seq, true)
 	n.receiveBroadcasts(now, f)
+	n.serveRoll(now, f, answer)
 }
 
 // finishAnswer adds what describes this node and the rows, once no part changes those any more.

@@ -5,6 +5,7 @@
 //	                                               batch          its changes, while they are frequent
 //	                                               broadcast      the application's messages
 //	                                               voters         voter lists, for the count in package quorum
+//	                                               rollcall       which of the missing peers still run, for package quorum too
 //	                                               parts.go       the features and zones that members announce
 //	                                               idle.go        idle connections, which reveal crashes
 //	                                               departures.go  failures and leaves that this node has missed
@@ -27,6 +28,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/node/batch"
 	"github.com/nekton-go/nekton/internal/node/broadcast"
+	"github.com/nekton-go/nekton/internal/node/rollcall"
 	"github.com/nekton-go/nekton/internal/node/values"
 	"github.com/nekton-go/nekton/internal/node/voters"
 	"github.com/nekton-go/nekton/swim"
@@ -109,6 +111,7 @@ type run struct {
 	values     *values.Replicator
 	batches    *batch.Batcher
 	broadcasts *broadcast.Broadcaster
+	rollCall   *rollcall.Part // nil unless the quorum provider needs it
 	departures departures
 	forgotten  forgotten
 	announced  announcements
@@ -279,6 +282,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.finishPackets(now, r)
 	r.Packets = append(r.Packets, batches.Packets...)
 	n.sendBroadcasts(now, r)
+	n.continueRollCall(now, r)
 }
 
 // finishPackets fills the core's packets, and drops those that stay empty.

@@ -57,7 +57,12 @@ func (c *Config) firstClaim(addr netip.AddrPort, life member.Life, wire Wire) me
 // openParts makes the parts above the core. Most of them ask n.announced what a member supports.
 func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 	view := n.core.View()
-	n.announced = newAnnouncements(view, n.cfg.parts(n.wire), n.cfg.Release, n.cfg.Zone)
+	parts := n.cfg.parts(n.wire)
+	if n.needsRollCall() {
+		parts |= rollCalls
+		n.rollCall = n.newRollCall(cfg)
+	}
+	n.announced = newAnnouncements(view, parts, n.cfg.Release, n.cfg.Zone)
 	n.values = values.New(cfg, n.Values)
 	n.batches = batch.New(batch.Config{
 		Protocol:   cfg,

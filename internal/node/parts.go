@@ -27,6 +27,7 @@ const (
 	farStreams         Part = 1 << 5 // it accepts idle connections from more than the two preceding members
 	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 	Batches            Part = 1 << 7 // it collects, relays and reads batches of metadata: see package batch. The owner announces it
+	rollCalls          Part = 1 << 8 // it takes part in roll calls, as its quorum provider requires: see package rollcall
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.
@@ -260,6 +261,9 @@ func (n *Node) learn(now time.Duration, name string, told *account) {
 // learnFromRelay passes on what a relay has said about a member.
 func (n *Node) learnFromRelay(now time.Duration, t target, solicited bool) {
 	isNew := n.announced.learnFromRelay(t, solicited)
+	if solicited && n.rollCall != nil {
+		n.rollCall.Relayed(now, t.name)
+	}
 	if isNew {
 		n.recountAt = now
 	}

@@ -123,7 +123,7 @@ func (n *Node) reachableUntil(now time.Duration, id types.NodeId) time.Duration 
 	for _, on := range []*Node{n, n.beside} {
 		if on != nil && on.listsAlive(id) {
 			name := string(id) + on.cfg.Suffix
-			if end := on.core.View().ShortestDeadline(name); now < end && on.core.Lists(name) {
+			if end := min(on.core.View().ShortestDeadline(name), on.listedUntil(name)); now < end {
 				return end
 			}
 			until = now

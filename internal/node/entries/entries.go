@@ -33,6 +33,7 @@ const (
 	Departures Kind = 10 // node: which members have failed or left, and when
 	Sender     Kind = 11 // node: the sender's name, on memberlist's wire protocol
 	Broadcast  Kind = 12 // broadcast: a head, a request for messages, or its response
+	Roll       Kind = 13 // rollcall: a call or its reply
 )
 
 // An Entry is one part of a state. Its slices point into the state.

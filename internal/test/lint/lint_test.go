@@ -46,7 +46,7 @@ var below = map[string][]string{
 	"internal/wirev2":          {"internal/encoding/fields", "swim", "swim/member", "swim/probe", "swim/repair"},
 	"internal/node": {"types", "internal/encoding/fields", "swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair",
 		"store", "quorum", "internal/node/entries", "internal/node/values", "internal/node/broadcast", "internal/node/voters",
-		"internal/node/batch"},
+		"internal/node/batch", "internal/node/rollcall"},
 	"internal/node/batch": {"types", "store", "swim", "swim/member", "swim/probe", "internal/encoding/fields", "internal/node/entries",
 		"internal/node/multicast"},
 	"internal/node/entries": {"internal/encoding/fields", "swim", "swim/member"},
@@ -54,6 +54,7 @@ var below = map[string][]string{
 		"store"},
 	"internal/node/broadcast": {"internal/encoding/fields", "internal/node/entries", "swim", "swim/member", "swim/probe", "swim/gossip",
 		"internal/node/multicast"},
+	"internal/node/rollcall":  {"internal/encoding/fields", "internal/node/entries", "swim", "swim/member", "swim/probe"},
 	"internal/node/multicast": {"swim/member"},
 	"internal/node/voters":    {"internal/encoding/fields", "internal/node/entries", "swim", "swim/member"},
 	"transport":               {"types", "transport/network"},
@@ -98,7 +99,7 @@ var below = map[string][]string{
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.
 var pure = []string{"swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "quorum", "store", "internal/dialect",
 	"internal/encoding/fields", "internal/tree", "internal/node", "internal/node/entries", "internal/node/values", "internal/node/broadcast",
-	"internal/node/batch", "internal/node/multicast", "internal/node/voters", "internal/wirev1", "internal/wirev2"}
+	"internal/node/batch", "internal/node/multicast", "internal/node/rollcall", "internal/node/voters", "internal/wirev1", "internal/wirev2"}
 
 var impure = regexp.MustCompile(`\btime\.(Now|Sleep|After|AfterFunc|Since|NewTimer|NewTicker)\(|\bgo func\b`)
 

@@ -17,7 +17,7 @@ var apiMutants = []mutant{
 	{"gossip: memberlist's protocol has no keys", "gossip.TestMemberlistsProtocolIsNoWayAroundTheKeys", "gossip/wires.go",
 		"Keyring: &g.keys, ", ""},
 	{"gossip: inactive domains vote", "gossip.TestRandomFaultsOfSites", "quorum/count.go",
-		"n.votes() && m.DomainActive(n.Domain)", "n.votes()"},
+		"isActive(n.Domain) && votes(n)", "votes(n)"},
 	{"gossip: a status causes no event", "gossip.TestRandomFaultsOfSites", "gossip/follow.go",
 		"\tg.notify(c.ID)\n", ""},
 	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",

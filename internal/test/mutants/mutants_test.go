@@ -19,6 +19,7 @@ type mutant struct{ does, by, file, old, bug string }
 
 var mutants = slices.Concat(
 	swimMutants, nodeMutants, valuesMutants, engineMutants, leaseMutants, candidateMutants, apiMutants, shardMutants, zoneMutants,
+	exclusiveMutants,
 )
 
 // breaksSafety reports whether a bug is in a safety rule of lease or shard.
