@@ -1,17 +1,21 @@
 package gossip
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/engine/carrier"
+	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -41,7 +45,7 @@ type Config struct {
 	Keys [][]byte
 
 	// These are the fields of [types.GossipIntervals], but here zero selects the DEFAULT_ constant of package types. Durations must be at
-	// least a millisecond, and ProbeTimeout must be shorter than ProbeInterval.
+	// least a millisecond, and count as at most a year. ProbeTimeout must be shorter than ProbeInterval.
 	GossipInterval   time.Duration
 	PushPullInterval time.Duration
 	ProbeInterval    time.Duration
@@ -66,6 +70,21 @@ func (c Config) Format(f fmt.State, _ rune) {
 // LogValue implements [slog.LogValuer]. It returns what Format prints.
 func (c Config) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(c)) }
 
+// MarshalJSON returns an error if the Config has keys, and otherwise encodes its fields as usual. A JSON logger calls neither Format nor
+// LogValue for a Config within another value, and would write the keys. A struct that embeds a Config inherits this method, which omits
+// the struct's other fields, so give the field a name.
+func (c Config) MarshalJSON() ([]byte, error) {
+	if slices.ContainsFunc(c.Keys, func(key []byte) bool { return len(key) > 0 }) {
+		return nil, errors.New("gossip: a Config with keys is not encoded, so that they do not leak; encode a copy without Keys")
+	}
+	type plain Config // has no MarshalJSON
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false) // the caller's encoder decides that
+	err := encoder.Encode(plain(c))
+	return b.Bytes(), err
+}
+
 // intervals returns the intervals, with the defaults applied.
 func (c *Config) intervals() types.GossipIntervals {
 	return types.GossipIntervals{
@@ -88,12 +107,14 @@ func (c *Config) check() error {
 	if c.Advertise != "" && !canAdvertise(c.Advertise) {
 		wrong(`invalid Advertise address %q; use the "host" or "host:port" at which peers reach this node`, c.Advertise)
 	}
-	switch i := c.intervals(); {
-	case shortest(i) < 0: // newNode reports it
-	case shortest(i) < time.Millisecond:
-		wrong("an interval is below 1ms; check for a missing unit: %+v", i)
-	case i.ProbeTimeout >= i.ProbeInterval:
-		wrong("ProbeTimeout (%v) must be shorter than ProbeInterval (%v)", i.ProbeTimeout, i.ProbeInterval)
+	i := c.intervals()
+	for _, d := range durationsOf(i) {
+		if d.value > 0 && d.value < time.Millisecond { // newNode reports a negative one
+			wrong("%s (%v) is below 1ms; check for a missing unit", d.name, d.value)
+		}
+	}
+	if period := min(i.ProbeInterval, node.MaxInterval); period >= time.Millisecond && i.ProbeTimeout >= period {
+		wrong("ProbeTimeout (%v) must be shorter than ProbeInterval (%v)", i.ProbeTimeout, period)
 	}
 	return errors.Join(errs...)
 }
@@ -105,16 +126,40 @@ func isPort(addr string) bool {
 
 func canAdvertise(addr string) bool {
 	at, _ := netip.ParseAddrPort(carrier.WithPort(addr, carrier.DefaultPort)) // zero for a DNS name
-	return carrier.IsPeerAddress(addr) && !isPort(addr) && !at.Addr().IsUnspecified()
+	ip := at.Addr().Unmap()
+	isNoHost := ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255})
+	return carrier.IsPeerAddress(addr) && !isPort(addr) && !isNoHost
 }
 
 func checkNotNegative(i types.GossipIntervals) error {
-	if shortest(i) < 0 || i.SuspicionMult < 0 {
-		return fmt.Errorf("negative value in the intervals: %+v", i)
+	var errs []error
+	for _, d := range durationsOf(i) {
+		if d.value < 0 {
+			errs = append(errs, fmt.Errorf("%s (%v) is negative", d.name, d.value))
+		}
 	}
-	return nil
+	if i.SuspicionMult < 0 {
+		errs = append(errs, fmt.Errorf("SuspicionMult (%d) is negative", i.SuspicionMult))
+	}
+	return errors.Join(errs...)
 }
 
-func shortest(i types.GossipIntervals) time.Duration {
-	return min(i.GossipInterval, i.PushPullInterval, i.ProbeInterval, i.ProbeTimeout, i.QuorumTimeout)
+type namedDuration struct {
+	name  string
+	value time.Duration
+}
+
+func durationsOf(i types.GossipIntervals) []namedDuration {
+	return []namedDuration{
+		{"GossipInterval", i.GossipInterval}, {"PushPullInterval", i.PushPullInterval}, {"ProbeInterval", i.ProbeInterval},
+		{"ProbeTimeout", i.ProbeTimeout}, {"QuorumTimeout", i.QuorumTimeout},
+	}
+}
+
+// inSetting names the setting that has caused an error, which may be nil.
+func inSetting(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", name, err)
 }

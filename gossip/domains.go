@@ -19,7 +19,7 @@ func (g *Node) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActiveMa
 			n.Quorum.UpdateActiveMap(now, active)
 			g.noteActiveMap(active)
 		})
-		g.warnIfInactive(active)
+		g.warnOfActiveMap()
 		var opened bool
 		if opened, err = g.activate(); opened {
 			err = g.join()
@@ -33,38 +33,60 @@ func (g *Node) UpdateClusterDomainsActiveMap(active types.ClusterDomainsActiveMa
 
 // UpdateSelfClusterDomain is part of [Gossiper].
 func (g *Node) UpdateSelfClusterDomain(selfFailureDomain string) {
-	g.do(func(now time.Duration, n *node.Node) { n.Quorum.SetSelfDomain(now, selfFailureDomain) })
-	if _, err := g.activate(); err != nil {
+	g.do(func(now time.Duration, n *node.Node) {
+		n.Quorum.SetSelfDomain(now, selfFailureDomain)
+		g.followKnown(g.self)
+	})
+	g.followOwnDomain()
+}
+
+// followOwnDomain is called when this node may have moved to another domain.
+func (g *Node) followOwnDomain() {
+	g.warnOfActiveMap()
+	if _, err := g.activate(); err != nil && g.pace.Due("activate") {
 		g.logger.Warn("gossip: cannot join after changing the failure domain", "error", err)
 	}
 }
 
-// activate opens the sockets of a node that was waiting for its domain, and adds the addresses of all known nodes to
-// its seeds.
+// activate opens the sockets of a node that was waiting for its domain, if that is active now.
 func (g *Node) activate() (opened bool, err error) {
+	if !g.mayActivate() {
+		return false, nil // without waiting for a concurrent Stop
+	}
 	g.phase.Lock()
 	defer g.phase.Unlock()
-	if g.engine != nil || !g.running() {
+	if !g.mayActivate() {
 		return false, nil
 	}
 	g.mu.Lock()
-	for _, r := range g.rows {
-		if r.addr != "" {
-			g.places = append(g.places, g.withPort(r.addr))
-		}
-	}
+	g.hasWaited = true
 	g.mu.Unlock()
 	err = g.open()
 	return g.engine != nil, err
 }
 
-// warnIfInactive logs an active map that leaves out this node's domain. A mistyped name would otherwise go unnoticed.
-func (g *Node) warnIfInactive(active types.ClusterDomainsActiveMap) {
+func (g *Node) mayActivate() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.isDeactivated() {
-		g.logger.Warn("gossip: this node has no quorum until its cluster domain is active",
-			"domain", g.node.Quorum.SelfDomain(), "map", fmt.Sprint(active))
+	return g.runningLocked() && g.engine == nil && !g.isDeactivated()
+}
+
+// warnOfActiveMap logs an active map that has no effect, or leaves out this node's domain. A forgotten provider or a mistyped name would
+// otherwise go unnoticed. It logs nothing while the map and the domain stay the same.
+func (g *Node) warnOfActiveMap() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	domain, states := g.node.Quorum.SelfDomain(), fmt.Sprint(g.activeMap)
+	if !g.runningLocked() || g.checkedMap == [2]string{domain, states} {
+		return
+	}
+	g.checkedMap = [2]string{domain, states}
+	switch {
+	case g.isDeactivated():
+		g.logger.Warn("gossip: this node has no quorum until its cluster domain is active", "domain", domain, "map", states)
+	case !g.usesDomains() && len(g.activeMap) > 0:
+		g.logger.Warn("gossip: the quorum provider ignores the active map; set QuorumProviderType to one that uses domains",
+			"provider", g.provider.String(), "map", states)
 	}
 }
 
@@ -89,6 +111,7 @@ func (g *Node) activeDomains(states types.ClusterDomainsActiveMap) []string {
 
 // noteActiveMap records and logs a change of the active domains.
 func (g *Node) noteActiveMap(states types.ClusterDomainsActiveMap) {
+	g.activeMap = maps.Clone(states)
 	if active := g.activeDomains(states); !slices.Equal(active, g.active) {
 		g.logger.Info("gossip: active map changed", "from", g.active, "to", active)
 		g.active = active

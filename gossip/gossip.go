@@ -57,7 +57,8 @@ type Gossiper interface {
 	// GetNodes returns the IP addresses of all live members, including those that the store does not know.
 	GetNodes() []string
 	// UpdateCluster replaces the set of known nodes, and specifies which of them are quorum members. The map must
-	// include this node. After an outage, the nodes find each other at these addresses, even without seeds.
+	// include this node. After an outage, the nodes find each other at these addresses, even without seeds. A node that
+	// waits in an inactive domain joins the cluster if the map moves it to an active one.
 	UpdateCluster(map[types.NodeId]types.NodeUpdate)
 	// ExternalNodeLeave decides which node should leave when the application cannot reach nodeId over its own
 	// connections. It returns nodeId if this node has quorum, and this node's ID otherwise. It changes nothing.

@@ -25,10 +25,17 @@ func (g *Node) resolve(ctx context.Context, addr string) ([]netip.AddrPort, erro
 	return carrier.LookUp(ctx, g.network, addr)
 }
 
+// seedNames returns the seeds of Start. Those may be outdated after a wait for the domain, so the known nodes then count as seeds too.
 func (g *Node) seedNames(context.Context) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return slices.Clone(g.places), nil
+	names := slices.Clone(g.places)
+	for _, r := range g.rows {
+		if g.hasWaited && r.addr != "" {
+			names = append(names, g.withPort(r.addr))
+		}
+	}
+	return names, nil
 }
 
 // joinState returns this node's address, and whether it has no live peer.
@@ -90,7 +97,7 @@ func (g *Node) isReady() bool {
 	if g.engine.HasJoinedLocked() || len(others(g.beside)) > 0 {
 		return true
 	}
-	if g.seeksAll && len(g.places) == 0 {
+	if g.seeksAll && len(g.places) == 0 && !g.hasWaited {
 		return len(g.rows) == 1 // the known nodes take the place of the seeds
 	}
 	return len(others(g.node)) == 0 && !g.seeds.ExpectsOthers()

@@ -41,6 +41,7 @@ type Node struct {
 
 	logger *slog.Logger
 	lines  logs.Queue // buffers records for the application's logger
+	pace   logs.Pace
 
 	keys   seal.Keyring // of both wire protocols
 	keyLog monitor.KeyLog
@@ -64,6 +65,8 @@ type Node struct {
 	beside   *node.Node // on memberlist's protocol; nil while that is not in use
 	self     types.NodeId
 	rows     map[types.NodeId]*row
+	known    map[types.NodeId]placement // as last logged
+	removed  map[types.NodeId]time.Time // when nodes ceased to be known
 	loops    []*loop
 	observed map[types.NodeId]observation // as the loops have been notified; nil without loops
 	told     map[string]bool              // warnings already logged
@@ -76,9 +79,12 @@ type run struct {
 	end       context.CancelFunc
 	stopped   bool // Stop has finished
 	hadQuorum bool
+	hasWaited bool // the node has started in an inactive domain, which is active now
 
-	provider types.QuorumProvider
-	active   []string // the active domains, sorted
+	provider   types.QuorumProvider
+	activeMap  types.ClusterDomainsActiveMap
+	active     []string  // the active domains, sorted
+	checkedMap [2]string // the own domain and the active map, as warnOfActiveMap has last seen them
 
 	engine    *engine.Engine // nil while no sockets are open
 	inspector *inspect.Inspector
@@ -105,7 +111,7 @@ func NewNode(c Config) (*Node, error) {
 	c.Listen = carrier.WithPort(c.Listen, carrier.DefaultPort)
 	g := newNode(c, c.intervals())
 	g.seeksAll = true
-	if err := errors.Join(invalid, g.problem, g.setKeys(c.Keys)); err != nil {
+	if err := errors.Join(invalid, g.problem, inSetting("Keys", g.setKeys(c.Keys))); err != nil {
 		return nil, fmt.Errorf("gossip: %w: %w", nekton.ErrConfig, err)
 	}
 	g.keyLog.NoteInitial(g.logger, c.Keys)
@@ -118,6 +124,7 @@ func newNode(c Config, intervals types.GossipIntervals) *Node {
 		addr: c.Listen, advertise: c.Advertise, network: c.Network, intervals: intervals, self: c.Name,
 		meta:  types.NodeMetaInfo{Id: c.Name, GenNumber: c.Generation, GossipVersion: c.GossipVersion, ClusterId: c.Cluster},
 		metas: map[string]gobwire.Meta{}, rows: map[types.NodeId]*row{}, told: map[string]bool{},
+		known: map[types.NodeId]placement{}, removed: map[types.NodeId]time.Time{},
 	}
 	g.listen = func(addr string) (transport.Transport, error) { return carrier.Listen(g.network, addr) }
 	g.logger = g.lines.Before(cmp.Or(c.Logger, slog.Default())).With("node", c.Name)
@@ -129,7 +136,7 @@ func newNode(c Config, intervals types.GossipIntervals) *Node {
 	}
 	core, badName := node.New(cfg)
 	if badName != nil {
-		badName = fmt.Errorf("invalid node name: %w", badName)
+		badName = inSetting("Name", fmt.Errorf("invalid node name: %w", badName))
 		g.self = "invalid"
 		cfg.Name = string(g.self)
 		core, _ = node.New(cfg)
@@ -138,7 +145,7 @@ func newNode(c Config, intervals types.GossipIntervals) *Node {
 	g.row(g.self).values = types.StoreMap{}
 
 	_, tooLong := g.encodeMeta()
-	g.problem = errors.Join(badName, tooLong, checkNotNegative(intervals))
+	g.problem = errors.Join(badName, inSetting("Name, Cluster and GossipVersion are too long together", tooLong), checkNotNegative(intervals))
 	return g
 }
 

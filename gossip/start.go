@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"time"
@@ -33,7 +34,7 @@ var (
 func (g *Node) Start(c types.GossipStartConfiguration) error {
 	err := g.begin(c)
 	if err == nil {
-		g.warnIfInactive(c.ActiveMap)
+		g.warnOfActiveMap()
 		err = g.join()
 	}
 	if err != nil {
@@ -59,13 +60,15 @@ func (g *Node) begin(c types.GossipStartConfiguration) error {
 		c.QuorumProviderType = types.QUORUM_PROVIDER_FAILURE_DOMAINS
 	}
 	cfg := quorum.StartConfig{
-		Provider: c.QuorumProviderType, ActiveMap: c.ActiveMap, QuorumTimeout: g.intervals.QuorumTimeout, Domains: map[types.NodeId]string{},
+		Provider: c.QuorumProviderType, ActiveMap: c.ActiveMap, Domains: map[types.NodeId]string{},
+		QuorumTimeout: min(g.intervals.QuorumTimeout, node.MaxInterval),
 	}
 	g.mu.Lock()
 	g.run = run{
 		provider: c.QuorumProviderType, seeds: seeds.New(g.seedNames, g.resolve), sought: seeds.NewIdle(g.missingNames, g.resolve),
 		changes: logs.NewSummarizer(g.logger), members: map[types.NodeId]listing{},
 	}
+	g.activeMap = maps.Clone(c.ActiveMap)
 	g.active = g.activeDomains(c.ActiveMap)
 	g.membership = monitor.NewMembership(string(g.self), g.changes)
 	for id, n := range c.Nodes {
@@ -172,6 +175,7 @@ func (g *Node) watch() {
 			g.found = found
 			g.restoreStatuses(now)
 			g.forgetDeparted()
+			g.forgetRemoved()
 		})
 		g.settle()
 		if now := g.GetSelfStatus(); now != status {

@@ -48,8 +48,10 @@ func (g *Node) Stats() Stats {
 		s.Domains = g.domains()
 	}
 	byState := map[member.State]int{}
-	for _, l := range g.members {
-		byState[l.state]++
+	for id, l := range g.members {
+		if !g.isForgotten(id) {
+			byState[l.state]++
+		}
 	}
 	s.Alive = byState[member.Alive]
 	s.Suspect = byState[member.Suspect]

@@ -36,7 +36,9 @@ func (g *Node) AddNode(id types.NodeId, status types.NodeStatus, quorumMember bo
 		n.Quorum.AddNode(id, status, quorumMember, clusterDomain)
 		g.notify(id)
 		g.row(id).updated = time.Now()
+		g.followKnown(id)
 	})
+	g.followOwnDomain()
 }
 
 // RemoveNode is part of [GossipStore].
@@ -45,6 +47,7 @@ func (g *Node) RemoveNode(id types.NodeId) (err error) {
 		if err = n.Quorum.RemoveNode(id); err == nil {
 			delete(g.rows, id)
 			g.notify(id)
+			g.followKnown(id)
 		}
 	})
 	return err
@@ -62,7 +65,9 @@ func (g *Node) UpdateCluster(peers map[types.NodeId]types.NodeUpdate) {
 			g.row(id).addr = p.Addr
 		}
 		g.notifyAll()
+		g.followAllKnown()
 	})
+	g.followOwnDomain()
 }
 
 // ExternalNodeLeave is part of [Gossiper].
