@@ -38,6 +38,22 @@ groups:
         for: 5m
         annotations:
           summary: "the nodes of {{ $labels.job }} have different active maps, so both sides of a partition can have quorum"
+      - alert: NektonQuorumRulesDiffer
+        # For 5 minutes, nodes of package gossip have had different quorum providers, quorum members, or domains for those.
+        expr: count by (job) (group by (job, provider, voters) (nekton_gossip_quorum_rule)) > 1
+        for: 5m
+        annotations:
+          summary: "the nodes of {{ $labels.job }} have different providers or quorum members, so both sides of a partition can have quorum"
+      - alert: NektonDomainDown
+        # For 15 minutes, no node of package gossip has seen a live node in an active cluster domain that has known nodes.
+        expr: |
+          max by (job, domain) (
+            nekton_gossip_domain_nodes_alive and nekton_gossip_domain_active == 1
+              unless ignoring (domain) nekton_gossip_deactivated == 1
+          ) == 0
+        for: 15m
+        annotations:
+          summary: 'the domain "{{ $labels.domain }}" of {{ $labels.job }} is active, but has no live node; restore or deactivate it'
 
       # Membership. A rolling restart changes the counts for seconds, and nodes are scraped at different times. So these rules compare
       # the most members that a node has listed in five minutes with the fewest that there were.
@@ -102,13 +118,19 @@ groups:
           last_over_time(job:nekton_members_alive:expected[1d]) and job:nekton_incident:bool == 1
             or max_over_time(job:nekton_members_alive:max[3m]) < floor(quantile_over_time(0.5, job:nekton_members_alive:max[1h]))
             or floor(quantile_over_time(0.5, job:nekton_members_alive:max[1h]))
+      # In package gossip, no other member replaces a known node. The offset keeps the nodes of a rolling restart apart.
+      - record: job_peer:nekton_gossip_peer_failed:group
+        expr: group by (job, peer) (nekton_gossip_peer_failed unless ignoring (peer) nekton_gossip_deactivated == 1)
       - alert: NektonMemberDown
         # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day. A scale-in within about 4
-        # minutes of the failure, or within 30 minutes after this alert, looks like a missing replacement.
+        # minutes of the failure, or within 30 minutes after this alert, looks like a missing replacement. In package gossip, it also
+        # fires for a known node that failed 20 minutes ago, until that is removed or its domain is deactivated.
         expr: |
-          min by (job) (nekton_members_down) > 0 and job:nekton_incident:bool == 1
+          min by (job) (nekton_members_down - nekton_gossip_inactive_peers_failed or nekton_members_down) > 0
+            and job:nekton_incident:bool == 1
             and job:nekton_members_alive:max < job:nekton_members_alive:expected
             and job:nekton_members_alive:max < job:nekton_members_alive:peak1d
+          or group by (job) (job_peer:nekton_gossip_peer_failed:group and job_peer:nekton_gossip_peer_failed:group offset 5m)
         for: 15m
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
@@ -151,8 +173,11 @@ groups:
         annotations:
           summary: "{{ $labels.node }} keeps suspecting live members; a member or the network to it is slow"
       - alert: NektonRefuses
-        # A node has kept rejecting peers for their key or cluster name for 10 minutes.
-        expr: increase(nekton_refused_total{reason=~"another cluster|key mismatch|only one side has keys|not encrypted"}[2m]) > 0
+        # A node has kept rejecting peers for their key, cluster name or gossip version for 10 minutes.
+        expr: |
+          increase(
+            nekton_refused_total{reason=~"another cluster|gossip version mismatch|key mismatch|only one side has keys|not encrypted"}[2m]
+          ) > 0
         for: 10m
         annotations:
           summary: "{{ $labels.node }} is rejecting traffic ({{ $labels.reason }}); its log has the source address"

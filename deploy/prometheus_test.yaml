@@ -84,6 +84,35 @@ tests:
             exp_annotations: {summary: "the nodes of j have different active maps, so both sides of a partition can have quorum"}
       - {eval_time: 12m, alertname: NektonActiveMapsDiffer, exp_alerts: []}
 
+  - name: one node has missed a change of the quorum members
+    interval: 1m
+    input_series:
+      - {series: 'nekton_gossip_quorum_rule{job="j",node="a",provider="default",voters="0a"}', values: 1x20}
+      - {series: 'nekton_gossip_quorum_rule{job="j",node="b",provider="default",voters="0b"}', values: 1x10 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: NektonQuorumRulesDiffer, exp_alerts: []}
+      - eval_time: 6m
+        alertname: NektonQuorumRulesDiffer
+        exp_alerts:
+          - exp_labels: {job: j}
+            exp_annotations:
+              summary: "the nodes of j have different providers or quorum members, so both sides of a partition can have quorum"
+      - {eval_time: 12m, alertname: NektonQuorumRulesDiffer, exp_alerts: []}
+
+  - name: a site is shut down, and deactivated half an hour later
+    interval: 1m
+    input_series:
+      - {series: 'nekton_gossip_domain_nodes_alive{job="j",node="a",domain="west"}', values: 0x40}
+      - {series: 'nekton_gossip_domain_active{job="j",node="a",domain="west"}', values: 1x30 0x10}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: NektonDomainDown, exp_alerts: []}
+      - eval_time: 16m
+        alertname: NektonDomainDown
+        exp_alerts:
+          - exp_labels: {job: j, domain: west}
+            exp_annotations: {summary: 'the domain "west" of j is active, but has no live node; restore or deactivate it'}
+      - {eval_time: 32m, alertname: NektonDomainDown, exp_alerts: []}
+
   - name: a voter crashes and stays down
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,12 +67,30 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 	a.Joined = g.isReady()
 	a.Provider = g.provider.String()
 	a.Domains = g.domains()
+	a.Members = g.addKnownFailures(a.Members)
 	_, _, a.VotersNeeded = g.node.Quorum.Count()
 	g.mu.Unlock()
 	if !q.NoValues {
 		inspect.AddValues(&a, g.reportedValues)
 	}
 	return a
+}
+
+// addKnownFailures completes a sorted member list with the known nodes that have failed. A summary omits old failures, and every report
+// those that this node has only learned from a peer. It is called with mu held.
+func (g *Node) addKnownFailures(members []report.Member) []report.Member {
+	listed := report.Answer{Members: members}
+	for _, id := range g.node.Quorum.Nodes() {
+		failure, hasFailed := g.node.Failure(string(id))
+		if _, isListed := listed.Sees(string(id)); isListed || !hasFailed || !g.hasFailed(id) {
+			continue
+		}
+		members = append(members, report.Member{
+			Name: string(id), Addr: failure.Addr, State: report.Failed, Since: g.members[id].since, Instance: failure.Life.Boot,
+		})
+	}
+	slices.SortFunc(members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return members
 }
 
 // reportedValues returns the values of a node, to be decoded on demand.

@@ -98,8 +98,11 @@ func (g *Node) forgetRemoved() {
 // isForgotten reports whether a member has failed, and the application has removed it.
 func (g *Node) isForgotten(id types.NodeId) bool {
 	_, isRemoved := g.removed[id]
-	return isRemoved && g.members[id].state == member.Dead
+	return isRemoved && g.hasFailed(id)
 }
+
+// hasFailed reports whether this node remembers that a member has failed, and has not seen it since.
+func (g *Node) hasFailed(id types.NodeId) bool { return g.members[id].state == member.Dead }
 
 // onEachWire calls f for the wire protocols in use, with the name that a node has there.
 func (g *Node) onEachWire(id types.NodeId, f func(n *node.Node, name string)) {

@@ -48,7 +48,7 @@ func expectExported(t *testing.T, file string, stats nekton.Stats, selectors [][
 				switch matcher[1] {
 				case "job", "instance":
 					continue
-				case "node", "key", "group", "domain": // any value
+				case "node", "key", "group", "domain", "peer", "provider", "voters": // any value
 					want = matcher[1] + "="
 				}
 				if !strings.Contains(series, want) {

@@ -34,7 +34,59 @@ func gossipMetrics() []metric {
 			byDomain(func(d report.Domain) uint64 { return uint64(d.Voters) })},
 		{"gossip_domain_voters_alive", "domain", "Live quorum members of the domain, whether or not it is active.",
 			byDomain(func(d report.Domain) uint64 { return uint64(d.VotersAlive) })},
+		{"gossip_domain_nodes_alive", "domain", "Known nodes of the domain that are live members. A domain without known nodes is omitted.",
+			aliveByDomain},
+		{"gossip_peer_failed", "peer", "1 for a known node of an active domain that has failed. Only the first 32 by name, and none with NOOP.",
+			failedPeers},
+		{"gossip_inactive_peers_failed", "", "Known nodes of inactive domains that have failed.",
+			func(s *stats) value { return single(len(failedWhere(s, false))) }},
+		{"gossip_quorum_rule", "provider voters", "1, with the quorum provider and a fingerprint of the quorum members.", quorumRule},
 	}
+}
+
+func aliveByDomain(s *stats) value {
+	all := samples{}
+	for _, d := range s.Domains {
+		for _, name := range d.Nodes {
+			_, isAbsent := s.Absent[types.NodeId(name)]
+			all[[2]string{labelValue(d.Name)}] += oneIf(!isAbsent)
+		}
+	}
+	return all
+}
+
+// failedWhere returns the known peers that have failed in the active domains, or in the inactive ones, sorted.
+func failedWhere(s *stats, isActive bool) (names []string) {
+	known := report.Answer{Domains: s.Domains}
+	for id, hasFailed := range s.Absent {
+		if hasFailed && known.DomainOf(string(id)).Active == isActive {
+			names = append(names, string(id))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// maxPeerSeries bounds the series of nekton_gossip_peer_failed in one scrape.
+const maxPeerSeries = 32
+
+func failedPeers(s *stats) value {
+	all := samples{}
+	if s.Provider == types.QUORUM_PROVIDER_NOOP.String() {
+		return all
+	}
+	names := failedWhere(s, true)
+	for _, name := range names[:min(len(names), maxPeerSeries)] {
+		all[[2]string{labelValue(name)}] = 1
+	}
+	return all
+}
+
+func quorumRule(s *stats) value {
+	if s.Provider == "" {
+		return samples{}
+	}
+	return samples{{strings.ToLower(strings.TrimPrefix(s.Provider, "QUORUM_PROVIDER_")), s.VotersFingerprint}: 1}
 }
 
 // byStatus has a sample for UP, for DOWN and for the usual statuses, even if their count is zero.

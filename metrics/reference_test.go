@@ -28,7 +28,10 @@ func TestGeneratedMetricsOfPackageGossip(t *testing.T) {
 // labeledGossip has a sample of each metric that only package gossip has.
 func labeledGossip() *collector {
 	return newCollector("a", gossipMetrics(), func() stats {
-		return stats{Status: types.NODE_STATUS_UP, Domains: []report.Domain{{Name: "east"}}}
+		return stats{
+			Status: types.NODE_STATUS_UP, Domains: []report.Domain{{Name: "east", Active: true, Nodes: []string{"b"}}},
+			Provider: types.QUORUM_PROVIDER_FAILURE_DOMAINS.String(), VotersFingerprint: "0123abcd", Absent: map[types.NodeId]bool{"b": true},
+		}
 	})
 }
 

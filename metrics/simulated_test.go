@@ -191,3 +191,68 @@ func TestSimulatedSitesRaiseTheAlertsOfTheirFaults(t *testing.T) {
 		scraper.expect(20*time.Minute, "NektonMemberDown", "NektonOutsideMajority", "NektonPartitioned", "NektonViewsDiffer", "NektonVoterDown")
 	})
 }
+
+func TestSimulatedAlertsGoByTheKnownNodes(t *testing.T) {
+	simulate(t, func(t *testing.T, scraper *scraper) {
+		var network nektontest.Network
+		s := sites{t, map[string]*gossip.Node{}}
+		cluster, unscrape := map[types.NodeId]types.NodeUpdate{}, map[string]func(){}
+		update := func(node *gossip.Node, _ types.ClusterDomainsActiveMap) error {
+			node.UpdateCluster(cluster)
+			return nil
+		}
+		add := func(names string) {
+			for _, name := range strings.Fields(names) {
+				node, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: network.Host(name), Logger: slog.New(slog.DiscardHandler)})
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { _ = node.Stop(0) })
+				cluster[node.NodeId()] = types.NodeUpdate{Addr: name, ClusterDomain: name[:1], QuorumMember: name < "e4"}
+				s.nodes[name], unscrape[name] = node, scraper.add("storage", name, NewGossip(node))
+			}
+		}
+		stop := func(name string, leaveTimeout time.Duration) {
+			unscrape[name]()
+			_ = s.nodes[name].Stop(leaveTimeout)
+		}
+		const all = "e1 e2 e3 e4 w1 w2"
+		add(all)
+		s.each(all, "", update)
+		s.each(all, "ew", restart)
+		scraper.expect(40 * time.Minute)
+
+		// In a rolling restart, each node is away for three minutes.
+		for _, name := range strings.Fields("e4 w1 w2 e1 e2 e3") {
+			stop(name, time.Second)
+			time.Sleep(3 * time.Minute)
+			s.each(name, "ew", restart)
+			unscrape[name] = scraper.add("storage", name, NewGossip(s.nodes[name]))
+			time.Sleep(time.Minute)
+		}
+		scraper.expect(20 * time.Minute)
+
+		// A new node does not stand in for one that has failed, until that is removed.
+		stop("e4", 0)
+		add("e5")
+		s.each("e1 e2 e3 e5 w1 w2", "", update)
+		s.each("e5", "ew", restart)
+		scraper.expect(25*time.Minute, "NektonMemberDown")
+		delete(cluster, "e4")
+		s.each("e1 e2 e3 e5 w1 w2", "", update)
+		scraper.allowRecovery()
+		scraper.expect(20 * time.Minute)
+
+		// West has no voter. It is lost, and then deactivated.
+		stop("w1", 0)
+		stop("w2", time.Second)
+		scraper.expect(25*time.Minute, "NektonDomainDown", "NektonMemberDown")
+		s.each("e1 e2 e3 e5", "e", (*gossip.Node).UpdateClusterDomainsActiveMap)
+		scraper.allowRecovery()
+		scraper.expect(20 * time.Minute)
+
+		cluster["e5"] = types.NodeUpdate{Addr: "e5", ClusterDomain: "e", QuorumMember: true}
+		s.each("e1", "", update)
+		scraper.expect(10*time.Minute, "NektonQuorumRulesDiffer")
+	})
+}

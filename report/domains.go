@@ -62,14 +62,16 @@ func (a *Answer) needed() int {
 }
 
 // activeMap returns "{east,witness}".
-func (a *Answer) activeMap() string {
-	var names []string
+func (a *Answer) activeMap() string { return "{" + strings.Join(a.activeDomains(), ",") + "}" }
+
+// activeDomains returns the quoted names of the active domains.
+func (a *Answer) activeDomains() (names []string) {
 	for _, d := range a.Domains {
 		if d.Active {
 			names = append(names, logs.Word(d.Name))
 		}
 	}
-	return "{" + strings.Join(names, ",") + "}"
+	return names
 }
 
 // placement returns the quorum members of each domain, as in "east{a,b},west{c}".
@@ -85,6 +87,14 @@ func (a *Answer) placement() string {
 		}
 	}
 	return strings.Join(parts, ",")
+}
+
+// placedVoters returns the quorum members with their domains, as in "a in east".
+func (a *Answer) placedVoters() (items []string) {
+	for _, name := range a.Voters {
+		items = append(items, logs.Word(name)+" in "+logs.Word(a.DomainOf(name).Name))
+	}
+	return items
 }
 
 // inferDomains gives the nodes of older releases the domains of a newer one, provided that those explain whether they have quorum.
@@ -112,18 +122,20 @@ func inferDomains(all []Reply) {
 // checkQuorumRules reports the nodes of package gossip that count votes differently.
 func (s *survey) checkQuorumRules(note noter) {
 	s.compare(note, setting{
-		name: "the active map", has: (*Answer).usesDomains, text: (*Answer).activeMap,
+		name: "the active map", has: (*Answer).usesDomains, text: (*Answer).activeMap, items: (*Answer).activeDomains,
 		diagnosis: diagnosis{kind: "active maps differ", detail: "Both sides of a partition can have quorum", do: sameActiveMap},
 	})
 	s.compare(note, setting{
 		name: "the quorum provider", has: func(a *Answer) bool { return a.Provider != "" }, text: func(a *Answer) string { return a.Provider },
 		diagnosis: mismatch("call Stop on the nodes that are wrong, and Start with the QuorumProviderType of the others"),
 	})
-	listsDiffer := s.compare(note, setting{name: "the list of quorum members", text: voterList, diagnosis: mismatch(sameCluster)})
+	listsDiffer := s.compare(note, setting{
+		name: "the list of quorum members", text: voterList, items: quotedVoters, diagnosis: mismatch(sameCluster),
+	})
 	if !listsDiffer {
 		s.compare(note, setting{
 			name: "the assignment of quorum members to domains", has: (*Answer).usesDomains, text: (*Answer).placement,
-			diagnosis: mismatch(sameCluster),
+			items: (*Answer).placedVoters, diagnosis: mismatch(sameCluster),
 		})
 	}
 }
@@ -142,9 +154,11 @@ func (c *Cluster) inactiveDomains() (inactive []Domain) {
 	return slices.DeleteFunc(inactive, func(d Domain) bool { return isActive[d.Name] || len(d.Nodes) == 0 })
 }
 
-// mayBeWaiting reports whether a member that refuses connections is in an inactive domain, where a node opens no sockets when it starts.
-func (s *survey) mayBeWaiting(r *Reply) bool {
-	return errors.Is(r.Err, ErrEnded) && slices.ContainsFunc(s.inactive, func(d Domain) bool { return slices.Contains(d.Nodes, r.Name) })
+// isOutOfService reports whether a member of an inactive domain has failed or refuses connections. The operator may have deactivated the
+// domain for that very reason, and a node that starts in it opens no sockets.
+func (s *survey) isOutOfService(r *Reply) bool {
+	isGone := errors.Is(r.Err, ErrEnded) || !s.isLive(r.Name)
+	return isGone && slices.ContainsFunc(s.inactive, func(d Domain) bool { return slices.Contains(d.Nodes, r.Name) })
 }
 
 // domainNotes returns a note for each inactive domain.
@@ -155,11 +169,19 @@ func (s *survey) domainNotes() (notes []Finding) {
 			What: fmt.Sprintf("Domain %s is inactive: %s %s no vote", logs.Word(d.Name), commaList(d.Nodes), verb(d.Nodes, "has", "have")),
 			Do:   "to reactivate it, call UpdateClusterDomainsActiveMap on the nodes of the active domains first, and then on its own",
 		}
-		closed := slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool {
-			return s.replies[name] == nil || !s.mayBeWaiting(s.replies[name])
-		})
+		var closed, absent []string
+		for _, name := range d.Nodes {
+			if r := s.replies[name]; r != nil && errors.Is(r.Err, ErrEnded) {
+				closed = append(closed, name)
+			} else if !s.isLive(name) {
+				absent = append(absent, name)
+			}
+		}
 		if len(closed) > 0 {
 			f.What += ". Stopped, or waiting for the domain without open sockets: " + commaList(closed)
+		}
+		if len(absent) > 0 {
+			f.What += ". Absent or unreachable: " + commaList(absent)
 		}
 		notes = append(notes, f)
 	}

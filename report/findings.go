@@ -60,6 +60,7 @@ const (
 	isRefused
 	isSilent // from here on, these are notes
 	isReplaced
+	isAbsent
 )
 
 // Findings diagnoses the cluster and returns the findings, the most severe first.
@@ -158,12 +159,16 @@ func (s *survey) signs(earlier *survey) (all []sign) {
 	down := map[string]bool{} // or isolated, which explains all of its broken paths
 	for i := range s.Nodes {
 		r := &s.Nodes[i]
-		if down[r.Name] = s.isolated[r.Name] || s.mayBeWaiting(r); down[r.Name] {
+		if down[r.Name] = s.isolated[r.Name] || s.isOutOfService(r); down[r.Name] {
 			continue
 		}
 		if d, failed := s.whyDown(r); d.kind != "" {
 			down[r.Name] = true
-			all = append(all, lifetimes.downSign(r.Name, d, failed))
+			if s.isExpected(r.Name) {
+				all = append(all, s.expectedSign(r.Name, d, failed))
+			} else {
+				all = append(all, lifetimes.downSign(r.Name, d, failed))
+			}
 		} else if errors.Is(r.Err, ErrSilent) {
 			note(isSilent, r.Name, "", diagnosis{kind: "not checked", detail: "That version of nekton does not support queries"})
 		} else if errors.Is(r.Err, ErrWire) {
@@ -176,6 +181,7 @@ func (s *survey) signs(earlier *survey) (all []sign) {
 			s.checkNode(r, note)
 		}
 	}
+	s.checkExpected(down, note)
 	s.checkPaths(earlier, down, note)
 	s.checkViews(note)
 	s.checkSettings(note)

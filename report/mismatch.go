@@ -24,12 +24,20 @@ type setting struct {
 	name      string
 	has       func(*Answer) bool // reports whether a node has the setting; nil if all do
 	text      func(*Answer) string
-	diagnosis diagnosis // without the values
+	items     func(*Answer) []string // for a list: its items, quoted
+	diagnosis diagnosis              // without the values
 }
 
 func mismatch(do string) diagnosis { return diagnosis{kind: "configuration mismatch", do: do} }
 
 func voterList(a *Answer) string { return strings.Join(a.Voters, ",") }
+
+func quotedVoters(a *Answer) (words []string) {
+	for _, name := range a.Voters {
+		words = append(words, commaList([]string{name}))
+	}
+	return words
+}
 
 // compare reports the nodes on which a setting differs from the most common value, and returns whether there are any.
 func (s *survey) compare(note noter, x setting) (found bool) {
@@ -51,11 +59,49 @@ func (s *survey) compare(note noter, x setting) (found bool) {
 		d := x.diagnosis
 		d.before = fmt.Sprintf("%s is %s on ", logs.Sentence(x.name), orEmpty(t))
 		d.after = fmt.Sprintf(", but %s on %s", orEmpty(usual), commaList(who[usual]))
+		if x.items != nil && max(len(t), len(usual)) > maxShownList {
+			d.before = logs.Sentence(x.name) + " on "
+			d.after = " differs from that on " + commaList(who[usual]) + ". " +
+				difference(x.items(&s.replies[who[t][0]].Answer), x.items(&s.replies[who[usual][0]].Answer))
+		}
 		for _, member := range who[t] {
 			note(differs, member, x.name, d)
 		}
 	}
 	return true
+}
+
+const (
+	maxShownList   = 60  // bytes of a list that a reader can still compare by eye
+	maxDifferences = 100 // items that a finding names, of those that only one of two lists has
+)
+
+// difference returns "It adds a,b, and lacks c".
+func difference(items, usual []string) string {
+	var parts []string
+	if added := onlyIn(items, usual); added != "" {
+		parts = append(parts, "adds "+added)
+	}
+	if lacking := onlyIn(usual, items); lacking != "" {
+		parts = append(parts, "lacks "+lacking)
+	}
+	if len(parts) == 0 {
+		return "It has the same items in another order, or repeats some"
+	}
+	return "It " + strings.Join(parts, ", and ")
+}
+
+// onlyIn lists the items that another list lacks.
+func onlyIn(items, other []string) string {
+	other = slices.Sorted(slices.Values(other))
+	only := slices.DeleteFunc(slices.Clone(items), func(item string) bool {
+		_, found := slices.BinarySearch(other, item)
+		return found
+	})
+	if more := len(only) - maxDifferences; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(only[:maxDifferences], ","), more)
+	}
+	return strings.Join(only, ",")
 }
 
 // checkSettings compares all settings.
@@ -66,7 +112,8 @@ func (s *survey) checkSettings(note noter) {
 	if slices.ContainsFunc(s.Nodes, func(r Reply) bool { return r.isGossip() }) {
 		s.checkQuorumRules(note)
 	} else {
-		differ("Voters", correctVoters+"; votes count only between nodes with the same list", voterList)
+		remedy := mismatch(correctVoters + "; votes count only between nodes with the same list")
+		s.compare(note, setting{name: "Voters", text: voterList, items: quotedVoters, diagnosis: remedy})
 	}
 	differ("the list of key fingerprints", "deploy the same key file to all nodes",
 		func(a *Answer) string { return strings.Join(a.Keys, ",") })

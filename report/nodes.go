@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	recently      = time.Hour        // a member that failed earlier is not reported
+	recently      = time.Hour        // a member that failed earlier is not reported, unless it is expected
 	justNow       = 5 * time.Second  // a node whose inbound traffic works receives something at least this often
 	rivalLifetime = 10 * time.Minute // longer than a supervisor waits before it restarts the evicted process
 	maxLate       = 400 * time.Millisecond
@@ -23,6 +23,7 @@ const (
 	hostUnreachable = "host unreachable"
 	nodeIsolated    = "node isolated"
 	oneWayBlock     = "one-way block"
+	queryFailed     = "query failed"
 	restart         = "check the process's log for the cause, and restart it"
 	hostFirewall    = "check the host's firewall and routes; UDP and TCP must be open in both directions"
 )
@@ -52,7 +53,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 			failed = max(1, ago)
 		}
 	}
-	if failed > recently || paths[NoLong]+paths[NoPackets]+paths[NoStreams] > 0 {
+	if failed > recently && !s.isExpected(r.Name) || paths[NoLong]+paths[NoPackets]+paths[NoStreams] > 0 {
 		return d, 0 // it is old, or checkPaths is more specific
 	}
 	accused := slices.ContainsFunc(views, func(v view) bool { return v.State != Alive })
@@ -80,7 +81,7 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 			d.detail, d.do = "The process exited, and its address has gone since, as that of a stopped container does", restart
 		}
 	default:
-		d.kind, d.detail, d.do = "query failed", "Error: "+logs.Sentence(Explain(r.Err)), "check the host and its network"
+		d.kind, d.detail, d.do = queryFailed, "Error: "+logs.Sentence(Explain(r.Err)), "check the host and its network"
 		d.isGone = true // if it has failed: its address may have been reused
 	}
 	return d, failed

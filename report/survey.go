@@ -16,6 +16,7 @@ type survey struct {
 	side     map[string]int    // see Cluster.sides
 	answered int               // number of replies without an error
 	inactive []Domain          // see Cluster.inactiveDomains
+	expected map[string]string // see Cluster.expectedNodes
 
 	// isolated has the nodes that reach no peer, unless the peers' own failures explain that.
 	isolated map[string]bool
@@ -53,6 +54,7 @@ func (c *Cluster) survey() *survey {
 		}
 	}
 	s.inactive = c.inactiveDomains()
+	s.expected = c.expectedNodes()
 	s.isolated = map[string]bool{}
 	for i := range c.Nodes {
 		if r := &c.Nodes[i]; r.Alone && s.isIsolated(r) {

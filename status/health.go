@@ -15,6 +15,9 @@ const (
 	problem  = "problem"
 )
 
+// nodeAbsent is a value of report.Finding.Kind.
+const nodeAbsent = "node absent"
+
 // A verdict is the state of the whole cluster in a few words.
 type verdict struct {
 	Health   string `json:"health"`
@@ -50,6 +53,8 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{warning, "A domain is inactive", ""}
 	case findKind(confirmed, report.Replaced) != nil:
 		return verdict{warning, "A failed member was replaced", ""}
+	case findKind(confirmed, nodeAbsent) != nil:
+		return verdict{warning, "A known node is absent", ""}
 	case len(confirmed) > 0:
 		return verdict{warning, "Some members cannot be checked", ""}
 	case v.Voters != nil && v.Voters.Needed > 0 && v.Voters.Available < v.Voters.Total:

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/nekton-go/nekton/report"
+	"github.com/nekton-go/nekton/types"
 )
 
 // A row is a line of the member table.
@@ -29,13 +30,17 @@ type row struct {
 // States that only the table has.
 const (
 	partitioned = "partitioned" // it is running, on a side of a network partition that has no quorum
-	absent      = "absent"      // it is a voter that no node lists
+	absent      = "absent"      // it is a voter or a known node of package gossip, and no node lists it
 )
 
-// memberRows returns a row for each name, and for each voter that is not among them. States are those that the queried node sees.
+// memberRows returns a row for each name, each voter and each known node. States are those that the queried node sees.
 func memberRows(all *report.Cluster, names []string, findings []report.Finding) []row {
 	first, rows := &all.Nodes[0], map[string]*row{}
-	for _, name := range slices.Concat(names, first.Voters) {
+	names = slices.Concat(names, first.Voters)
+	for _, d := range first.Domains {
+		names = append(names, d.Nodes...)
+	}
+	for _, name := range names {
 		_, votes := slices.BinarySearch(first.Voters, name)
 		rows[name] = &row{Name: name, State: absent, Voter: votes, Domain: first.DomainOf(name).Name, Problems: []string{}}
 	}
@@ -76,9 +81,13 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 			}
 		}
 	}
+	current := currentMembers(all)
 	for name, r := range rows {
-		if !first.DomainOf(name).Active && slices.Equal(r.Problems, []string{exited}) {
-			r.Problems = []string{} // it may be waiting for its domain, without sockets
+		isWaiting := slices.Equal(r.Problems, []string{exited}) // a node that waits for its domain has no sockets
+		isOutOfService := !first.DomainOf(name).Active && (isWaiting || r.State == report.Failed)
+		isOnlyListed := first.Provider == types.QUORUM_PROVIDER_NOOP.String() && !current[name]
+		if isOutOfService || isOnlyListed {
+			r.Problems, r.Unreachable = []string{}, false
 		}
 	}
 	table := make([]row, 0, len(rows))

@@ -73,8 +73,8 @@ func members(ctx context.Context, c *command) error {
 
 // printMembers prints the member table, with the members that need attention first.
 func printMembers(out io.Writer, a *report.Answer) error {
-	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left}
-	rows := slices.Clone(a.Members) // the methods of a need them sorted by name
+	rank := []string{report.Failed, report.Suspect, report.Alive, report.Left, absent}
+	rows := slices.Concat(a.Members, absentNodes(a)) // a copy, since the methods of a need them sorted by name
 	slices.SortStableFunc(rows, func(x, y report.Member) int {
 		return cmp.Or(cmp.Compare(slices.Index(rank, x.State), slices.Index(rank, y.State)), cmp.Compare(y.Failures, x.Failures))
 	})
@@ -114,6 +114,9 @@ func printMembers(out io.Writer, a *report.Answer) error {
 			version = "memberlist"
 		}
 		addr := logs.Word(m.Addr.String()) // an IPv6 zone can be any text
+		if m.State == absent {
+			addr = ""
+		}
 		cells := []string{name, addr, logs.Word(m.State), age, rtt, version, metadata(m.Values)}
 		if anyZones {
 			cells = append(cells, logs.Word(m.Zone))
@@ -133,6 +136,20 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		}
 	}
 	return nil
+}
+
+// absent is the state of a known node of package gossip that is not in the member list.
+const absent = "absent"
+
+func absentNodes(a *report.Answer) (rows []report.Member) {
+	for _, d := range a.Domains {
+		for _, name := range d.Nodes {
+			if _, isListed := a.Sees(name); !isListed {
+				rows = append(rows, report.Member{Name: name, State: absent})
+			}
+		}
+	}
+	return rows
 }
 
 // hasDomains reports whether the answer is from a node of package gossip that has named cluster domains.

@@ -14,7 +14,7 @@ func TestMembersShowsDomains(t *testing.T) {
 		Members:  []report.Member{{Name: "a", State: report.Alive}, {Name: "b", State: report.Failed}},
 		Provider: "QUORUM_PROVIDER_FAILURE_DOMAINS", VotersNeeded: 1,
 		Domains: []report.Domain{
-			{Name: "east", Active: true, Nodes: []string{"a"}, Voters: 1, VotersAlive: 1},
+			{Name: "east", Active: true, Nodes: []string{"a", "c"}, Voters: 1, VotersAlive: 1},
 			{Name: "west\x1b", Nodes: []string{"b"}, Voters: 1},
 		},
 	}
@@ -23,7 +23,9 @@ func TestMembersShowsDomains(t *testing.T) {
 		t.Fatal(err)
 	}
 	words := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{"alive east", "east active 1 of 1", `"west\x1b" inactive 0 of 1`, "counts 1 of 1 voters, and needs 1"} {
+	for _, want := range []string{
+		"alive east", "c absent east", "east active 1 of 1", `"west\x1b" inactive 0 of 1`, "counts 1 of 1 voters, and needs 1",
+	} {
 		if !strings.Contains(words, want) {
 			t.Errorf("%q is not in:\n%s", want, &out)
 		}

@@ -27,6 +27,9 @@ func (in *Inspector) Report(q report.Question) report.Answer {
 	var a report.Answer
 	in.engine.Read(func(now time.Duration, n *node.Node) { a = in.snapshot(now, n) })
 	foreign := in.foreignMembers(a.Members)
+	a.Members = slices.DeleteFunc(a.Members, func(m report.Member) bool { // it was rolled back to libopenstorage/gossip
+		return !isLive(&m) && slices.ContainsFunc(foreign, func(f report.Member) bool { return f.Name == m.Name })
+	})
 	a.Summary, a.Stranger = q.Summary, q.Stranger
 	if q.Summary {
 		summarize(&a)
@@ -110,19 +113,23 @@ func Voters(n *node.Node) (all, missing []string) {
 	return all, missing
 }
 
-// foreignMembers returns the members that are not listed because they speak only memberlist's wire protocol.
+func isLive(m *report.Member) bool { return m.State == report.Alive || m.State == report.Suspect }
+
+// foreignMembers returns the members that speak only memberlist's wire protocol. They are not listed, or not as live.
 func (in *Inspector) foreignMembers(listed []report.Member) (foreign []report.Member) {
 	other := in.engine.Sibling()
 	if other == nil {
 		return nil
 	}
-	isListed := map[string]bool{}
+	livesHere := map[string]bool{} // has an entry for each listed member
 	for i := range listed {
-		isListed[listed[i].Name] = true
+		livesHere[listed[i].Name] = isLive(&listed[i])
 	}
 	other.Read(func(now time.Duration, n *node.Node) {
 		for m := range n.Core().View().All() {
-			if name := string(n.ID(m.Name)); !isListed[name] && !n.IsForgotten(m.Name) {
+			name := string(n.ID(m.Name))
+			lives, isListed := livesHere[name]
+			if !isListed && !n.IsForgotten(m.Name) || !lives && m.State == member.Alive {
 				r := in.describeMember(now, n, &m)
 				r.Name, r.Foreign, r.Path = name, true, ""
 				foreign = append(foreign, r)

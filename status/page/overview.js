@@ -25,7 +25,7 @@ export function showOverview(view, onPick) {
   showFindings(view, onPick)
 }
 
-// countStates returns "5 members, 1 suspect, 1 failed". Voters that have left or never joined are not members.
+// countStates returns "5 members, 1 suspect, 1 failed". Voters and known nodes that have left or never joined are not members.
 function countStates({members}) {
   const current = members.filter(m => m.state !== 'left' && m.state !== 'absent'), count = {}
   for (const {state, unreachable, problems} of current) {
