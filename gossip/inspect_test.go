@@ -63,10 +63,10 @@ func TestQueriesUseTheCurrentKeys(t *testing.T) {
 	})
 }
 
-// launchTwin starts a later generation of a node on another host. The caller stops it.
+// launchTwin starts another process of a node on another host. The caller stops it.
 func (s *sites) launchTwin(name string, seeds ...string) *gossip.Node {
 	c := s.config
-	c.Name, c.Domain, c.Network, c.Generation = types.NodeId(name), name[:1], s.Host(name+"-twin"), 1
+	c.Name, c.Domain, c.Network = types.NodeId(name), name[:1], s.Host(name+"-twin")
 	g, err := gossip.NewNode(c)
 	s.must(err)
 	g.UpdateCluster(s.cluster)

@@ -19,13 +19,6 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-func (s *sites) leave(names ...string) {
-	for _, name := range names {
-		s.must(s.nodes[name].Stop(time.Second))
-		delete(s.nodes, name)
-	}
-}
-
 // lose crashes nodes together with their hosts.
 func (s *sites) lose(names ...string) {
 	s.Split(names)
@@ -70,7 +63,7 @@ func TestTheToolsGoByTheKnownNodes(t *testing.T) {
 			[]string{`"health":"problem"`}},
 		{"only peers have told of an old failure", byDefault, func(s *sites) { s.lose("w1"); time.Sleep(longAgo); s.restartEach() }, 1,
 			[]string{"problem: Node failed: w1", "!Domain down"}, []string{`"health":"problem"`, `"name":"w1","state":"failed"`}},
-		{"a site is shut down", domains, func(s *sites) { s.leave("w1", "w2") }, 0,
+		{"a site is shut down", domains, func(s *sites) { s.leave("w1"); s.leave("w2") }, 0,
 			[]string{"problem: Domain down: w is active", "!absent"}, []string{`"headline":"Domain down"`}},
 		{"a lost site is deactivated", domains, func(s *sites) { s.lose("w1", "w2"); s.activate("ex", "e1", "e2", "x1") }, 2,
 			[]string{"!problem", "note: Domain w is inactive", "Absent or unreachable: w1,w2"}, []string{`"headline":"A domain is inactive"`}},

@@ -31,7 +31,8 @@ type trial struct {
 	rng       *rand.Rand
 	names     []string
 	side      map[string]int
-	processes map[string]*process // those that run
+	processes map[string]*process     // those that run
+	twins     map[string]*gossip.Node // replaced processes that still run, each on the host of its name and "-twin"
 	story     []string
 }
 
@@ -78,10 +79,19 @@ func (r *trial) run() {
 	for _, name := range r.names {
 		r.restart(name)
 	}
+	r.twins = map[string]*gossip.Node{}
+	defer func() {
+		for name := range r.twins {
+			r.stopTwin(name)
+		}
+	}()
 	for range 6 {
 		for range 1 + r.rng.IntN(5) {
 			r.inject()
 			time.Sleep(time.Minute >> r.rng.IntN(14))
+		}
+		if r.rng.IntN(3) == 0 {
+			r.replace(r.names[r.rng.IntN(len(r.names))])
 		}
 		time.Sleep(time.Minute)
 		r.checkEach(r.checkMinority)
@@ -154,10 +164,44 @@ func (r *trial) partition(sideOf func(name string) int) {
 	for _, name := range r.names {
 		side := sideOf(name)
 		r.side[name] = side
-		groups[side] = append(groups[side], name)
+		groups[side] = append(groups[side], name, name+"-twin")
 	}
 	r.note("split", groups)
 	r.Split(groups...)
+}
+
+// replace runs a node on a spare host, and then starts its successor, which has that host among its seeds. The first process may be cut off
+// meanwhile. It runs on if it has learned that it is replaced. Otherwise it would still be a member, of which the model knows nothing.
+func (r *trial) replace(name string) {
+	r.stopTwin(name)
+	r.stop(name)
+	r.note("start a twin of", name)
+	time.Sleep(time.Millisecond)
+	r.twins[name] = r.launchTwin(name)
+	time.Sleep(20 * time.Second)
+	heal := func() {}
+	if r.rng.IntN(2) == 0 {
+		r.note("cut off the twin")
+		heal = r.Cut(nektontest.Link{To: name + "-twin"})
+		time.Sleep(2 * time.Minute >> r.rng.IntN(5))
+	}
+	r.seeds = map[types.NodeId]types.GossipNodeConfiguration{"own": {KnownUrl: name}, "twin": {KnownUrl: name + "-twin"}}
+	r.restart(name)
+	r.seeds = nil
+	time.Sleep(time.Minute >> r.rng.IntN(5))
+	heal()
+	time.Sleep(time.Minute)
+	if r.twins[name].GetSelfStatus() != down {
+		r.stopTwin(name)
+	}
+}
+
+func (r *trial) stopTwin(name string) {
+	if twin := r.twins[name]; twin != nil {
+		r.note("stop the twin of", name)
+		r.must(twin.Stop(0))
+		delete(r.twins, name)
+	}
 }
 
 func (r *trial) stop(name string) {

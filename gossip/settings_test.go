@@ -45,9 +45,12 @@ func TestTheLongestDurationsDoNotOverflow(t *testing.T) {
 		const longest = math.MaxInt64
 		s.config.ProbeInterval, s.config.GossipInterval, s.config.PushPullInterval = longest, longest, longest
 		s.config.QuorumTimeout, s.config.SuspicionMult = longest, math.MaxInt
+		s.provider = exclusive
 		s.name("e1", "e2")
 		s.start("e1", "e2")
 		s.allAreUp()
+		s.name("e1", "e2", "e3") // the missing node starts a roll call
+		s.updateAll()
 		s.activate("w", "e1")
 		time.Sleep(time.Minute)
 		if got := s.nodes["e1"].GetSelfStatus(); got != types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM {
@@ -144,6 +147,7 @@ func TestAWaitingNodeStartsWhenItIsMoved(t *testing.T) {
 func TestRepeatedCallsCostNothing(t *testing.T) {
 	testkit.SkipIfShort(t)
 	playSites(t, func(s *sites) {
+		s.provider = exclusive
 		s.start("e1", "e2", "x1", "w1")
 		s.activate("ex", "e1", "e2", "x1", "w1")
 		s.start("w2")

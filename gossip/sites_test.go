@@ -25,6 +25,7 @@ type sites struct {
 	provider types.QuorumProvider
 	active   types.ClusterDomainsActiveMap
 	cluster  map[types.NodeId]types.NodeUpdate
+	seeds    map[types.NodeId]types.GossipNodeConfiguration
 	nodes    map[string]*gossip.Node
 	log      testkit.Log
 }
@@ -68,7 +69,7 @@ func (s *sites) name(names ...string) {
 	}
 }
 
-// launch starts a node without seeds.
+// launch starts a node, by default without seeds.
 func (s *sites) launch(name string) *gossip.Node {
 	c := s.config
 	c.Name, c.Domain, c.Network = types.NodeId(name), name[:1], s.Host(name)
@@ -76,7 +77,7 @@ func (s *sites) launch(name string) *gossip.Node {
 	s.must(err)
 	s.nodes[name] = g
 	g.UpdateCluster(s.cluster)
-	s.must(g.Start(types.GossipStartConfiguration{ActiveMap: s.active, QuorumProviderType: s.provider}))
+	s.must(g.Start(types.GossipStartConfiguration{Nodes: s.seeds, ActiveMap: s.active, QuorumProviderType: s.provider}))
 	return g
 }
 
