@@ -35,7 +35,8 @@
 // which it fails its [nekton.Config.Check] or loses most packets; without a Grace, 30 s of those are allowed.
 //
 // A member in Serve also loses its keys if it has several and they all keep failing, while those of another member work. If they fail
-// on most members on which they have worked, the failure is shared, and those members keep or regain their keys.
+// on most members, on which they have worked before, the failure is shared, and those members keep or regain their keys. It counts as
+// shared for at most two minutes while the keys of another member go on working.
 //
 // A member that has lost its keys through a fault is excluded until it has been well for two minutes, so one that flaps loses them once. A
 // fault that most members share is not counted, and neither is a planned stop. Changes that come within seconds of each other are applied

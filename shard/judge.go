@@ -33,6 +33,8 @@ type judge struct {
 	voterGraces voterGraces
 	basis       int64
 	watched     time.Duration // since the judge began, or was last suspended
+	sharedFor   time.Duration // for how long a member's keys have outlasted a shared failure
+	allFailing  time.Duration // for how long the keys of every placed member have failed
 	settling
 }
 
@@ -105,8 +107,12 @@ func (j *judge) enroll(v *view) {
 		}
 	}
 	if j.basis == 0 {
-		for name := range v.Excluded {
-			add(Member{Name: name}).downtime = beyondAnyGrace
+		for name, reason := range v.Excluded {
+			r := add(Member{Name: name})
+			r.downtime = beyondAnyGrace
+			if reason == keysFail {
+				r.keys.cause = ownCause
+			}
 		}
 	}
 	j.basis = v.Number

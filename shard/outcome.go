@@ -93,6 +93,7 @@ type keyHistory struct {
 	failing    time.Duration // rises while its keys fail and those of another member work, and falls otherwise
 	excluded   time.Duration // for how long the roster has excluded it for that
 	exclusions int           // since its keys last worked
+	cause      cause         // of their failure, likewise
 }
 
 func (j *judge) followOutcomes(v *view) {
@@ -103,34 +104,13 @@ func (j *judge) followOutcomes(v *view) {
 		return v.peers[r.Name].Outcome
 	}
 	isAnyWorking := j.anyPlaced(func(r *record) bool { return outcomeOf(r) == working })
-	isShared := isFailureShared(v)
 	for _, r := range j.records {
-		if isShared && v.peers[r.Name].HasWorked {
-			r.keys = keyHistory{hasWorked: true} // which also ends an exclusion
-			continue
-		}
 		r.noteOutcome(outcomeOf(r), isAnyWorking)
 		r.keys.noteExclusion(v.Excluded[r.Name] == keysFail)
 	}
-}
-
-// isFailureShared reports whether the keys fail on most members on which they have worked. The others may just not have noticed yet. A
-// bad version has never worked, so it does not count however many members run it.
-func isFailureShared(v *view) bool {
-	var failingNow, excluded, others int
-	for name, p := range v.peers {
-		isPlaced := v.placement.has(name)
-		switch {
-		case !p.HasWorked && p.Outcome != working:
-		case isPlaced && p.Outcome == failing:
-			failingNow++
-		case isPlaced:
-			others++
-		case v.Excluded[name] == keysFail:
-			excluded++
-		}
-	}
-	return failingNow > 0 && failingNow+excluded > max(others, 1)
+	j.excuseSharedFailure(v)
+	j.limitSharedFailure(isAnyWorking)
+	j.retryExcluded(v)
 }
 
 func (r *record) noteOutcome(o outcome, isAnyWorking bool) {
@@ -156,6 +136,9 @@ func (h *keyHistory) noteExclusion(isExcluded bool) {
 		h.failing = 0
 	}
 	h.excluded += tick
+	if h.excluded >= maxShared {
+		h.cause = ownCause
+	}
 }
 
 func (r *record) failingLimit() time.Duration {
