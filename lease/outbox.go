@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/spawn"
 )
@@ -26,16 +28,20 @@ type outbox struct {
 	voter     string
 	batchesTo atomic.Uint64 // the Instance of the voter that has announced support for batches; zero if none has
 
-	dropsBatches atomic.Bool // the path to the voter does: see blackhole.go
-	isTesting    atomic.Bool // a batch is on its way to find out whether it still does
+	dropped     atomic.Pointer[flight] // a batch that the path to the voter drops, or nil: see fallback.go
+	isTesting   atomic.Bool            // a copy is on its way to find out whether it still does
+	isMeasuring atomic.Bool            // see maybeMeasure
+	singles     singleflight.Group     // see awaitPromptSingle
 
 	mu        sync.Mutex       // guards what follows
 	voters    []string         // the list to send, which includes voter
 	queue     []queued         // the most urgent first
 	isOverdue map[*holder]bool // for each holder in queue: its next renewal has become due too
 	inFlight  int
+	batches   []*flight     // those with several renewals that no fallback has queued again, the oldest first
 	latency   time.Duration // the moving average of the time for a request
-	isFailing bool          // the latest renewal got no answer, or was refused for a reason that affects all leases
+	roundTrip roundTrip
+	isFailing bool // the latest renewal got no answer, or was refused for a reason that affects all leases
 }
 
 type queued struct {
@@ -88,18 +94,25 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 			return
 		}
 		o.inFlight++
-		voters := o.voters
+		f := o.newFlightLocked(ctx, holders)
+		if len(holders) > 1 {
+			o.batches = append(o.batches, f)
+			spawn.Go(requests, func() {
+				if o.inquire(f) {
+					o.fallBack()
+					o.flush(ctx, requests)
+				}
+			})
+		}
 		spawn.Go(requests, func() {
-			defer o.flush(ctx, requests)
-			if len(holders) > 1 {
-				stop := o.watchBatch(ctx, requests, voters, holders)
-				defer stop()
-			}
-			o.send(ctx, voters, holders, size > 1)
+			defer f.end()
+			o.send(f, size > 1)
+			o.flush(ctx, requests)
+			o.maybeMeasure(f)
 		})
-		if o.dropsBatches.Load() && !o.isTesting.Load() {
+		if dropped := o.dropped.Load(); dropped != nil && !o.isTesting.Load() {
 			o.isTesting.Store(true)
-			spawn.Go(requests, func() { o.testPath(ctx, voters, holders[0]) })
+			spawn.Go(requests, func() { o.testPath(ctx, f.voters, dropped, holders[0]) })
 		}
 	}
 }
@@ -107,7 +120,7 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 // batchSize returns how many renewals the voter takes in one request. After a restart it may run an earlier release.
 func (o *outbox) batchSize() int {
 	m, isMember := o.node.Member(o.voter)
-	if isMember && m.Instance == o.batchesTo.Load() && !o.dropsBatches.Load() {
+	if isMember && m.Instance == o.batchesTo.Load() && o.dropped.Load() == nil {
 		return maxBatch
 	}
 	return 1
@@ -136,20 +149,15 @@ func (o *outbox) takeLocked(n int) (holders []*holder) {
 }
 
 // send makes one request, and hands each holder its answer.
-func (o *outbox) send(ctx context.Context, voters []string, holders []*holder, isBatch bool) {
-	var timeout time.Duration
-	for _, h := range holders {
-		timeout = max(timeout, h.usable())
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+func (o *outbox) send(f *flight, isBatch bool) {
+	voters, holders := f.voters, f.holders
 	var votes []vote
 	if isBatch {
-		votes = o.askBatch(ctx, o.voter, voters, holders)
+		votes = o.askBatch(f.ctx, o.voter, voters, holders)
 	} else {
-		votes = []vote{holders[0].renewAlone(ctx, o.voter, voters)}
+		votes = []vote{holders[0].renewAlone(f.ctx, o.voter, voters)}
 	}
-	o.endRequest(votes[0].err)
+	o.endRequest(f, votes[0].err)
 	if isBatch && errors.Is(votes[0].err, nekton.ErrNoHandler) { // the voter was rolled back while the request was on its way
 		o.batchesTo.Store(0)
 		o.add(voters, holders)
@@ -166,11 +174,16 @@ func (h *holder) renewAlone(ctx context.Context, voter string, voters []string) 
 	return h.askVoter(ctx, r, voter)
 }
 
-func (o *outbox) endRequest(err error) {
+func (o *outbox) endRequest(f *flight, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.inFlight--
 	o.isFailing = err != nil && !isHeld(err)
+	f.endInquiry()
+	o.batches = slices.DeleteFunc(o.batches, func(other *flight) bool { return other == f })
+	if !o.isFailing {
+		o.notePassageLocked(f)
+	}
 }
 
 // noteLatency takes the time in which the voter has answered a request of any kind.

@@ -76,6 +76,7 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 	if err != nil {
 		return vote{voter: voter, sent: sent, err: err}
 	}
+	c.outboxOf(voter).noteRoundTrip(c.clock().since(sent))
 	if !answer.Wakes {
 		c.olderPeer.note(c.clock())
 	}

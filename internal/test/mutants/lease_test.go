@@ -26,6 +26,8 @@ var leaseMutants = []mutant{
 	{"renewals are never batched", "lease.TestRequestsForRenewalsDoNotGrow", "lease/outbox.go", "return maxBatch", "return 1"},
 	{"every voter gets batches", "lease.TestOneVoterWithoutBatches", "lease/vote.go", "if answer.Batches {", "if true {"},
 	{"a batch without a handler is not repeated", "lease.TestABatchThatFindsNoHandler", "lease/outbox.go", "o.add(voters, holders)", ""},
+	{"a fallback to single renewals never ends", "lease.TestBatchesResume", "lease/fallback.go", "o.dropped.Store(nil)", ""},
+	{"the round trip is never measured again", "lease.TestAnMTUBlackHoleCostsNoLeaseAfter", "lease/outbox.go", "o.maybeMeasure(f)", ""},
 	{"renewals wait in order of arrival", "lease.TestAShortTTLDoesNotWait", "lease/outbox.go", "time.Now().Add(h.ttl / 2)", "time.Now()"},
 	{"a voter grants a lease to two", "lease.TestOneHolderThroughRandomFaults", "lease/lender.go",
 		"	case isTaken:", "	case isTaken && now.steady < 0:"},

@@ -1,0 +1,63 @@
+package lease
+
+import (
+	"context"
+	"time"
+)
+
+// A flight is a request with renewals that is on its way to a voter. It is immutable.
+type flight struct {
+	voters  []string
+	holders []*holder
+	began   time.Time
+	ctx     context.Context // ends with the request
+	end     context.CancelFunc
+
+	// The inquiry into whether the path drops the request ends with it, or earlier: see blackhole.go.
+	inquiry    context.Context
+	endInquiry context.CancelFunc
+	timetable  timetable
+}
+
+func (o *outbox) newFlightLocked(ctx context.Context, holders []*holder) *flight {
+	var timeout time.Duration
+	for _, h := range holders {
+		timeout = max(timeout, h.usable())
+	}
+	f := &flight{voters: o.voters, holders: holders, began: time.Now()}
+	f.ctx, f.end = context.WithTimeout(ctx, timeout)
+	f.inquiry, f.endInquiry = context.WithCancel(f.ctx)
+	f.timetable = o.timetableLocked(f.shortestTTL())
+	return f
+}
+
+func (f *flight) shortestTTL() time.Duration {
+	ttl := MaxTerm
+	for _, h := range f.holders {
+		ttl = min(ttl, h.ttl)
+	}
+	return ttl
+}
+
+// isAsLargeAs reports whether both the request and its response are at least as large as those of another flight.
+func (f *flight) isAsLargeAs(other *flight) bool {
+	return len(f.holders) >= len(other.holders) && f.nameBytes() >= other.nameBytes()
+}
+
+// nameBytes returns the total length of the names of the leases.
+func (f *flight) nameBytes() (n int) {
+	for _, h := range f.holders {
+		n += len(h.name)
+	}
+	return n
+}
+
+// liveHolder returns one of the holders that has not stopped, or nil.
+func (f *flight) liveHolder() *holder {
+	for _, h := range f.holders {
+		if h.held.Err() == nil {
+			return h
+		}
+	}
+	return nil
+}

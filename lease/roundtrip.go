@@ -1,0 +1,54 @@
+package lease
+
+import "time"
+
+// roundTripWindow outlasts the queue that a brief fault leaves behind.
+const roundTripWindow = 10 * time.Second
+
+// A roundTrip estimates how long a small request to a voter takes without a queue. It is the shortest time in the latest two windows
+// that have any, so it follows a change of route.
+type roundTrip struct {
+	previous, current time.Duration
+	began             time.Time // of the current window
+}
+
+func (r *roundTrip) get() time.Duration { return min(r.previous, r.current) }
+
+func (r *roundTrip) isWindowOver() bool { return time.Since(r.began) >= roundTripWindow }
+
+func (r *roundTrip) note(took time.Duration) {
+	switch {
+	case r.began.IsZero():
+		*r = roundTrip{previous: took, current: took, began: time.Now()}
+	case r.isWindowOver():
+		*r = roundTrip{previous: r.current, current: took, began: time.Now()}
+	default:
+		r.current = min(r.current, took)
+	}
+}
+
+// noteRoundTrip takes the time in which the voter has answered a request for a single lease.
+func (o *outbox) noteRoundTrip(took time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.roundTrip.note(took)
+}
+
+// maybeMeasure follows an answered batch with a single renewal, once per window, if the batch took much longer than a round trip. Only a
+// small request shows whether the link is slow or the voter has become more distant. It waits until the queue is shortest, which is just
+// before the next renewals.
+func (o *outbox) maybeMeasure(f *flight) {
+	ttl := f.shortestTTL()
+	o.mu.Lock()
+	roundTrip := o.roundTrip.get()
+	isDue := !o.isFailing && o.roundTrip.isWindowOver() && time.Since(f.began) > roundTrip+ttl/50
+	o.mu.Unlock()
+	if !isDue || o.isMeasuring.Swap(true) {
+		return
+	}
+	defer o.isMeasuring.Store(false)
+	sleep(f.ctx, ttl/4-renewalStep-roundTrip-time.Since(f.began))
+	if h := f.liveHolder(); h != nil {
+		h.renewAlone(f.ctx, o.voter, f.voters)
+	}
+}
