@@ -68,6 +68,7 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 	a.Provider = g.provider.String()
 	a.Domains = g.domains()
 	a.Members = g.addKnownFailures(a.Members)
+	a.PeersDown, a.PeersHeardOf = g.unreachedPeers()
 	_, _, a.VotersNeeded = g.node.Quorum.Count()
 	g.mu.Unlock()
 	if !q.NoValues {

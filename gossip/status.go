@@ -76,3 +76,17 @@ func (g *Node) ExternalNodeLeave(nodeId types.NodeId) types.NodeId {
 	defer g.mu.Unlock()
 	return g.node.Quorum.ExternalNodeLeave(nodeId)
 }
+
+// unreachedPeers returns the known peers that are DOWN, and those that are SUSPECT_DOWN and known to run, sorted. It is called with mu
+// held.
+func (g *Node) unreachedPeers() (down, heardOf []string) {
+	for _, id := range without(g.node.Quorum.Nodes(), g.self) {
+		switch peer, _ := g.node.Quorum.Node(id); {
+		case peer.Status == types.NODE_STATUS_DOWN:
+			down = append(down, string(id))
+		case peer.Status == types.NODE_STATUS_SUSPECT_DOWN && g.node.IsHeardOf(id):
+			heardOf = append(heardOf, string(id))
+		}
+	}
+	return down, heardOf
+}

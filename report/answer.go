@@ -56,6 +56,10 @@ type Answer struct {
 	Domains []Domain `json:"domains,omitempty"`
 	// VotersNeeded is the number of votes that its provider requires. It applies only if there are Domains.
 	VotersNeeded int `json:"votersNeeded,omitempty"`
+	// PeersDown are the known peers that such a node shows as DOWN, sorted. Releases up to 0.7 report none.
+	PeersDown []string `json:"peersDown,omitempty"`
+	// PeersHeardOf are those that it shows as SUSPECT_DOWN and knows to run, under QUORUM_PROVIDER_EXCLUSIVE_DOMAINS, sorted.
+	PeersHeardOf []string `json:"peersHeardOf,omitempty"`
 
 	// Leases names the holders that the node knows of, sorted by lease name, 1,000 at most. A summary has only the node's
 	// own leases, and an answer to a stranger has none.

@@ -48,7 +48,7 @@ func (a *Answer) isGossip() bool {
 func (a *Answer) isOldGossip() bool { return a.isGossip() && a.Provider == "" }
 
 func (a *Answer) usesDomains() bool {
-	return a.Provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS.String() || a.Provider == types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS.String()
+	return a.Provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS.String() || a.isExclusive()
 }
 
 func (a *Answer) isDeactivated() bool { return !a.DomainOf(a.Name).Active }
@@ -125,10 +125,12 @@ func (s *survey) checkQuorumRules(note noter) {
 		name: "the active map", has: (*Answer).usesDomains, text: (*Answer).activeMap, items: (*Answer).activeDomains,
 		diagnosis: diagnosis{kind: "active maps differ", detail: "Both sides of a partition can have quorum", do: sameActiveMap},
 	})
-	s.compare(note, setting{
-		name: "the quorum provider", has: func(a *Answer) bool { return a.Provider != "" }, text: func(a *Answer) string { return a.Provider },
-		diagnosis: mismatch("call Stop on the nodes that are wrong, and Start with the QuorumProviderType of the others"),
-	})
+	if !s.providersCountAlike() {
+		s.compare(note, setting{
+			name: "the quorum provider", has: func(a *Answer) bool { return a.Provider != "" }, text: func(a *Answer) string { return a.Provider },
+			diagnosis: mismatch("call Stop on the nodes that are wrong, and Start with the QuorumProviderType of the others"),
+		})
+	}
 	listsDiffer := s.compare(note, setting{
 		name: "the list of quorum members", text: voterList, items: quotedVoters, diagnosis: mismatch(sameCluster),
 	})

@@ -178,7 +178,8 @@ func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
 	if f, found := s.partition(groups); found && (len(groups) > 0 || earlier == nil || earlier.isSplit()) {
 		problems = append(problems, f)
 	}
-	return problems, notes
+	problems = slices.Concat(problems, s.splitBrainFindings(earlier), s.partlyConnectedFindings(earlier))
+	return problems, append(notes, s.mixedProviderNotes()...)
 }
 
 // wrongListRemedy returns the remedy for a group without quorum if nodes beside it have quorum with another list, and otherwise "".

@@ -55,6 +55,8 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{warning, "A failed member was replaced", ""}
 	case findKind(confirmed, nodeAbsent) != nil:
 		return verdict{warning, "A known node is absent", ""}
+	case findKind(confirmed, "mixed providers") != nil:
+		return verdict{warning, "The quorum providers are mixed", ""}
 	case len(confirmed) > 0:
 		return verdict{warning, "Some members cannot be checked", ""}
 	case v.Voters != nil && v.Voters.Needed > 0 && v.Voters.Available < v.Voters.Total:

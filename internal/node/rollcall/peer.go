@@ -72,6 +72,12 @@ func (p *Part) ListsUntil(name string) time.Duration {
 	return 0
 }
 
+// IsHeardOf reports whether a peer counted as running at the latest turn.
+func (p *Part) IsHeardOf(name string) bool {
+	peer := p.peers[member.Hash(name)]
+	return peer != nil && p.sweep.last < peer.RunsUntil
+}
+
 // noteSender records what a roll shows about the link to its sender.
 func (p *Part) noteSender(now time.Duration, r *roll) {
 	peer := p.peers[r.statements[0].author]
