@@ -39,8 +39,12 @@ groups:
         annotations:
           summary: "the nodes of {{ $labels.job }} have different active maps, so both sides of a partition can have quorum"
       - alert: NektonQuorumRulesDiffer
-        # For 5 minutes, nodes of package gossip have had different quorum providers, quorum members, or domains for those.
-        expr: count by (job) (group by (job, provider, voters) (nekton_gossip_quorum_rule)) > 1
+        # For 5 minutes, nodes of package gossip have had different quorum providers, quorum members, or domains for those. The two
+        # providers that use domains count as one.
+        expr: |
+          count by (job) (group by (job, provider, voters) (
+            label_replace(nekton_gossip_quorum_rule, "provider", "failure_domains", "provider", "exclusive_domains")
+          )) > 1
         for: 5m
         annotations:
           summary: "the nodes of {{ $labels.job }} have different providers or quorum members, so both sides of a partition can have quorum"

@@ -99,6 +99,14 @@ tests:
               summary: "the nodes of j have different providers or quorum members, so both sides of a partition can have quorum"
       - {eval_time: 12m, alertname: NektonQuorumRulesDiffer, exp_alerts: []}
 
+  - name: a cluster switches to exclusive domains
+    interval: 1m
+    input_series:
+      - {series: 'nekton_gossip_quorum_rule{job="j",node="a",provider="exclusive_domains",voters="0a"}', values: 1x20}
+      - {series: 'nekton_gossip_quorum_rule{job="j",node="b",provider="failure_domains",voters="0a"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: NektonQuorumRulesDiffer, exp_alerts: []}
+
   - name: a site is shut down, and deactivated half an hour later
     interval: 1m
     input_series:

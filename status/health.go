@@ -15,8 +15,11 @@ const (
 	problem  = "problem"
 )
 
-// nodeAbsent is a value of report.Finding.Kind.
-const nodeAbsent = "node absent"
+// These are values of report.Finding.Kind.
+const (
+	nodeAbsent     = "node absent"
+	mixedProviders = "mixed providers"
+)
 
 // A verdict is the state of the whole cluster in a few words.
 type verdict struct {
@@ -55,7 +58,7 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{warning, "A failed member was replaced", ""}
 	case findKind(confirmed, nodeAbsent) != nil:
 		return verdict{warning, "A known node is absent", ""}
-	case findKind(confirmed, "mixed providers") != nil:
+	case findKind(confirmed, mixedProviders) != nil:
 		return verdict{warning, "The quorum providers are mixed", ""}
 	case len(confirmed) > 0:
 		return verdict{warning, "Some members cannot be checked", ""}
