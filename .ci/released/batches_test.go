@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,28 +18,32 @@ import (
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/transport/network"
 )
 
-// A batchCounter is a host that counts the packets about batches that it receives.
+// A batchCounter is a host that counts the packets about batches that it receives, if that part has at least minSize bytes.
 type batchCounter struct {
 	today.Network
-	count *atomic.Int64
+	count   *atomic.Int64
+	minSize int
 }
 
 type batchSocket struct {
 	net.PacketConn
-	count *atomic.Int64
+	count   *atomic.Int64
+	minSize int
 }
 
 func (h batchCounter) ListenPacket(network, address string) (net.PacketConn, error) {
 	socket, err := h.Network.ListenPacket(network, address)
-	return batchSocket{socket, h.count}, err
+	return batchSocket{socket, h.count, h.minSize}, err
 }
 
 func (s batchSocket) ReadFrom(b []byte) (int, net.Addr, error) {
 	size, from, err := s.PacketConn.ReadFrom(b)
 	var p swim.Packet
-	if err == nil && wirev2.New("").ParsePacket(b[:size], &p) == nil && slices.ContainsFunc(p.Pieces, batch.IsPiece) {
+	isCounted := func(piece []byte) bool { return batch.IsPiece(piece) && len(piece) >= s.minSize }
+	if err == nil && wirev2.New("").ParsePacket(b[:size], &p) == nil && slices.ContainsFunc(p.Pieces, isCounted) {
 		s.count.Add(1)
 	}
 	return size, from, err
@@ -56,7 +61,7 @@ func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 		c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
 		var toCurrent, toOld atomic.Int64
 		start := func(r release, name string, count *atomic.Int64) node {
-			return c.startWith(r, today.Config{Name: name, Network: batchCounter{c.network.Host(name), count}}).node
+			return c.startWith(r, today.Config{Name: name, Network: batchCounter{c.network.Host(name), count, 0}}).node
 		}
 		var writers []node
 		for i := range 10 {
@@ -85,16 +90,62 @@ func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 				c.Errorf("batches go on, and the released node has got %d packets about them", toOld.Load())
 			}
 			time.Sleep(time.Second)
-			for name, n := range c.nodes {
-				values := 0
-				for _, m := range n.view().Members {
-					values += len(m.Values)
-				}
-				if values != changes {
-					c.Errorf("round %d: %s has %d of %d values", round, name, values, changes)
-				}
-			}
+			c.mustHaveValues(changes)
 			c.leave(joiner)
 		}
 	})
+}
+
+// No release takes a large change in a batch. In the second run, the path to one of today's nodes drops each such batch.
+func TestAReleasedNodeJoinsWhileLargeChangesAreBatched(t *testing.T) {
+	const size = 700
+	for _, hasBlackHole := range []bool{false, true} {
+		play(t, func(c *cluster) {
+			c.network.Delay(nektontest.Link{}, time.Millisecond, 3*time.Millisecond)
+			var toCurrent, toOld atomic.Int64
+			start := func(r release, name string, count *atomic.Int64) node {
+				return c.startWith(r, today.Config{Name: name, Network: batchCounter{c.network.Host(name), count, size}}).node
+			}
+			var writers []node
+			for i := range 6 {
+				writers = append(writers, start(current, fmt.Sprint("n", i), &toCurrent))
+			}
+			start(current, "reader", &toCurrent)
+			c.agree()
+			if hasBlackHole {
+				c.network.Break(nektontest.Link{To: "reader"}, network.Fault{Lose: 1, Above: 577, Only: network.Packets})
+			}
+			changes := 0
+			keepBusy := func(d time.Duration) {
+				for end := time.Now().Add(d); time.Now().Before(end); changes++ {
+					time.Sleep(15 * time.Millisecond)
+					if err := writers[changes%len(writers)].Set(fmt.Sprint("key", changes), strings.Repeat("x", size)); err != nil {
+						c.Fatal(err)
+					}
+				}
+			}
+			keepBusy(3 * time.Second)
+			start(old, "old", &toOld)
+			keepBusy(2 * time.Second)
+			if toCurrent.Load() == 0 || toOld.Load() > 0 {
+				c.Errorf("today's nodes have got %d large batches, and the released one %d", toCurrent.Load(), toOld.Load())
+			}
+			time.Sleep(3 * time.Second)
+			c.mustHaveValues(changes)
+		})
+	}
+}
+
+// mustHaveValues checks the number of values that each node has of all members together.
+func (c *cluster) mustHaveValues(want int) {
+	c.Helper()
+	for name, n := range c.nodes {
+		values := 0
+		for _, m := range n.view().Members {
+			values += len(m.Values)
+		}
+		if values != want {
+			c.Errorf("%s has %d of %d values", name, values, want)
+		}
+	}
 }

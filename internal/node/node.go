@@ -70,10 +70,14 @@ type Config struct {
 
 // parts returns the features that a node announces.
 func (c *Config) parts(wire Wire) Part {
-	if c.keepsIdleStreams(wire) {
-		return c.Parts | ours
+	parts := c.Parts | ours
+	if parts&Batches != 0 {
+		parts |= largeBatches
 	}
-	return c.Parts | ours&^(idleStreams|farStreams)
+	if !c.keepsIdleStreams(wire) {
+		parts &^= idleStreams | farStreams
+	}
+	return parts
 }
 
 func (c *Config) keepsIdleStreams(wire Wire) bool {

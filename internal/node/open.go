@@ -66,11 +66,15 @@ func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 	n.values = values.New(cfg, n.Values)
 	n.batches = batch.New(batch.Config{
 		Protocol:   cfg,
+		MaxPiece:   n.room - entries.PieceOverhead,
 		View:       view,
 		Store:      n.Values,
 		Supports:   n.announced.having(Batches),
 		AllSupport: func() bool { return n.announced.allHave(Batches) },
 		RoundTrip:  n.core.RoundTrip,
+
+		SupportsLarge:   n.announced.having(largeBatches),
+		AllSupportLarge: func() bool { return n.announced.allHave(largeBatches) },
 	})
 	n.broadcasts = broadcast.New(now, broadcast.Config{
 		Protocol:     cfg,

@@ -28,6 +28,7 @@ const (
 	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
 	Batches            Part = 1 << 7 // it collects, relays and reads batches of metadata: see package batch. The owner announces it
 	rollCalls          Part = 1 << 8 // it takes part in roll calls, as its quorum provider requires: see package rollcall
+	largeBatches       Part = 1 << 9 // with Batches, it also takes large changes, and more batches per interval
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.

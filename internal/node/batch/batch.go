@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
@@ -30,11 +31,16 @@ type Batcher struct {
 // Config has the settings of a Batcher.
 type Config struct {
 	Protocol   swim.Config // of the node, with Self and Rand
+	MaxPiece   int         // bytes of the largest piece that fits into a packet of gossip
 	View       member.View
 	Store      *store.Store                    // which the Batcher only reads
 	Supports   func(name string) bool          // reports whether a member has announced that it supports batches
 	AllSupport func() bool                     // the same for all live members
 	RoundTrip  func(name string) time.Duration // 0 if it is not known
+
+	// These are Supports and AllSupport for large changes and the higher rate of batches.
+	SupportsLarge   func(name string) bool
+	AllSupportLarge func() bool
 }
 
 // An Outcome is what the caller has to do.
@@ -75,7 +81,7 @@ func (b *Batcher) Receive(now time.Duration, from string, raw []byte) error {
 	}
 	switch p.kind {
 	case kindChange:
-		return b.collect(now, p.body)
+		return b.collect(now, bytes.Clone(p.body))
 	case kindBatch:
 		return b.receiveBatch(now, from, &p)
 	case kindFragment:
@@ -109,12 +115,15 @@ func (b *Batcher) post(to member.Member, pieces ...[]byte) *swim.Packet {
 }
 
 // relay returns this node's position in the tree of a batch. The tree leaves out the collector, wherever on the ring it begins.
-func (b *Batcher) relay(p piece) multicast.Relay {
+func (b *Batcher) relay(s *series, p piece) multicast.Relay {
 	return multicast.Relay{
-		View:     b.view,
-		Place:    b.view.Self().Place,
-		FanOut:   multicast.FanOut,
-		CanRelay: func(m member.Member) bool { return b.isPeer(m) && markOf(&m) != p.series.collector },
+		View:    b.view,
+		Place:   b.view.Self().Place,
+		FanOut:  multicast.FanOut,
+		Omitted: b.collectorOf(s).Place,
+		CanRelay: func(m member.Member) bool {
+			return b.isPeer(m) && markOf(&m) != p.series.collector && b.canRead(m.Name, s.at(p.seq))
+		},
 		Send: func(to member.Member, route multicast.Route) {
 			p.route = route
 			b.post(to, p.encode())
@@ -124,6 +133,20 @@ func (b *Batcher) relay(p piece) multicast.Relay {
 
 func (b *Batcher) isPeer(m member.Member) bool {
 	return m.State == member.Alive && m.Name != b.self && b.cfg.Supports(m.Name)
+}
+
+// canRead reports whether a member would accept a batch.
+func (b *Batcher) canRead(name string, l *slot) bool { return !l.isLarge || b.cfg.SupportsLarge(name) }
+
+// maxChange returns the size of the largest delta that batches can take to all members.
+//
+// A change that fits no packet is left to push-pull, which takes a single copy too. Batches of several packets would bring it sooner. But
+// they would carry every version where a push-pull skips the outdated ones, and unlike TCP they would not adapt to a slow link.
+func (b *Batcher) maxChange() int {
+	if b.cfg.AllSupportLarge() {
+		return min(b.cfg.MaxPiece-batchHeader, maxAccepted)
+	}
+	return maxSmallChange
 }
 
 // A bucket is a leaky bucket that is filled with time.

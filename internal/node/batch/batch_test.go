@@ -52,8 +52,9 @@ func newNode(t testing.TB, members int) testNode {
 	n := testNode{table: member.New(member.Config{MaxMembers: 1000, TombstoneTTL: time.Hour}, claimOf(self))}
 	n.Batcher = New(Config{
 		Protocol: swim.Config{Self: claimOf(self), GossipInterval: interval, GossipNodes: 3, Rand: rand.New(rand.NewPCG(1, 2))},
-		View:     n.table.View(), Store: newStore(t, self),
+		MaxPiece: 1350, View: n.table.View(), Store: newStore(t, self),
 		Supports: func(string) bool { return true }, AllSupport: func() bool { return true }, RoundTrip: func(string) time.Duration { return 0 },
+		SupportsLarge: func(string) bool { return true }, AllSupportLarge: func() bool { return true },
 	})
 	for i := range members {
 		n.list(fmt.Sprint("n", i))
@@ -172,17 +173,20 @@ func TestProcessesWithTheSameMarkAreNotMistakenForEachOther(t *testing.T) {
 }
 
 func TestAnOverloadedCollectorClosesItsSeries(t *testing.T) {
-	n := newNode(t, 100)
-	now := n.open(t)
-	for i := range 100 {
-		if err := n.collect(now, deltaOf(t, fmt.Sprint("n", i), strings.Repeat("x", 400))); err != nil {
-			t.Fatal(err)
+	for allSupportLarge, limit := range map[bool]int{true: maxPackets, false: maxOldBatches} {
+		n := newNode(t, 700)
+		n.cfg.AllSupportLarge = func() bool { return allSupportLarge }
+		now := n.open(t)
+		for i := range 700 {
+			if err := n.collect(now, deltaOf(t, fmt.Sprint("n", i), strings.Repeat("x", 400))); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	packets := n.Ready(now).Packets
-	last, _ := parsePiece(packets[len(packets)-1].Pieces[0])
-	if len(packets) > 3*(maxBatches+2) || last.body[0] != finalBatch || len(n.collector.queue) > 0 {
-		t.Errorf("it has sent %d packets, the last with %x, and queues %d changes", len(packets), last.body, len(n.collector.queue))
+		sent := piecesOf(n.Ready(now).Packets, kindBatch)
+		last := sent[len(sent)-1]
+		if len(sent) < limit || len(sent) > limit+2 || last.body[0] != finalBatch || len(n.collector.queue) > 0 {
+			t.Errorf("it has sent %d packets, the last with %x, and queues %d changes", len(sent), last.body, len(n.collector.queue))
+		}
 	}
 }
 
@@ -232,10 +236,10 @@ func TestMalformedBatchesAreRejected(t *testing.T) {
 	for name, body := range map[string][]byte{
 		"empty":                   nil,
 		"truncated":               valid[:len(valid)-1],
-		"too long":                slices.Concat(valid, make([]byte, maxBody)),
+		"too long":                slices.Concat(valid, make([]byte, maxAccepted)),
 		"an entry without owner":  {openBatch, 0, 0},
 		"an unknown key":          slices.Concat(valid, []byte{2 << keyShift}),
-		"too large when unpacked": pack([]change{{to: 1, entries: slices.Repeat([]entry{longKey}, 500)}}),
+		"too large when unpacked": pack([]change{{to: 1, entries: slices.Repeat([]entry{longKey}, 100)}}),
 	} {
 		n := newNode(t, 5)
 		err := n.Receive(0, "n1", batchOf(1, body))

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"bytes"
 	"math"
 	"slices"
 	"time"
@@ -22,7 +21,9 @@ type collector struct {
 	series *series  // nil unless one is open
 	queue  []change // for the next batch; never more than fit into it
 	sendAt time.Duration
-	sent   bucket // each batch adds its share of an interval at maxBatches
+	sent   bucket // each batch adds its share of an interval at the highest rate
+
+	lossyUntil time.Duration // a member has requested a batch, so trees have several roots until then
 
 	// support is the number of submitted changes less that of gossiped ones, in the period that ends at reviewAt.
 	support  int
@@ -35,16 +36,22 @@ const (
 	maxLoad     = 6  // it closes so long after the last change, which bridges changes that all come at once, every second
 	minBusyTime = 4  // a single burst is over sooner
 	reviewTime  = 5  // after each such period, a series closes if most changes were gossiped
+	lossyTime   = 25 // for which a request counts as a sign of loss
 	restTime    = 25 // between two series of a collector
 )
 
-// maxBatches is the limit per interval if batches are full. A batch costs the collector one round of gossip, and those have the same limit.
-const maxBatches = 20
+// These limit what a collector sends per interval. Beyond them, it closes its series.
+const (
+	maxPackets = 300 // With the default interval, that is 500 batches a second to three roots.
+
+	// maxOldBatches is what release 0.7 retains and repairs. It is the limit while a member runs that.
+	maxOldBatches = 20
+)
 
 // NoteGossip counts a change of size bytes that has arrived by gossip.
 func (b *Batcher) NoteGossip(now time.Duration, size int) {
 	c := &b.collector
-	if size > maxChange {
+	if size > b.maxChange() {
 		return
 	}
 	if c.series != nil {
@@ -96,9 +103,9 @@ func (b *Batcher) candidacy() (rank int, mayCollect bool) {
 	return rank, false
 }
 
-// collect queues a submitted delta. The owner gossips one that is not taken.
+// collect queues or sends a submitted delta, and keeps its bytes. The owner gossips one that is not taken.
 func (b *Batcher) collect(now time.Duration, delta []byte) error {
-	submitted, p, ok := parseDelta(bytes.Clone(delta))
+	submitted, p, ok := parseDelta(delta)
 	if !ok {
 		return errMalformed
 	}
@@ -107,20 +114,24 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 		return nil
 	}
 	o := b.owners.find(submitted.owner)
-	if o == nil || o.process != p || submitted.to <= o.collected {
+	if o == nil || o.process != p || submitted.to <= o.collected || len(delta) > b.maxChange() {
 		return nil
 	}
 	o.collected = submitted.to
 	c.support++
 	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner }) // submissions are cumulative
-	if len(pack(append(c.queue, submitted))) > maxBody {
-		if c.sent.level(now) > b.interval {
-			b.closeSeries(now) // changes would have to wait
-			return nil
-		}
+	isLarge := len(delta) > maxSmallChange
+	switch {
+	case !isLarge && len(pack(append(c.queue, submitted))) <= maxSharedBody:
+		c.queue = append(c.queue, submitted)
+	case c.sent.level(now) > b.interval:
+		b.closeSeries(now) // changes would have to wait
+	case isLarge:
+		b.sendAlone(now, submitted)
+	default:
 		b.sendQueue(now)
+		c.queue = append(c.queue, submitted)
 	}
-	c.queue = append(c.queue, submitted)
 	return nil
 }
 
@@ -161,7 +172,13 @@ func (b *Batcher) sendQueue(now time.Duration) {
 	b.sendBatch(now, pack(c.queue))
 	c.queue = nil
 	c.sendAt = now + b.gap
-	c.sent.add(now, b.interval/maxBatches)
+}
+
+func (b *Batcher) sendAlone(now time.Duration, large change) {
+	b.sendBatch(now, pack([]change{large}))
+	if c := &b.collector; len(c.queue) == 0 {
+		c.sendAt = now + b.gap // The members have heard from the collector, so they need no empty batch.
+	}
 }
 
 // closeSeries sends the final batch, upon which the owners gossip the changes that were still queued.
@@ -173,14 +190,31 @@ func (b *Batcher) closeSeries(now time.Duration) {
 	c.restUntil = now + restTime*b.interval
 }
 
-// sendBatch begins each tree at a random place. So the members share the work of relaying, and a faulty one costs each of the others only
+// sendBatch begins each tree at the next member. So the members share the work of relaying, and a faulty one costs each of the others only
 // an occasional batch.
 func (b *Batcher) sendBatch(now time.Duration, body []byte) {
-	s := b.collector.series
-	seq := s.head() + 1
-	root := b.relay(piece{kind: kindBatch, series: s.id, seq: seq, body: body})
-	root.Place = b.cfg.Protocol.Rand.Uint64()
-	root.FanOut = b.cfg.Protocol.GossipNodes
+	c := &b.collector
+	seq := c.series.head() + 1
+	_ = b.accept(now, c.series, b.slot(now, c.series, seq), body) // it is well formed
+	ring := b.view.Ring()
+	first := ring.At(b.view.Position() + 1 + int(seq%uint64(max(ring.Len()-1, 1))))
+	root := b.relay(c.series, piece{kind: kindBatch, series: c.series.id, seq: seq, body: body})
+	root.Place = first.Place - 1
+	root.FanOut = b.countRoots(now, first)
 	root.Originate()
-	_ = b.accept(now, s, b.slot(now, s, seq), body) // it is well formed
+	if b.cfg.AllSupportLarge() {
+		c.sent.add(now, time.Duration(root.FanOut)*b.interval/maxPackets)
+	} else {
+		c.sent.add(now, b.interval/maxOldBatches)
+	}
+}
+
+// countRoots returns to how many members the collector sends a batch. With one, it sends no more than any relay. But that adds a hop, and
+// a single lost packet then costs all members the batch. So there are as many as in a round of gossip if either would be noticed.
+func (b *Batcher) countRoots(now time.Duration, first member.Member) int {
+	isFar := b.cfg.RoundTrip(first.Name) > b.gap/8
+	if isFar || now < b.collector.lossyUntil || b.view.IsZoned() {
+		return b.cfg.Protocol.GossipNodes
+	}
+	return 1
 }

@@ -19,7 +19,7 @@ type echoes struct {
 	gossiped   sentChange    // the gossiped change whose echo is being timed
 	gossipTime time.Duration // the moving average of those echoes
 
-	lateEchoes    int           // consecutive ones in batches
+	lateness      time.Duration // by which consecutive echoes in batches have exceeded maxEcho, in sum
 	lateSince     time.Duration // the arrival of the first of them
 	prefersGossip bool
 
@@ -39,11 +39,11 @@ func (c sentChange) isEchoedBy(version uint64) bool { return c.version != 0 && c
 // echoTimeout is the number of gossip intervals for which a node waits for an echo at most.
 const echoTimeout = 2
 
-// Packet loss and pauses make some echoes late, and a bad collector all of them. So a node returns to gossip only after this many in a
-// row, and when that has lasted for this many gossip intervals.
+// Packet loss and pauses make some echoes late, and a bad collector all of them. So a node returns to gossip only when consecutive echoes
+// have been late by a gossip interval in sum. That takes at least minLateEchoes of them, and minLateTime intervals.
 const (
-	maxLateEchoes = 3
-	maxLateTime   = 3
+	minLateEchoes = 3
+	minLateTime   = 3
 )
 
 // The pause between two trials doubles within these limits, in gossip intervals.
@@ -109,16 +109,18 @@ func (b *Batcher) shortestDetour() time.Duration {
 // judgeEcho counts the echo of a submission.
 func (b *Batcher) judgeEcho(now, took time.Duration) {
 	e := &b.echoes
-	if took <= b.maxEcho() {
-		e.lateEchoes = 0
+	excess := took - b.maxEcho()
+	if excess <= 0 {
+		e.lateness = 0
 		e.backoff = 0
 		return
 	}
-	if e.lateEchoes == 0 {
+	if e.lateness == 0 {
 		e.lateSince = now
 	}
-	e.lateEchoes++
-	if e.lateEchoes >= maxLateEchoes && now-e.lateSince >= maxLateTime*b.interval {
+	share := b.interval / minLateEchoes
+	e.lateness += min(excess, share)
+	if e.lateness >= minLateEchoes*share && now-e.lateSince >= minLateTime*b.interval {
 		b.preferGossip(now)
 	}
 }
@@ -132,11 +134,17 @@ func (b *Batcher) judgeTrial(now time.Duration, version uint64) {
 	}
 }
 
+// resetTrials makes the next change a trial, because a new series may have a better collector.
+func (e *echoes) resetTrials() {
+	e.trialAt = 0
+	e.backoff = 0
+}
+
 // preferGossip ends the submissions, and schedules the next trial.
 func (b *Batcher) preferGossip(now time.Duration) {
 	e := &b.echoes
 	e.prefersGossip = true
-	e.lateEchoes = 0
+	e.lateness = 0
 	e.backoff = min(max(2*e.backoff, minBackoff*b.interval), maxBackoff*b.interval)
 	e.trialAt = now + e.backoff
 }

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -109,5 +110,44 @@ func TestTheCollectorTakesNoOutdatedSubmission(t *testing.T) {
 	}
 	if len(got) != 1 || string(got[0].Delta) != string(deltas[1]) {
 		t.Errorf("the batches have %q, want the newer change once", got)
+	}
+}
+
+// The member n2 runs release 0.7, and has just joined.
+func TestALargeChangeGoesOnlyToMembersThatSupportIt(t *testing.T) {
+	for size, want := range map[int]bool{400: true, 600: false, 10_000: false} {
+		n, delta := newNode(t, 4), deltaOf(t, "n1", strings.Repeat("x", size))
+		n.cfg.SupportsLarge = func(name string) bool { return name != "n2" }
+		p := piece{kind: kindBatch, series: seriesOfN0(), seq: 1, body: bodyOf(delta)}
+		p.route.Limit = n.view.Self().Place
+		n.mustReceive(t, 0, "n1", p.encode())
+		n.mustReceive(t, 0, "n2", (&piece{kind: kindRequest, series: seriesOfN0(), wanted: []uint64{1}}).encode())
+		out := n.Ready(0)
+		if len(out.Changes) != 1 || string(out.Changes[0].Delta) != string(delta) {
+			t.Errorf("%d bytes: the change is not delivered", size)
+		}
+		toOld := slices.DeleteFunc(out.Packets, func(p swim.Packet) bool { return p.To.Name != "n2" })
+		for _, kind := range []byte{kindBatch, kindFragment} {
+			if got := len(piecesOf(toOld, kind)) > 0; got != want {
+				t.Errorf("%d bytes: pieces of kind %d are sent: %v", size, kind, got)
+			}
+		}
+	}
+}
+
+func TestTheLargestChangeFitsAPacket(t *testing.T) {
+	n := newNode(t, 5)
+	now := n.open(t)
+	overhead := len(deltaOf(t, "n1", strings.Repeat("x", 1000))) - 1000
+	if err := n.collect(now, deltaOf(t, "n1", strings.Repeat("x", n.maxChange()-overhead))); err != nil {
+		t.Fatal(err)
+	}
+	sent := piecesOf(n.Ready(now).Packets, kindBatch)
+	if len(sent) != 1 {
+		t.Fatalf("it has sent %d packets", len(sent))
+	}
+	sent[0].seq = 1 << 40
+	if size := len(sent[0].encode()); size > n.cfg.MaxPiece || size < n.cfg.MaxPiece-batchHeader {
+		t.Errorf("the batch takes %d of %d bytes", size, n.cfg.MaxPiece)
 	}
 }

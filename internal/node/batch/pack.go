@@ -32,9 +32,16 @@ const (
 	finalBatch = 1
 )
 
+// These sizes are in bytes.
 const (
-	maxBody   = 1024        // bytes. With all headers and encryption, a packet then fits the minimum MTU of IPv6
-	maxChange = maxBody / 2 // bytes of a delta. A larger one would have a batch to itself
+	// Changes share a body up to this size. With all headers and encryption, a packet then fits the minimum MTU of IPv6.
+	maxSharedBody = 1024
+
+	// A delta of more than this is a large change. It shares no batch, and so waits for none. Release 0.7 rejects such a batch.
+	maxSmallChange = maxSharedBody / 2
+
+	// A receiver accepts a body or a change up to this size, so that a later release can send larger ones.
+	maxAccepted = 16 << 10
 )
 
 type packer struct {
@@ -104,7 +111,7 @@ func (p *packer) appendHeader(b []byte, c *change) []byte {
 	return b
 }
 
-// unpack returns the changes of a body, which point into it. The keys and values of each have at most maxChange bytes.
+// unpack returns the changes of a body, which point into it. The keys and values of each have at most maxAccepted bytes.
 func unpack(body []byte) (changes []change, ok bool) {
 	var p packer
 	r := fields.Reader{B: body}
@@ -127,7 +134,7 @@ func unpack(body []byte) (changes []change, ok bool) {
 		e := p.readEntry(&r, tag, c.to)
 		c.entries = append(c.entries, e)
 		size += len(e.key) + len(e.value)
-		r.Bad = r.Bad || size > maxChange
+		r.Bad = r.Bad || size > maxAccepted
 	}
 	return changes, !r.Bad
 }
@@ -182,7 +189,7 @@ func readValue(r *fields.Reader, size uint64) []byte { return r.Take(max(size, 1
 // parseDelta returns a change that points into delta. ok is false unless a batch can carry it.
 func parseDelta(delta []byte) (c change, p process, ok bool) {
 	r := fields.Reader{B: delta}
-	if r.Byte() != deltaByte || len(delta) > maxChange {
+	if r.Byte() != deltaByte || len(delta) > maxAccepted {
 		return c, p, false
 	}
 	p.name = r.Text()
@@ -195,6 +202,15 @@ func parseDelta(delta []byte) (c change, p process, ok bool) {
 		c.entries = append(c.entries, e)
 	}
 	return c, p, !r.Bad && len(c.entries) > 0
+}
+
+// isLarge reports whether release 0.7 would reject a body with this change.
+func (c *change) isLarge() bool {
+	size := 0
+	for _, e := range c.entries {
+		size += len(e.key) + len(e.value)
+	}
+	return size > maxSmallChange
 }
 
 // delta is the reverse of parseDelta.

@@ -28,6 +28,9 @@ type piece struct {
 const (
 	firstByte = 4
 	maxSeq    = 1 << 48 // so that no sum overflows
+
+	// batchHeader is the most bytes by which the piece of a batch with one change is longer than the delta of that change.
+	batchHeader = 24
 )
 
 const (
@@ -80,11 +83,11 @@ func parsePiece(b []byte) (p piece, ok bool) {
 	}
 	switch p.kind {
 	case kindChange:
-		ok = len(r.B) <= maxChange
+		ok = len(r.B) <= maxAccepted
 	case kindBatch:
 		p.seq = r.Number()
 		p.route = multicast.Route{Scope: multicast.Scope(r.Byte()), Limit: r.Uint64()}
-		ok = p.route.Scope <= multicast.AcrossZones && len(r.B) <= maxBody
+		ok = p.route.Scope <= multicast.AcrossZones && len(r.B) <= maxAccepted
 	case kindRequest:
 		p.isNarrow = r.Byte() != 0
 		for len(r.B) > 0 && len(p.wanted) < maxRequested {

@@ -20,7 +20,7 @@ type search struct {
 const (
 	maxRequested = 32  // batches at a time
 	fragmentSize = 128 // bytes
-	maxFragments = maxBody / fragmentSize
+	maxFragments = maxAccepted / fragmentSize
 )
 
 // A node takes the tree for broken once it has lost this many batches in a row, and requests one coming batch for each further one, up to
@@ -49,7 +49,7 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 	slack := b.slack(b.collectorOf(s).Name, s.interval())
 	request := piece{kind: kindRequest, series: s.id}
 	next = member.Never
-	for seq := s.floor + 1; len(request.wanted) < maxRequested; seq++ {
+	for seq := s.firstMissing(); len(request.wanted) < maxRequested; seq++ {
 		expected := s.advancedAt + time.Duration(seq-s.head())*s.gap()
 		if l := s.at(seq); l != nil {
 			if !l.isMissing() {

@@ -14,6 +14,7 @@ type series struct {
 	began      time.Duration // when this node has learned of it
 	floor      uint64        // the batches up to this one are no longer retained or requested
 	slots      []*slot       // the later ones, up to the newest that is known to exist
+	complete   uint64        // no retained batch up to this one is missing; see firstMissing
 	advancedAt time.Duration // when that became known
 	isClosed   bool          // the final batch has arrived
 	source     string        // the member that has last sent a batch
@@ -37,13 +38,17 @@ type slot struct {
 	body        []byte   // nil while it is missing
 	fragments   [][]byte // of the body, as far as they have arrived
 	isForwarded bool
+	isLarge     bool     // it has a large change
 	strangers   []uint32 // the marks in it that no listed process had
 }
 
 const (
-	retention = 10                     // gossip intervals for which a batch is retained or requested
-	maxSlots  = retention * maxBatches // of a series
-	maxSeries = 8                      // at a time. There are several after a change of the collector, or a partition
+	retention = 10   // gossip intervals for which a batch is retained or requested
+	maxSlots  = 2048 // of a series, which then takes about 3 MB
+	maxSeries = 8    // at a time. There are several after a change of the collector, or a partition
+
+	// After a join or a pause, a node requests only the newer half of the retained batches. The others would expire first.
+	maxCatchUp = retention * batchesPerInterval / 2
 )
 
 func (s *series) head() uint64 { return s.floor + uint64(len(s.slots)) }
@@ -54,6 +59,15 @@ func (s *series) at(seq uint64) *slot {
 		return nil
 	}
 	return s.slots[seq-s.floor-1]
+}
+
+// firstMissing returns the oldest batch that this node still wants, which is the next one if no earlier one is missing.
+func (s *series) firstMissing() uint64 {
+	s.complete = max(s.complete, s.floor)
+	for s.complete < s.head() && !s.at(s.complete+1).isMissing() {
+		s.complete++
+	}
+	return s.complete + 1
 }
 
 func (l *slot) isMissing() bool { return l.body == nil }
@@ -78,7 +92,7 @@ func (b *Batcher) findOrAddSeries(now time.Duration, id seriesID) *series {
 	}
 	s := &series{id: id, began: now, advancedAt: now}
 	b.series = append(b.series, s)
-	b.echoes.trialAt = now // the collector may be a better one
+	b.echoes.resetTrials()
 	b.out.News = true
 	return s
 }
@@ -110,7 +124,10 @@ func (s *series) isSilent(now time.Duration) bool {
 
 // slot notes that a batch exists, and so all before it. It returns nil if the batch is too old.
 func (b *Batcher) slot(now time.Duration, s *series, seq uint64) *slot {
-	const reach = retention * batchesPerInterval / 2 // a node that is new or back requests only what others retain for a while yet
+	reach := uint64(maxCatchUp)
+	if s.head() > 0 && now-s.advancedAt < retention/2*s.interval() {
+		reach = maxSlots / 2 // All batches since the head are recent, however many there are.
+	}
 	if seq > s.head()+reach {
 		s.floor = seq - reach
 		s.slots = nil
@@ -141,7 +158,7 @@ func (b *Batcher) receiveBatch(now time.Duration, from string, p *piece) error {
 	}
 	l.isForwarded = true
 	s.treeHead = max(s.treeHead, p.seq)
-	b.relay(*p).Forward(p.route)
+	b.relay(s, *p).Forward(p.route)
 	return nil
 }
 
@@ -155,10 +172,11 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 	l.body = body
 	s.isClosed = s.isClosed || body[0] == finalBatch
 	source := s.source
-	if slices.ContainsFunc(s.slots, (*slot).isMissing) {
+	if s.firstMissing() <= s.head() {
 		source = ""
 	}
 	for i := range changes {
+		l.isLarge = l.isLarge || changes[i].isLarge()
 		b.countChange(now)
 		b.deliver(now, l, &changes[i], source)
 	}

@@ -100,7 +100,7 @@ func (b *Batcher) accompanyGossip(now time.Duration, s *series, collector member
 	}
 	delta := b.cfg.Store.AppendDelta(nil, types.NodeId(b.self), b.submitter.base)
 	own, _, ok := parseDelta(delta)
-	if !ok {
+	if !ok || len(delta) > b.maxChange() {
 		return
 	}
 	if now >= b.echoes.trialAt {
@@ -138,7 +138,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 		return
 	}
 	own, _, ok := parseDelta(delta)
-	if !ok {
+	if !ok || len(delta) > b.maxChange() {
 		b.fallBack(now)
 		return
 	}

@@ -43,6 +43,10 @@ type Relay struct {
 	FanOut   int
 	CanRelay func(member.Member) bool // the tree passes over all other members
 	Send     func(to member.Member, route Route)
+
+	// Omitted is the place of a member that is in none of these trees, or 0. It has no position in them, because its successor would
+	// otherwise do the work of both.
+	Omitted uint64
 }
 
 // Originate sends a packet of this node to the first relays.
@@ -70,9 +74,22 @@ func (r Relay) Forward(route Route) {
 }
 
 func (r Relay) forwardToMembers(ring member.Ring, route Route) {
-	first := ring.Search(r.Place + 1)
-	for a := range r.split(r.Place, route.Limit, ring.Len(), func(i int) uint64 { return ring.At(first + i).Place }) {
-		r.sendToFirstRelay(ring, first+a.start, a.end-a.start, Route{route.Scope, a.limit})
+	first, n := ring.Search(r.Place+1), ring.Len()
+	hole := n
+	if at := ring.Search(r.Omitted); at < n && ring.At(at).Place == r.Omitted {
+		hole = (at - first + n) % n
+		n--
+	}
+	indexOf := func(position int) int {
+		if position >= hole {
+			position++
+		}
+		return first + position
+	}
+	for a := range r.split(r.Place, route.Limit, n, func(position int) uint64 { return ring.At(indexOf(position)).Place }) {
+		if a.start < a.end {
+			r.sendToFirstRelay(ring, indexOf(a.start), indexOf(a.end-1)+1-indexOf(a.start), Route{route.Scope, a.limit})
+		}
 	}
 }
 

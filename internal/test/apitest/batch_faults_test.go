@@ -200,8 +200,12 @@ func TestOneBadMemberDoesNotDelayTheChangesOfTheOthers(t *testing.T) {
 				c.impair(fault, func(a, b int) bool { return a == who })
 				time.Sleep(3 * time.Second)
 				got := c.measure(3, func(at, of int) bool { return at != who && of != who })
-				if got.median > 45*time.Millisecond || got.bytes > before.bytes*5/2 {
-					c.t.Errorf("got %+v, and %+v before", got, before)
+				if got.median > 45*time.Millisecond {
+					c.t.Errorf("the median is %v", got.median)
+				}
+				// Small batches pass a black hole, so half of the members may stay with that collector while the others gossip.
+				if isAbandoned := fault.Above == 0; isAbandoned && got.bytes > before.bytes*5/2 {
+					c.t.Errorf("a member sends %d bytes a second instead of %d, so no other one collects", got.bytes, before.bytes)
 				}
 			})
 		}

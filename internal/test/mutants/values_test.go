@@ -17,7 +17,7 @@ var valuesMutants = []mutant{
 	{"fragments always share packets", "perftest.TestAFaultDelaysBatchedChanges", "internal/node/batch/serve.go", "perPacket = 1", ""},
 	{"a series is not announced", "apitest.TestChangesReachMembersOutside", "internal/node/packet.go",
 		"n.batches.Piggyback(now, r.Packets)", ""},
-	{"no echo is late", "apitest.TestChangesWithinAZoneDoNotWait", "internal/node/batch/echo.go", "took <= b.maxEcho()", "true"},
+	{"no echo is late", "apitest.TestChangesWithinAZoneDoNotWait", "internal/node/batch/echo.go", "excess <= 0", "true"},
 	{"lost batches do not hasten anti-entropy", "apitest.TestLostBatchesAreSoonRepaired", "internal/node/metadata.go",
 		"if out.Lost {", "if false {"},
 	{"the targets of a round get different changes", "perftest.TestSimultaneousChangesNeedNoRepair", "internal/node/values/values.go",

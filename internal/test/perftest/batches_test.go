@@ -3,6 +3,7 @@ package perftest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -256,15 +257,47 @@ func TestBatchesGoOnDuringARollingRestart(t *testing.T) {
 	}
 }
 
-// Values of 400 bytes that all come at once exceed the collector's limit, and those of 800 bytes that of a change.
+// A packet holds the values up to 1,200 bytes. Push-pulls fetch the larger ones.
+func TestEachMemberGetsAboutOneCopyOfALargeValue(t *testing.T) {
+	t.Parallel()
+	const members = 40
+	for _, tt := range []struct {
+		size   int
+		spread time.Duration
+	}{{500, time.Second}, {800, 1}, {1200, time.Second}, {2000, time.Second}} {
+		got := keepBusy(settle(t, members), tt.size, tt.spread)
+		got.run(3 * time.Second)
+		if cost := got.measure(everyPair, nil); cost.bytes > members*tt.size*3/2 || cost.slowest >= time.Second {
+			t.Errorf("%+v: want at most 1.5 copies, and a second for each change", tt)
+		}
+	}
+}
+
+// A burst of 400 changes that take a batch each exceeds the collector's limit.
 func TestGossipTakesWhatBatchesCannot(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{400, 800} {
-		b := keepBusy(settle(t, 64), 20, 1)
-		b.size = size
-		if got := b.measure(everyPair, nil); got.slowest >= time.Second {
-			t.Errorf("a change of %d bytes has taken %v", size, got.slowest)
+	b := keepBusy(settle(t, 40), 20, time.Second)
+	got := b.measure(everyPair, func() {
+		for round := range 10 {
+			for i := range b.nodes {
+				b.sim.After(time.Duration(round)*time.Millisecond, func() { b.publish(i, "burst", fmt.Sprintf("%*d", 800, round)) })
+			}
 		}
+	})
+	if got.slowest >= time.Second {
+		t.Errorf("a change has taken %v", got.slowest)
+	}
+}
+
+func TestTheCollectorSendsNoMoreThanOtherMembers(t *testing.T) {
+	t.Parallel()
+	b := keepBusy(settle(t, 48), 80, time.Second)
+	sent := map[string]int{}
+	b.sim.Break(network.Fault{Latency: 1, Between: func(from, _ *network.Host) bool { sent[from.Name]++; return false }})
+	b.run(3 * time.Second)
+	counts := slices.Sorted(maps.Values(sent))
+	if busiest, usual := counts[len(counts)-1], counts[len(counts)/2]; busiest > usual*5/4 {
+		t.Errorf("a member has sent %d packets, and the median one %d", busiest, usual)
 	}
 }
 
