@@ -138,7 +138,7 @@ func TestANodeWithoutSeedsLogsWhyItFindsNoKnownNode(t *testing.T) {
 		s.name("e1", "e2")
 		s.Host("e2")
 		s.nodes["e1"].UpdateCluster(s.cluster)
-		time.Sleep(20 * time.Second)
+		time.Sleep(70 * time.Second) // the first warning may precede the first attempt, and the next is a minute later
 		s.expect(s.log.String(), "cannot reach any other member", "connection refused")
 	})
 }
