@@ -13,7 +13,6 @@ import (
 
 	"github.com/nekton-go/nekton/internal/attach/hints"
 	"github.com/nekton-go/nekton/internal/inspect"
-	"github.com/nekton-go/nekton/internal/tree"
 )
 
 // A cluster is a copy of the protocol's membership list, for the methods of [Node]. It is written under the engine's lock, and read
@@ -201,7 +200,7 @@ func (c *cluster) failed(name string) Member {
 }
 
 // list returns the live members, sorted by name.
-func (c *cluster) list() tree.Map[*Member] { return c.snapshot().members }
+func (c *cluster) list() memberList { return c.snapshot().members }
 
 func (c *cluster) snapshot() *snapshot {
 	if live := c.living.Load(); live != nil {

@@ -1,6 +1,7 @@
 package nekton
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/nekton-go/nekton/internal/tree"
@@ -9,13 +10,25 @@ import (
 
 // A snapshot is an immutable list of the live members.
 type snapshot struct {
-	members tree.Map[*Member] // by name
+	members memberList
 	count   int
 	hashed  *hashedNames // shared with later snapshots until a member joins or goes
 }
 
+// A memberList is immutable, and sorted by name.
+type memberList struct{ tree.Set[*Member, byName] }
+
+type byName struct{}
+
+func (byName) Compare(a, b *Member) int { return cmp.Compare(a.Name, b.Name) }
+
+// Get returns the member with a name, or nil.
+func (l memberList) Get(name string) *Member {
+	return l.Find(func(m *Member) int { return cmp.Compare(m.Name, name) })
+}
+
 func (s *snapshot) with(m *Member) *snapshot {
-	next := &snapshot{members: s.members.With(m.Name, m), count: s.count, hashed: s.hashed}
+	next := &snapshot{members: memberList{s.members.With(m)}, count: s.count, hashed: s.hashed}
 	if s.members.Get(m.Name) == nil {
 		next.count++
 		next.hashed = new(hashedNames)
@@ -24,10 +37,11 @@ func (s *snapshot) with(m *Member) *snapshot {
 }
 
 func (s *snapshot) without(name string) *snapshot {
-	if s.members.Get(name) == nil {
+	m := s.members.Get(name)
+	if m == nil {
 		return s
 	}
-	return &snapshot{members: s.members.Without(name), count: s.count - 1, hashed: new(hashedNames)}
+	return &snapshot{members: memberList{s.members.Without(m)}, count: s.count - 1, hashed: new(hashedNames)}
 }
 
 // hashedNames holds the names of the live members and their hashes. It is filled on first use, so that a node that never calls
@@ -39,7 +53,7 @@ type hashedNames struct {
 }
 
 // of returns the names of members and their hashes. Every call must pass members with the same names.
-func (h *hashedNames) of(members tree.Map[*Member]) ([]string, []uint64) {
+func (h *hashedNames) of(members memberList) ([]string, []uint64) {
 	h.once.Do(func() {
 		for m := range members.All() {
 			h.names, h.hashes = append(h.names, m.Name), append(h.hashes, member.Hash(m.Name))

@@ -3,8 +3,6 @@ package store
 import (
 	"fmt"
 	"testing"
-
-	"github.com/nekton-go/nekton/internal/tree"
 )
 
 // Code that runs for every ping and packet does not allocate.
@@ -18,8 +16,8 @@ func TestTheHotPathDoesNotAllocate(t *testing.T) {
 	merge(t, b, all)
 	digest := b.AppendDigest(nil, "owner")
 	buf := make([]byte, 0, 1400)
-	key := a.own.entries.Get("key-3")
-	fresh := tree.Map[*entry]{}.With(key.order, key)
+	key := a.own.find("key-3")
+	fresh := history{}.With(key)
 	for name, f := range map[string]func(){
 		"Hash": func() { _ = b.Hash("owner") },
 		"AppendNews of one key": func() {

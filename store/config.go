@@ -22,7 +22,7 @@ const (
 	// MaxIDLen is the maximum length of a node ID.
 	MaxIDLen = 255
 
-	// entryOverhead is the memory that an entry uses in addition to its key and value.
+	// entryOverhead is the memory that the limits count for an entry, in addition to its key and value. An ordinary entry takes less.
 	entryOverhead = 128
 )
 

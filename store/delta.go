@@ -1,13 +1,11 @@
 package store
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
-	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -32,7 +30,7 @@ type delta struct {
 func (d delta) newest() Version {
 	newest := d.to
 	for len(d.entries.B) > 0 {
-		_, version, _, _ := d.entries.entry()
+		_, version, _ := d.entries.entry()
 		newest = max(newest, version)
 	}
 	return newest
@@ -96,7 +94,7 @@ func (r *record) addOld(entries []*entry, room int) []*entry {
 }
 
 // addFitting adds the candidates that fit in room, newest first, except those in skip. It returns the room that is left.
-func addFitting(entries []*entry, room int, candidates tree.Map[*entry], skip map[*entry]bool) ([]*entry, int) {
+func addFitting(entries []*entry, room int, candidates history, skip map[*entry]bool) ([]*entry, int) {
 	misses := 0
 	for e := range candidates.Backward() {
 		switch n := e.wireLen(); {
@@ -116,7 +114,7 @@ func addFitting(entries []*entry, room int, candidates tree.Map[*entry], skip ma
 // leftOut returns the highest version, up to r.whole, of an entry that list omits. If list omits none, all is true and
 // from is the version of the newest discarded tombstone. It sorts list.
 func (r *record) leftOut(list []*entry) (from Version, all bool) {
-	slices.SortFunc(list, func(a, b *entry) int { return cmp.Compare(b.order, a.order) })
+	slices.SortFunc(list, func(a, b *entry) int { return byVersion{}.Compare(b, a) })
 	next := 0
 	for e := range r.versions.Backward() {
 		if next < len(list) && list[next] == e {
@@ -203,7 +201,7 @@ func (r *record) appendDelta(b []byte, from, to Version, all bool, entries []*en
 	b = binary.BigEndian.AppendUint64(b, uint64(r.updated))
 	for _, e := range entries {
 		b = binary.AppendUvarint(fields.Append(b, e.key), uint64(e.version))
-		if e.deleted {
+		if e.isTombstone() {
 			b = append(b, 0)
 		} else {
 			b = append(binary.AppendUvarint(b, uint64(len(e.value))+1), e.value...)
@@ -253,14 +251,12 @@ type reader struct{ fields.Reader }
 
 func (r *reader) life() Life { return Life{Generation: r.Number(), Boot: r.Number()} }
 
-// entry reads one entry of a delta.
-func (r *reader) entry() (key []byte, version Version, value []byte, deleted bool) {
+// entry reads one entry of a delta. The value is nil only if the key was deleted.
+func (r *reader) entry() (key []byte, version Version, value []byte) {
 	key, version = r.Bytes(), Version(r.Number())
-	size := r.Number()
-	deleted = size == 0
-	if !deleted {
+	if size := r.Number(); size > 0 {
 		value = r.Take(size - 1)
 	}
 	r.Bad = r.Bad || version == 0 // versions start at 1
-	return key, version, value, deleted
+	return key, version, value
 }

@@ -60,7 +60,7 @@ func (s *Store) checkReplica(r *record, e *entry) error {
 		return err
 	}
 	more := e.size()
-	if old := r.entries.Get(string(e.key)); old != nil {
+	if old := r.find(string(e.key)); old != nil {
 		more -= old.size()
 	}
 	// The owner's tombstones may take as much space as the rest of its map.

@@ -84,7 +84,7 @@ func dump(s *Store, id types.NodeId) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v whole %d newest %d floor %d updated %d hash %x:", r.life, r.whole, r.newest, r.floor, r.updated, s.Hash(id))
 	for _, e := range sorted(r) {
-		fmt.Fprintf(&b, " %q@%d=%q,%v", e.key, e.version, e.value, e.deleted)
+		fmt.Fprintf(&b, " %q@%d=%q,%v", e.key, e.version, e.value, e.isTombstone())
 	}
 	return b.String()
 }
@@ -106,7 +106,7 @@ func check(t failer, s *Store) {
 		}
 		for _, news := range r.news {
 			for e := range news.All() {
-				if r.entries.Get(string(e.key)) != e {
+				if r.find(string(e.key)) != e {
 					t.Fatalf("%s: %q is news, and was replaced", id, e.key)
 				}
 			}
@@ -116,7 +116,7 @@ func check(t failer, s *Store) {
 				t.Fatalf("%s: %s", id, dump(s, id))
 			}
 			bytes += e.size()
-			if e.deleted {
+			if e.isTombstone() {
 				dead += e.size()
 			}
 		}

@@ -39,7 +39,7 @@ func (o *observer) look(t *rapid.T) {
 	shown := map[types.StoreKey]Version{}
 	for e := range r.entries.All() {
 		key := e.key
-		if e.deleted {
+		if e.isTombstone() {
 			o.gone[key] = max(o.gone[key], e.version)
 			continue
 		}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 
 	"github.com/nekton-go/nekton/internal/tree"
@@ -10,7 +11,7 @@ import (
 
 // A Map is an immutable snapshot of the values that a node publishes. It may be retained, and read without the lock
 // that guards the store. The zero Map is empty.
-type Map struct{ entries tree.Map[*entry] }
+type Map struct{ entries tree.Set[*entry, byKey] }
 
 // Map returns a snapshot of the map of id, in constant time.
 func (s *Store) Map(id types.NodeId) Map {
@@ -21,11 +22,16 @@ func (s *Store) Map(id types.NodeId) Map {
 }
 
 // Get returns the value for key, which must not be modified.
-func (m Map) Get(key types.StoreKey) ([]byte, bool) { return m.entries.Get(string(key)).live() }
+func (m Map) Get(key types.StoreKey) ([]byte, bool) { return m.find(string(key)).live() }
+
+// find returns the entry for a key, or nil.
+func (m Map) find(key string) *entry {
+	return m.entries.Find(func(e *entry) int { return cmp.Compare(string(e.key), key) })
+}
 
 // live returns the entry's value, unless the entry is nil or a tombstone.
 func (e *entry) live() ([]byte, bool) {
-	if e == nil || e.deleted {
+	if e == nil || e.isTombstone() {
 		return nil, false
 	}
 	return e.value, true
@@ -45,19 +51,16 @@ func (m Map) All() iter.Seq2[types.StoreKey, []byte] {
 // Changed yields the keys that were added, deleted or changed since an older snapshot, in unspecified order. For two
 // snapshots of the same node, the cost depends on the number of changes and not on the size of the map.
 func (m Map) Changed(since Map) iter.Seq[types.StoreKey] {
-	return func(yield func(types.StoreKey) bool) {
-		for was, is := range tree.Changes(since.entries, m.entries) {
-			before, had := was.live()
-			now, has := is.live()
-			if had == has && bytes.Equal(before, now) {
-				continue
-			}
-			if is == nil {
-				is = was
-			}
-			if !yield(is.key) {
-				return
-			}
+	return func(yield func(types.StoreKey) bool) { m.eachChange(since, yield) }
+}
+
+func (m Map) eachChange(since Map, yield func(types.StoreKey) bool) {
+	tree.Changes(since.entries, m.entries, func(was, is *entry) bool {
+		before, had := was.live()
+		now, has := is.live()
+		if had == has && bytes.Equal(before, now) {
+			return true
 		}
-	}
+		return yield(cmp.Or(is, was).key)
+	})
 }

@@ -102,8 +102,8 @@ func (s *Store) apply(r *record, d delta, tell bool) (stored bool, err error) {
 func (s *Store) applyEntries(r *record, entries reader, known Version, tell bool) (stored bool, err error) {
 	isFull := false
 	for len(entries.B) > 0 {
-		key, version, value, deleted := entries.entry()
-		held := r.entries.Get(string(key))
+		key, version, value := entries.entry()
+		held := r.find(string(key))
 		switch {
 		case version <= known:
 			continue // if the key is absent, it was deleted since, and must not return
@@ -113,7 +113,12 @@ func (s *Store) applyEntries(r *record, entries reader, known Version, tell bool
 			continue // only existing keys can still change, which may free room
 		}
 
-		e := &entry{key: types.StoreKey(key), version: version, value: value, deleted: deleted}
+		e := &entry{version: version, value: value}
+		if held != nil {
+			e.key = held.key // so that a change allocates no key
+		} else {
+			e.key = types.StoreKey(key)
+		}
 		if refusal := s.checkReplica(r, e); refusal != nil {
 			err = refusal
 			r.refused = max(r.refused, version) // so that it is not fetched again and again

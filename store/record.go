@@ -1,7 +1,8 @@
 package store
 
 import (
-	"encoding/binary"
+	"cmp"
+	"strings"
 
 	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
@@ -23,32 +24,54 @@ type record struct {
 	floor   Version // the newest discarded tombstone
 	updated int64   // the owner's wall clock at its latest change, in Unix ns; 0 means never
 
-	entries  tree.Map[*entry] // by key
-	versions tree.Map[*entry] // the same entries, by version
-	bytes    int              // size of all entries
-	dead     int              // size of the tombstones among them
-	sum      uint64           // sum of the hashes of the live entries
+	entries  tree.Set[*entry, byKey]
+	versions history // the same entries
+	bytes    int     // size of all entries
+	dead     int     // size of the tombstones among them
+	sum      uint64  // sum of the hashes of the live entries
 
-	news []tree.Map[*entry] // the gossip queue: news[i] has the entries transmitted i times, by version
+	news []history // the gossip queue: news[i] has the entries transmitted i times
 }
 
 // An entry is the latest known change to a key. It is immutable, since any [Map] may share it.
 type entry struct {
 	key     types.StoreKey
 	version Version
-	value   []byte
-	deleted bool
-	order   string // sorts by version, and is unique per key
+	value   []byte // nil only for a tombstone, which saves a field and so a quarter of the entry's memory
 }
+
+func (e *entry) isTombstone() bool { return e.value == nil }
 
 func (e *entry) size() int { return len(e.key) + len(e.value) + entryOverhead }
 
+// A history has entries in the order of their versions.
+type history = tree.Set[*entry, byVersion]
+
+type (
+	byKey     struct{}
+	byVersion struct{}
+)
+
+func (byKey) Compare(a, b *entry) int { return strings.Compare(string(a.key), string(b.key)) }
+
+// Compare also orders entries with the same version, which a faulty peer may send.
+func (byVersion) Compare(a, b *entry) int {
+	if a.version != b.version {
+		return cmp.Compare(a.version, b.version)
+	}
+	return byKey{}.Compare(a, b)
+}
+
+// find returns the entry for a key, or nil.
+func (r *record) find(key string) *entry { return Map{r.entries}.find(key) }
+
 // put stores e in r, replacing any entry for its key. If tell is true, e is queued for gossip.
 func (s *Store) put(r *record, e *entry, tell bool) {
-	s.remove(r, r.entries.Get(string(e.key)))
-	e.order = string(append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), uint64(e.version)), e.key...))
-	r.entries = r.entries.With(string(e.key), e)
-	r.versions = r.versions.With(e.order, e)
+	if old := r.find(string(e.key)); old != nil {
+		s.unlist(r, old)
+	}
+	r.entries = r.entries.With(e)
+	r.versions = r.versions.With(e)
 	if tell {
 		r.tell(e, 0)
 	}
@@ -58,30 +81,33 @@ func (s *Store) put(r *record, e *entry, tell bool) {
 // tell queues an entry for gossip that has already been transmitted told times.
 func (r *record) tell(e *entry, told int) {
 	for len(r.news) <= told {
-		r.news = append(r.news, tree.Map[*entry]{})
+		r.news = append(r.news, history{})
 	}
-	r.news[told] = r.news[told].With(e.order, e)
+	r.news[told] = r.news[told].With(e)
 }
 
 // forgetNews removes an entry from the gossip queue, and returns its transmit count, or -1 if it was not queued.
 func (r *record) forgetNews(e *entry) (told int) {
 	for told := range r.news {
-		if r.news[told].Get(e.order) == e {
-			r.news[told] = r.news[told].Without(e.order)
+		if r.news[told].Has(e) {
+			r.news[told] = r.news[told].Without(e)
 			return told
 		}
 	}
 	return -1
 }
 
-// remove deletes an entry, if there is one.
+// remove deletes an entry.
 func (s *Store) remove(r *record, e *entry) {
-	if e != nil {
-		r.entries = r.entries.Without(string(e.key))
-		r.versions = r.versions.Without(e.order)
-		r.forgetNews(e)
-		s.count(r, e, -1)
-	}
+	r.entries = r.entries.Without(e)
+	s.unlist(r, e)
+}
+
+// unlist takes an entry out of everything but r.entries.
+func (s *Store) unlist(r *record, e *entry) {
+	r.versions = r.versions.Without(e)
+	r.forgetNews(e)
+	s.count(r, e, -1)
 }
 
 // count adds an entry to the sums, or subtracts it.
@@ -89,7 +115,7 @@ func (s *Store) count(r *record, e *entry, sign int) {
 	size := sign * e.size()
 	s.bytes += size
 	r.bytes += size
-	if e.deleted {
+	if e.isTombstone() {
 		r.dead += size
 		return
 	}
@@ -104,7 +130,7 @@ func (s *Store) discardTombstones(r *record) {
 	}
 	var old []*entry
 	for e := range r.versions.All() {
-		if e.deleted && e.version <= r.whole {
+		if e.isTombstone() && e.version <= r.whole {
 			old = append(old, e)
 		}
 	}

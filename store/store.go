@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/tree"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
@@ -45,7 +44,7 @@ func (s *Store) Set(wall time.Time, key types.StoreKey, value []byte) error {
 		return err
 	}
 	size := r.bytes - r.dead + len(key) + len(value) + entryOverhead
-	if old := r.entries.Get(string(key)); old != nil && !old.deleted {
+	if old := r.find(string(key)); old != nil && !old.isTombstone() {
 		size -= old.size()
 	}
 	if size > s.cfg.MaxRecord {
@@ -58,10 +57,10 @@ func (s *Store) Set(wall time.Time, key types.StoreKey, value []byte) error {
 // Delete removes key from this node's map, and queues the deletion for gossip. It reports whether the key existed; if
 // not, the store is unchanged.
 func (s *Store) Delete(wall time.Time, key types.StoreKey) (existed bool) {
-	if e := s.own.entries.Get(string(key)); e == nil || e.deleted {
+	if e := s.own.find(string(key)); e == nil || e.isTombstone() {
 		return false
 	}
-	s.change(wall, &entry{key: key, deleted: true})
+	s.change(wall, &entry{key: key})
 	return true
 }
 
@@ -89,7 +88,7 @@ func (s *Store) Begin(id types.NodeId, life Life) {
 		r.whole = 0
 		r.floor = 0
 		for e := range r.entries.All() {
-			if e.deleted { // the key never existed in the new instance
+			if e.isTombstone() { // the key never existed in the new instance
 				s.remove(r, e)
 			} else {
 				r.whole = max(r.whole, e.version)
@@ -110,7 +109,7 @@ func (s *Store) Retell(id types.NodeId) bool {
 	if r == nil {
 		return false
 	}
-	r.news = []tree.Map[*entry]{r.versions}
+	r.news = []history{r.versions}
 	return !r.versions.Empty()
 }
 

@@ -1,170 +1,179 @@
-// Package tree provides persistent (immutable) sorted maps. An update returns a new map that shares most of its memory with the old one.
-// Readers can therefore keep a snapshot without locking. An update copies only the path to one key, and comparing two versions visits only
-// the paths that differ.
+// Package tree provides persistent (immutable) sorted sets. An update returns a new set that shares most of its memory with the old one.
+// Readers can therefore keep a snapshot without locking. An update copies only the path to one value, and comparing two versions visits
+// only the paths that differ.
 //
-// The implementation is a crit-bit tree: each inner node stores the first bit in which the keys below it differ. The shape depends only on
-// the set of keys, and the depth is bounded by the key length in bits, even for adversarial keys.
+// The implementation is a B+ tree. A small set is a single sorted slice, and a large one takes little more than a word per value. A binary
+// tree would copy fewer bytes per update, but its nodes would take more memory than most of the values that they hold.
 package tree
 
 import (
 	"iter"
-	"math"
-	"math/bits"
+	"slices"
 )
 
-// A Map is an immutable map from strings to values. The zero Map is empty.
-type Map[V comparable] struct{ root *branch[V] }
+// A Set is an immutable sorted set. The zero Set is empty.
+type Set[V comparable, O Order[V]] struct{ root *node[V] }
 
-// A branch is an immutable tree node: an inner node with two children, or a leaf with a value.
-type branch[V comparable] struct {
-	at    int    // index of the first bit in which the keys below differ; end for a leaf
-	key   string // a leaf's key; for an inner node, any key with the subtree's common prefix
-	below [2]*branch[V]
-	value V
+// An Order is an empty struct whose method sorts the values of a set. Of two values that compare as equal, a set holds only one.
+type Order[V any] interface{ Compare(a, b V) int }
+
+// A node is immutable. All leaves have the same depth, and every node but the root has minLen to maxLen values.
+type node[V comparable] struct {
+	values   []V        // An inner node has the first value of each child.
+	children []*node[V] // nil for a leaf
 }
 
-// end is a bit index beyond the end of every key.
-const end = math.MaxInt
+const (
+	maxLen = 16
+	minLen = maxLen / 4
+)
 
-// bitsPerByte includes a presence bit before the 8 data bits of each byte, so that "a" differs from "a\x00".
-const bitsPerByte = 9
+// Empty reports whether a set has no values.
+func (s Set[V, O]) Empty() bool { return s.root == nil }
 
-func bit(key string, at int) int {
-	i, j := at/bitsPerByte, at%bitsPerByte
-	switch {
-	case i >= len(key):
-		return 0
-	case j == 0:
-		return 1
-	}
-	return int(key[i]>>(8-j)) & 1
-}
-
-// firstDifference returns the first bit in which two keys differ.
-func firstDifference(a, b string) int {
-	i := 0
-	for i < len(a) && i < len(b) && a[i] == b[i] {
-		i++
-	}
-	switch {
-	case i < len(a) && i < len(b):
-		return bitsPerByte*i + 1 + bits.LeadingZeros8(a[i]^b[i])
-	case len(a) == len(b):
-		return end
-	}
-	return bitsPerByte * i
-}
-
-// Empty reports whether a map has no keys.
-func (m Map[V]) Empty() bool { return m.root == nil }
-
-// find returns the only leaf that could hold key, or nil if the map is empty. The caller must compare the keys.
-func (m Map[V]) find(key string) *branch[V] {
-	b := m.root
-	for b != nil && b.at != end {
-		b = b.below[bit(key, b.at)]
-	}
-	return b
-}
-
-// Get returns the value for key, or the zero value if there is none.
-func (m Map[V]) Get(key string) (value V) {
-	if leaf := m.find(key); leaf != nil && leaf.key == key {
-		value = leaf.value
+// Find returns the value for which compare returns 0, or the zero value. compare is negative for earlier values, and positive for
+// later ones.
+func (s Set[V, O]) Find(compare func(V) int) (value V) {
+	for n := s.root; n != nil; {
+		i, found := n.search(compare)
+		if found {
+			return n.values[i]
+		}
+		if n.children == nil || i == 0 {
+			break
+		}
+		n = n.children[i-1]
 	}
 	return value
 }
 
-// With returns a copy of the map with key set to value.
-func (m Map[V]) With(key string, value V) Map[V] {
-	leaf := &branch[V]{at: end, key: key, value: value}
-	near := m.find(key)
-	if near == nil {
-		return Map[V]{leaf}
+// search returns the index of the first value that is not earlier than the wanted one, and whether it is that one.
+func (n *node[V]) search(compare func(V) int) (i int, found bool) {
+	for end := len(n.values); i < end; {
+		middle := (i + end) / 2
+		switch order := compare(n.values[middle]); {
+		case order < 0:
+			i = middle + 1
+		case order > 0:
+			end = middle
+		default:
+			return middle, true
+		}
 	}
-	return Map[V]{m.root.with(leaf, firstDifference(key, near.key))}
+	return i, false
 }
 
-// with returns a copy of the subtree with leaf inserted. at is the first bit in which its key differs from the closest existing key.
-func (b *branch[V]) with(leaf *branch[V], at int) *branch[V] {
-	if at == end && b.at == end {
-		return leaf
-	}
-	side := bit(leaf.key, min(at, b.at))
-	if at < b.at {
-		fork := &branch[V]{at: at, key: leaf.key}
-		fork.below[side], fork.below[1-side] = leaf, b
-		return fork
-	}
-	changed := *b
-	changed.below[side] = b.below[side].with(leaf, at)
-	return &changed
+// Has reports whether the set has this very value.
+func (s Set[V, O]) Has(value V) bool {
+	var order O
+	return s.Find(func(v V) int { return order.Compare(v, value) }) == value
 }
 
-// Without returns a copy of the map with key removed.
-func (m Map[V]) Without(key string) Map[V] {
-	if leaf := m.find(key); leaf == nil || leaf.key != key {
-		return m
+// With returns a copy of the set that has value, in place of any equal one.
+func (s Set[V, O]) With(value V) Set[V, O] {
+	if s.root == nil {
+		return Set[V, O]{&node[V]{values: []V{value}}}
 	}
-	return Map[V]{m.root.without(key)}
+	return s.replace(value, value)
 }
 
-func (b *branch[V]) without(key string) *branch[V] {
-	if b.at == end {
-		return nil
+// Without returns a copy of the set that has no value equal to this one.
+func (s Set[V, O]) Without(value V) Set[V, O] {
+	if s.root == nil {
+		return s
 	}
-	side := bit(key, b.at)
-	rest := b.below[side].without(key)
-	if rest == nil {
-		return b.below[1-side]
-	}
-	changed := *b
-	changed.below[side] = rest
-	return &changed
+	return s.replace(value)
 }
 
-// All yields the values in the order of their keys.
-func (m Map[V]) All() iter.Seq[V] { return func(yield func(V) bool) { m.root.walk(0, yield) } }
-
-// Backward yields the values in descending order of their keys.
-func (m Map[V]) Backward() iter.Seq[V] { return func(yield func(V) bool) { m.root.walk(1, yield) } }
-
-// walk yields the values of a subtree until yield returns false: in ascending key order if side is 0, and descending if it is 1.
-func (b *branch[V]) walk(side int, yield func(V) bool) bool {
+// replace puts one value or none at the position of another. The tree grows and shrinks at its root.
+func (s Set[V, O]) replace(position V, with ...V) Set[V, O] {
+	var order O
+	root := s.root.replace(func(v V) int { return order.Compare(v, position) }, with)
 	switch {
-	case b == nil:
-		return true
-	case b.at == end:
-		return yield(b.value)
+	case root == nil:
+	case len(root.values) > maxLen:
+		root = parentOf(root.halves())
+	case len(root.children) == 1:
+		root = root.children[0]
 	}
-	return b.below[side].walk(side, yield) && b.below[1-side].walk(side, yield)
+	return Set[V, O]{root}
 }
 
-// Changes yields the old and new value of each key that differs between two maps, in unspecified order. A missing key yields the zero
-// value. Shared subtrees are skipped.
-func Changes[V comparable](was, is Map[V]) iter.Seq2[V, V] {
-	return func(yield func(V, V) bool) { changes(was.root, is.root, yield) }
+// replace returns a changed copy of a subtree, or nil if that is empty. Its root may be too long or too short, which the caller corrects.
+func (n *node[V]) replace(compare func(V) int, with []V) *node[V] {
+	i, found := n.search(compare)
+	if n.children == nil {
+		end := i
+		if found {
+			end++
+		}
+		if end-i == len(n.values) && len(with) == 0 {
+			return nil
+		}
+		return &node[V]{values: slices.Concat(n.values[:i], with, n.values[end:])}
+	}
+
+	if !found && i > 0 {
+		i--
+	}
+	child := n.children[i].replace(compare, with)
+	start, end := i, i+1
+	switch isShort := len(child.values) < minLen; {
+	case isShort && i > 0:
+		start--
+		child = join(n.children[start], child)
+	case isShort:
+		child = join(child, n.children[end])
+		end++
+	}
+	replacements := []*node[V]{child}
+	if len(child.values) > maxLen {
+		replacements = child.halves()
+	}
+	return parentOf(slices.Concat(n.children[:start], replacements, n.children[end:]))
 }
 
-func changes[V comparable](a, b *branch[V], yield func(V, V) bool) bool {
-	var none V
-	switch {
-	case a == b:
-		return true
-	case a == nil:
-		return b.walk(0, func(v V) bool { return yield(none, v) })
-	case b == nil:
-		return a.walk(0, func(v V) bool { return yield(v, none) })
-	case a.at < b.at: // only one child of a can have keys in common with b
-		side := bit(b.key, a.at)
-		return changes(a.below[side], b, yield) && changes(a.below[1-side], nil, yield)
-	case a.at > b.at:
-		side := bit(a.key, b.at)
-		return changes(a, b.below[side], yield) && changes(nil, b.below[1-side], yield)
-	case a.at < end:
-		return changes(a.below[0], b.below[0], yield) && changes(a.below[1], b.below[1], yield)
-	case a.key != b.key:
-		return yield(a.value, none) && yield(none, b.value)
+func parentOf[V comparable](children []*node[V]) *node[V] {
+	values := make([]V, len(children))
+	for i, child := range children {
+		values[i] = child.values[0]
 	}
-	return a.value == b.value || yield(a.value, b.value)
+	return &node[V]{values, children}
+}
+
+func join[V comparable](a, b *node[V]) *node[V] {
+	return &node[V]{slices.Concat(a.values, b.values), slices.Concat(a.children, b.children)}
+}
+
+// halves splits a node. The halves are copies, or each would keep the other's replaced values alive.
+func (n *node[V]) halves() []*node[V] {
+	middle := len(n.values) / 2
+	if n.children != nil {
+		return []*node[V]{parentOf(slices.Clone(n.children[:middle])), parentOf(slices.Clone(n.children[middle:]))}
+	}
+	return []*node[V]{{values: slices.Clone(n.values[:middle])}, {values: slices.Clone(n.values[middle:])}}
+}
+
+// All yields the values in ascending order.
+func (s Set[V, O]) All() iter.Seq[V] { return func(yield func(V) bool) { s.root.walk(false, yield) } }
+
+// Backward yields the values in descending order.
+func (s Set[V, O]) Backward() iter.Seq[V] {
+	return func(yield func(V) bool) { s.root.walk(true, yield) }
+}
+
+// walk yields the values of a subtree until yield returns false, and reports whether it has reached the end.
+func (n *node[V]) walk(isBackward bool, yield func(V) bool) bool {
+	if n == nil {
+		return true
+	}
+	for i := range n.values {
+		if isBackward {
+			i = len(n.values) - 1 - i
+		}
+		if n.children == nil && !yield(n.values[i]) || n.children != nil && !n.children[i].walk(isBackward, yield) {
+			return false
+		}
+	}
+	return true
 }

@@ -80,4 +80,7 @@ func (e *early) expire(now time.Duration) {
 			delete(e.pieces, name)
 		}
 	}
+	if len(e.pieces) == 0 {
+		e.pieces = map[string][]earlyPiece{} // A map never shrinks, and a join fills this one with all members.
+	}
 }
