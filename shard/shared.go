@@ -14,7 +14,7 @@ type cause int
 const (
 	unknownCause cause = iota
 	sharedCause        // the keys have failed on most members
-	ownCause           // the failure has been shared, or the member excluded, for maxShared
+	ownCause           // the failure has outlasted the time in which it was shared, or maxShared of an exclusion
 )
 
 // excuseSharedFailure keeps a failure of most members from counting against them, and ends the exclusions that it has caused. The other
@@ -44,7 +44,8 @@ func (j *judge) excuseSharedFailure(v *view) {
 }
 
 // limitSharedFailure attributes a shared failure to its members after maxShared. They have one clock, which runs until their keys work
-// again. So a failure gains no time by spreading slowly, or by being shared only now and then.
+// again, so a failure gains no time by spreading slowly. A member that earns an exclusion in between is not excused again, or keys
+// would flap while a failure is shared only now and then.
 func (j *judge) limitSharedFailure(isAnyWorking bool) {
 	if isAnyWorking {
 		j.sharedFor += tick
@@ -53,7 +54,7 @@ func (j *judge) limitSharedFailure(isAnyWorking bool) {
 	for _, r := range j.records {
 		switch {
 		case r.keys.cause != sharedCause:
-		case j.sharedFor >= maxShared:
+		case j.sharedFor >= maxShared, r.keys.failing >= r.failingLimit():
 			r.keys.cause = ownCause
 		default:
 			isPending = true

@@ -164,7 +164,11 @@ func TestKeysSettleIfAMemberFailsOnlyAfterAnExclusion(t *testing.T) {
 		playServing(t, 3, 60, func(w *world) {
 			keepKeys(w, map[string]int{"a": 2, "b": 1, "c": 2}, []string{"a", "b"})
 			time.Sleep(ttl)
+			w.count()
 			w.await("all keys", maxShared+4*defaultGrace, w.allRun)
+			if moves, _ := w.count(); moves > 9 { // the two keys of a go to b, back and to b again, and then all three to c
+				w.t.Errorf("the keys have moved %d times", moves)
+			}
 		})
 	})
 }
