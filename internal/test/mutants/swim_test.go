@@ -38,7 +38,7 @@ var swimMutants = []mutant{
 	{"a ping for another name is acked", "swim/probe.TestAPingForAnotherNameIsNotAcked", "swim/member/view.go",
 		"name != self.Name", "false"},
 	{"no relay is asked", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/probe.go",
-		"p.chooseRelays(q, k, view) {", "p.chooseRelays(q, 0*k, view) {"},
+		"p.chooseRelays(q, k, view)", "p.chooseRelays(q, 0*k, view)"},
 	{"a relay does not forward the ack", "swim.TestIndirectProbesBridgeABrokenLink", "swim/probe/relay.go",
 		"p.out.send(r.prober, ack)", "_ = ack"},
 	{"a relay acks without an ack", "sim.TestOnlyResponsesProveLiveness", "swim/probe/relay.go", "Message{Kind: Nack,",
