@@ -12,7 +12,7 @@ import (
 // staleAddrPeriods is the number of periods without a ping, while others do respond, after which a learned address may be replaced.
 const staleAddrPeriods = 10
 
-// Reached reports the local address of a connection: see [member.Table.Move].
+// Reached reports the local address of a connection, from which this node may learn its own: see [member.Table.Move].
 func (c *Core) Reached(now time.Duration, at netip.Addr) {
 	c.noteInput(now)
 	hasPeers := !c.CutOff() && c.view.Others() > 0
@@ -41,7 +41,8 @@ func (c *Core) Spoke(name string, from netip.AddrPort) { c.members.Spoke(name, f
 // AlsoAt records the other addresses that a member has reported: see [member.Table.Told].
 func (c *Core) AlsoAt(name string, others []netip.AddrPort) { c.members.Told(name, others) }
 
-// useOtherAddr switches to the address at which a member has responded. That is local knowledge, and is not disseminated.
+// useOtherAddr switches to the address at which a member has responded. The change is reported to the caller but not disseminated, since it
+// holds only for this node.
 func (c *Core) useOtherAddr(m member.Claim) {
 	change := c.members.Found(m)
 	if change.Member.Name != "" {

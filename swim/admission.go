@@ -10,19 +10,20 @@ import (
 
 // Extension: admission, which member/admission.go and probe/admission.go explain. This part decides what candidates are sent.
 type admission struct {
-	failed member.Life // the candidate whose probe has failed last, until another one is announced
+	// failed is the candidate whose admission probe failed last. It is cleared when another candidate is announced.
+	failed member.Life
 }
 
 const (
 	// greetingRoom is how many bytes the caller may add to a packet for a candidate: enough to say that this node has metadata.
 	greetingRoom = 64
 
-	// massStartUpdates is the length of the gossip queue that shows a mass start.
+	// massStartUpdates is the length of the gossip queue from which this node assumes that many nodes are starting at once.
 	massStartUpdates = 64
 )
 
-// isPartOfMassStart reports whether a new entry is one of many joins. Those are not gossiped: each joining node contacts all members sooner
-// itself, and gossip rounds would not slow down when the nodes are short of CPU.
+// isPartOfMassStart reports whether a new entry is one of many simultaneous joins. Such joins are not gossiped: each joining node contacts
+// all members itself, which is faster, and gossip rounds would not slow down when the nodes are short of CPU.
 func (c *Core) isPartOfMassStart(change member.Change) bool {
 	if change.Member.State != member.Alive || c.cfg.GossipAll {
 		return false
@@ -30,8 +31,9 @@ func (c *Core) isPartOfMassStart(change member.Change) bool {
 	return c.updates.Len() >= massStartUpdates || c.probes.IsCrowded()
 }
 
-// maybeGreetCandidate completes a greeting for an instance that is not listed, and reports whether the receiver is one. Its address is
-// unverified, so it gets only this node's own update.
+// maybeGreetCandidate completes a greeting, which is a ping or ack that carries its sender's alive update, if the receiver is a candidate:
+// an instance that is not listed yet. It reports whether that is the case. A candidate's address is unverified, so the packet carries no
+// update but this node's own.
 func (c *Core) maybeGreetCandidate(p *Packet, listed member.Life) bool {
 	life := p.Probe.Life
 	if life == (member.Life{}) || life == listed {
@@ -43,15 +45,15 @@ func (c *Core) maybeGreetCandidate(p *Packet, listed member.Life) bool {
 	return true
 }
 
-// relayGreeting adds the prober's alive update to the ping that this node has just relayed for an admission probe, as a direct ping has
-// it too. A target with few working links may have missed that update in gossip.
+// relayGreeting adds the prober's alive update to the ping that this node has just relayed for an admission probe, because a direct ping
+// would carry that update too. A target with few working links may have missed it in gossip.
 func (c *Core) relayGreeting(prober probe.Peer, request *probe.Message) {
 	m := c.view.Get(prober.Name)
 	if c.cfg.Rules != Nekton || !isAlive(m) || len(c.ready.Packets) == 0 {
 		return
 	}
 	ping := &c.ready.Packets[len(c.ready.Packets)-1]
-	if ping.To.Name == request.Name && !hasUpdate(ping, m.Name) { // otherwise the request has got a nack, or the update is there
+	if ping.To.Name == request.Name && !hasUpdate(ping, m.Name) { // otherwise this node sent a nack, or the ping has the update
 		c.addUpdate(ping, &m.Claim, 0)
 	}
 }
@@ -67,7 +69,7 @@ func (c *Core) handleAdmission(now time.Duration, change member.Change, why prob
 	switch {
 	case change.Meet:
 		c.probeFor(now, change.Member, why)
-	case why == probe.Learn: // this node is joining, so what it learns is new to no other member
+	case why == probe.Learn: // this node is joining, so the other members already know what it learns
 		c.recordChange(now, change)
 		c.verifyChange(now, change)
 	default:

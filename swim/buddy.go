@@ -9,7 +9,8 @@ import (
 // limit is reached. Here every packet to a suspect carries the suspicion, so the ack can carry the refutation. Only an isolated
 // node keeps its suspicions to itself (isolation.go).
 
-// buddy returns the member whose accusation a packet has to carry: the receiver, or for a ping-req the target, which the relay then tells.
+// buddy returns the member whose suspicion a packet has to carry. That is the receiver, or for a ping-req the target, to which the relay
+// passes it on.
 func buddy(to probe.Peer, msg probe.Message) string {
 	if msg.Kind == probe.PingReq {
 		return msg.Name
@@ -17,8 +18,8 @@ func buddy(to probe.Peer, msg probe.Message) string {
 	return to.Name
 }
 
-// addAccusation adds a member's entry to a packet unless it is alive, and then returns its name. This does not count toward the retransmit
-// limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
+// addAccusation adds a member's entry to a packet unless the member is alive, and returns its name if so. The copy does not count toward
+// the retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
 func (c *Core) addAccusation(p *Packet, name string) (included string) {
 	m := c.asToldIn(p, name)
 	if m.State == member.Unknown || m.State == member.Alive {

@@ -24,22 +24,33 @@ type Config struct {
 	SuspicionMult    int            // α: the shortest suspicion timeout is α × max(1, log10 n) periods
 	ForgivenPause    time.Duration  // a fixed suspicion timeout for any cluster size; zero: SuspicionMult applies
 	IndirectProbes   int            // k, the number of relays of an indirect probe
-	GossipInterval   time.Duration  // between two gossip rounds; zero: updates are only piggybacked, as in the SWIM paper
+	GossipInterval   time.Duration  // the time between gossip rounds; zero: updates are only piggybacked, as in the SWIM paper
 	GossipNodes      int            // the fanout of a gossip round
 	RetransmitMult   int            // λ: a member sends an update λ ⌈log10(n + 1)⌉ times, and at least 2 × GossipNodes times
 	PushPullInterval time.Duration  // the longest delay between two push-pulls while lists differ; zero: 30 s
-	HealInterval     time.Duration  // between two attempts of the whole cluster to reconnect to failed members; zero: 6 s
+	HealInterval     time.Duration  // the time between two attempts of the whole cluster to reconnect to failed members; zero: 6 s
 	TombstoneTTL     time.Duration  // how long dead and left members are remembered
 	MaxMembers       int            // the limit on live members; zero: 16,384
 	Budget           int            // the maximum size of a packet, in bytes
-	Networks         []netip.Prefix // where members may be; none: anywhere
+	Networks         []netip.Prefix // the networks that members may be in; none: any
 
-	// How the other members behave. The zero values suit nekton's wire protocol. On memberlist's, New sets them.
-	Confirmations  int  // K: the confirmations that shorten a suspicion to its minimum; zero: 3; negative: none
-	IgnoreRefusals bool // they do not report refused connections, so those are no evidence of a crash
-	BelieveDeaths  bool // they accept a dead update at once, so this node does as soon as its own probe fails
-	GossipAll      bool // they have no fingerprints, so gossip alone has to reach all of them
-	WholeTables    bool // a push-pull sends the whole list each way, names no cluster, and also runs periodically
+	// The next five fields describe the other members. The zero values suit nekton's wire protocol. On memberlist's, New sets them.
+
+	// Confirmations is Lifeguard's K: the number of confirmations that shortens a suspicion to its minimum. Zero means 3, and a negative
+	// value means none.
+	Confirmations int
+
+	// IgnoreRefusals says that the other members do not report refused connections, so a refusal is no evidence of a crash.
+	IgnoreRefusals bool
+
+	// BelieveDeaths says that the other members accept a dead update at once, so this node accepts one as soon as its own probe fails.
+	BelieveDeaths bool
+
+	// GossipAll says that the other members send no fingerprints, so gossip alone has to reach all of them.
+	GossipAll bool
+
+	// WholeTables says that a push-pull sends the whole list each way, names no cluster, and also runs periodically.
+	WholeTables bool
 
 	// Options for applications on memberlist's wire protocol.
 	DetectCrashes bool // refused connections count as evidence, as on nekton's own wire protocol

@@ -21,12 +21,12 @@ import (
 type Core struct {
 	cfg     Config
 	members *member.Table
-	view    member.View // of members
+	view    member.View
 	probes  *probe.Prober
 	updates *gossip.Queue[string] // the names of the members whose entries are being disseminated
 
 	ready     Ready         // the output since the last call of Ready
-	wakeAt    time.Duration // the Ready.Next that the caller was given
+	wakeAt    time.Duration // the latest Ready.Next that the caller was given
 	appGossip bool          // the application has data to piggyback too
 
 	extensions
@@ -63,7 +63,7 @@ func (c *Core) Ready(now time.Duration, more bool, r *Ready) {
 	next := min(c.members.Next(), c.probes.Next(), extensionsDue)
 	c.wakeAt = max(now, next)
 	c.ready.Next = c.wakeAt
-	*r, c.ready = c.ready, r.emptied() // the two buffers take turns, so a ping and its ack need no new one
+	*r, c.ready = c.ready, r.emptied() // the two buffers alternate, so that a ping and its ack allocate nothing
 }
 
 // handleOutcome carries out the prober's output.
@@ -83,7 +83,8 @@ func (c *Core) handleOutcome(now time.Duration, out *probe.Outcome) {
 	out.Verdicts = Reuse(verdicts)
 }
 
-// suspect marks the target of a failed probe as suspect (SWIM §4.2). If it already is, this node confirms that (Lifeguard §IV-B).
+// suspect marks the target of a failed probe as suspect (SWIM §4.2). If the target is already suspect, this node confirms the suspicion
+// (Lifeguard §IV-B).
 func (c *Core) suspect(now time.Duration, v probe.Verdict) {
 	c.beforeSuspect(now, &v)
 	m := c.view.Get(v.Member.Name)

@@ -29,15 +29,16 @@ const (
 	// of the ten neighbors survives. When half of 64 members crash together, that holds for all of them in 99 cases of 100.
 	MaxIdleStreams = 5
 
-	// IdleStreams is the same in clusters of up to five members, and for peers that accept no more.
+	// IdleStreams replaces MaxIdleStreams in clusters of up to five members, and for peers that accept no more connections.
 	IdleStreams = 2
 
-	// refusalCheckers is about how many members connect to a crashed suspect where, with encryption, the others can trust their reports.
+	// refusalCheckers is roughly how many members connect to a crashed suspect in an encrypted cluster. The other members trust their
+	// reports.
 	refusalCheckers = 30
 )
 
-// StreamStays reports that an idle connection to a member is open. The crash rule needs a member whose packets arrive, so a member that
-// has not responded over UDP yet is probed.
+// StreamStays reports that an idle connection to a member is open. The crash rule applies only to a member whose UDP packets reach this
+// node, so a member that has not responded over UDP yet is probed.
 func (c *Core) StreamStays(now time.Duration, name string) {
 	if c.cfg.Rules != Nekton {
 		return
@@ -72,7 +73,7 @@ func (c *Core) StreamEnded(now time.Duration, name string) {
 func (c *Core) Refused(now time.Duration, dial *Dial) {
 	c.noteInput(now)
 	if dial.First.Kind == FramePing {
-		if c.view.Get(dial.First.Name).Addr == dial.To { // one of its other addresses may belong to another host
+		if c.view.Get(dial.First.Name).Addr == dial.To { // the member's other addresses may belong to another host
 			c.noteRefusal(now, dial.First.Name)
 		}
 		c.handleOutcome(now, c.probes.Refused(now, dial.First.Seq))
@@ -96,7 +97,8 @@ func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
 
 // checkRefusal connects to a suspect that has refused another member. It also sends the suspicion, since there is little time to refute.
 func (c *Core) checkRefusal(now time.Duration, m member.Member) {
-	if c.probes.WasRefused(m) { // before the suspicion arrived; by now the address may be gone
+	// The refusal came before the suspicion. It counts now, since the address may be gone before another attempt.
+	if c.probes.WasRefused(m) {
 		c.noteRefusal(now, m.Name)
 	}
 	var isSpared bool

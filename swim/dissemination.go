@@ -41,7 +41,7 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 	}
 }
 
-// send sends a message, or none if it is zero, with piggybacked updates.
+// send sends a probe message with piggybacked updates. If msg is zero, the packet carries only updates.
 func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p := c.newPacket(to, msg)
 	peer := c.view.Get(to.Name)
@@ -59,7 +59,8 @@ func (c *Core) send(to probe.Peer, msg probe.Message) {
 	}
 }
 
-// piggyback fills a packet with queued updates, those sent least often first (SWIM §4.1). It already has the one about included.
+// piggyback fills a packet with queued updates, those sent least often first (SWIM §4.1). included names a member whose update the packet
+// already carries.
 func (c *Core) piggyback(p *Packet, included string) {
 	reserved := 0
 	if c.appGossip {

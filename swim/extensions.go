@@ -28,10 +28,15 @@ type extensions struct {
 	report    report
 	stalls    stalls
 	witnesses witnesses
-	zoneRoom  int // the bytes that are kept free in each ack, in which the caller names this node's zone (zones.go)
 
-	// The caller can read these two under all rules.
-	lastPing     time.Duration // when the last ping arrived, or the first member since then was admitted (reach.go)
+	// zoneRoom is the number of bytes kept free in each ack, so that the caller can add the name of this node's zone (zones.go).
+	zoneRoom int
+
+	// The next two times are kept under all rules, because the caller can read them.
+
+	// lastPing is when the last ping arrived. It is reset when this node admits its first peer, since none could ping it before (reach.go).
+	lastPing time.Duration
+
 	lastResponse time.Duration // when a request was last answered (isolation.go)
 }
 
@@ -49,7 +54,7 @@ func (c *Core) afterTick(now, wall time.Duration) {
 	}
 }
 
-// needsRounds reports whether there is something to gossip, and a member that would trust it.
+// needsRounds reports whether there is something to gossip, and a member to send it to. An isolated node does not gossip.
 func (c *Core) needsRounds() bool {
 	hasContent := c.updates.Len() > 0 || c.appGossip || c.cfg.Talks
 	return hasContent && !c.members.CutOff && c.view.Others() > 0
@@ -57,8 +62,9 @@ func (c *Core) needsRounds() bool {
 
 // beforeReady starts the probes that wait for the end of a batch of inputs, and returns when afterTick has work to do.
 func (c *Core) beforeReady(now time.Duration, appGossip bool) (next time.Duration) {
-	c.noteInput(now)                                 // stall.go
-	c.handleOutcome(now, c.probes.Meet(now, c.view)) // only now, so that all candidates of the batch are probed in ring order
+	c.noteInput(now) // stall.go
+	// Candidates are probed only after the whole batch of inputs, so that they are probed in ring order.
+	c.handleOutcome(now, c.probes.Meet(now, c.view))
 	if c.hasLeft() {
 		c.continueLeave(now) // leave.go
 	}
@@ -109,7 +115,7 @@ func (c *Core) afterReceive(now time.Duration, sender probe.Peer, p *Packet) {
 // notePing tells the extensions what a ping implies: its sender is running, and lists this node.
 func (c *Core) notePing(now time.Duration, sender probe.Peer, ping *probe.Message) {
 	if ping.Name != "" && ping.Name != c.cfg.Self.Name {
-		return // it is for a member that had this address, possibly in another cluster
+		return // the ping is for a previous owner of this address, possibly in another cluster
 	}
 	if sender.Name == c.cfg.Self.Name && !c.view.Here(sender.Addr) { // an earlier process with this name is checking for its successor
 		c.ready.Rivals = append(c.ready.Rivals, member.Claim{Name: sender.Name, Addr: sender.Addr, State: member.Alive})
@@ -160,7 +166,7 @@ func (c *Core) beforeSuspect(now time.Duration, v *probe.Verdict) {
 // isKeptLocal reports whether a change is not disseminated.
 func (c *Core) isKeptLocal(change member.Change) bool {
 	if c.members.CutOff && change.Member.Name != c.cfg.Self.Name {
-		return true // isolation.go: an isolated node speaks only for itself
+		return true // isolation.go: an isolated node disseminates only its own entry
 	}
 	return change.Was == member.Unknown && c.isPartOfMassStart(change) // admission.go
 }
@@ -172,7 +178,7 @@ func (c *Core) afterQueuing(now time.Duration, change member.Change) {
 	c.expedite(now, change) // rounds.go: under nekton's rules, the next gossip round starts at once
 }
 
-// countsDuplicates reports whether gossip may end early. That takes fingerprints, which reveal what it has missed.
+// countsDuplicates reports whether gossip may end early. That requires fingerprints, which reveal the updates that gossip has missed.
 func (c *Core) countsDuplicates() bool { return c.cfg.Rules == Nekton && !c.cfg.GossipAll }
 
 // afterNewPacket reports whether a packet may carry updates about other members.
@@ -186,21 +192,22 @@ func (c *Core) afterNewPacket(p *Packet, peer *member.Member) bool {
 // beforePiggyback reports whether a packet takes queued updates.
 func (c *Core) beforePiggyback(p *Packet, peer *member.Member) bool {
 	if peer.Addr != p.To.Addr || c.members.CutOff {
-		p.Room = 0 // the peer only claims to be that member, or this node's updates are not to be trusted
+		p.Room = 0 // the receiver's address is unverified, or this node is isolated
 		return false
 	}
 	if p.Probe.Greets {
-		c.addOwnUpdate(p) // and no other, or the greetings of a mass start would use up the retransmissions
+		// A greeting carries no other update, or the greetings of a mass start would use up the retransmissions.
+		c.addOwnUpdate(p)
 		return false
 	}
 	return c.updates.Len() == 0 || !c.maybeDeferUpdates(p) // rounds.go
 }
 
-// addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members. One to an
-// unlisted peer may not, so that this node amplifies no forged packets.
+// addressPacket binds a packet to the receiver's instance, and reports whether it may carry updates about other members. A packet to an
+// unlisted peer may not, so that this node cannot be used to amplify forged packets.
 func (c *Core) addressPacket(p *Packet, peer *member.Member) bool {
 	if c.dialect == nil && (p.Probe.Greets || c.probes.Meeting() && c.expectsAdmissions()) {
-		p.Print = 0 // that of an incomplete list would make every receiver start a push-pull with this node
+		p.Print = 0 // the fingerprint of an incomplete list would make every receiver start a push-pull
 	}
 	if p.Probe.Greets && c.maybeGreetCandidate(p, peer.Stamp.Life) { // admission.go
 		return false

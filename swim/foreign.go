@@ -21,11 +21,13 @@ import (
 //
 // Packets need no such check, because their updates are bound to the receiver's instance: see Mark.
 type foreign struct {
-	last       probe.Peer // the latest process of another cluster that was found
+	last probe.Peer // the process of another cluster that was found last
+
+	// unreported is set until TakeForeign has returned last.
 	unreported bool
 }
 
-// staleSeedPeriod is how long after a member has gone its address may still be a seed only because DNS has not caught up.
+// staleSeedPeriod is how long after a member has gone its address is distrusted as a seed, because DNS may not have caught up yet.
 const staleSeedPeriod = time.Minute
 
 // isTrustedSeed reports whether any process is accepted at an address, because the application has asked to join it.
@@ -66,7 +68,7 @@ func (c *Core) isTrusted(dial *Dial, f *Frame) bool {
 // a seed, is alone, or lists another member that has restarted in the same way.
 func (c *Core) isSameCluster(dial *Dial, answer *Frame) bool {
 	for bucket, sum := range dial.First.Sums {
-		// The answer omits equal buckets. One that is not empty has a shared member.
+		// The answer omits the buckets that are equal on both sides. If such a bucket is not empty, the lists share a member.
 		if sum != 0 && len(answer.Buckets) > 0 && !slices.Contains(answer.Buckets, uint8(bucket)) {
 			return true
 		}
@@ -149,7 +151,7 @@ func (c *Core) answerUntrusted(now time.Duration, dial *Dial, f *Frame) (answer 
 		if c.view.Answers(f.From.Name, f.Name, f.Life) {
 			return c.ackFrame(f), true
 		}
-	case FrameAck: // the fingerprints differ, so a push-pull follows and decides
+	case FrameAck: // if the fingerprints differ, a push-pull follows and decides
 		c.handleOutcome(now, c.probes.Acked(now, f.Seq))
 		c.compareFingerprint(now, dial.First.Name, f.Print)
 	case FrameAnswer:
@@ -158,8 +160,8 @@ func (c *Core) answerUntrusted(now time.Duration, dial *Dial, f *Frame) (answer 
 	return Frame{}, false
 }
 
-// rejectForeign records that a process of another cluster has answered at a member's address. If it has the member's name, it also
-// acknowledges that member's pings, so no probe would ever fail. It cannot refute a suspicion, though.
+// rejectForeign records that a process of another cluster has answered at a member's address. If the process has the member's name, it also
+// acks pings for that member, so no probe would ever fail. The member is therefore suspected here, which the process cannot refute.
 func (c *Core) rejectForeign(now time.Duration, name string, at netip.AddrPort) {
 	c.report.stats.Foreign++
 	if peer := (probe.Peer{Name: name, Addr: at}); peer != c.foreign.last {

@@ -120,10 +120,10 @@ func (c *Core) Answer(open *Frame) Frame {
 // restFrame returns the third frame of a push-pull: the entries that are newer here than in the peer's answer.
 func (c *Core) restFrame(dial *Dial, answer *Frame) Frame {
 	rest := Frame{Kind: FrameRest, From: c.ownRow()}
-	compared := len(dial.First.Sums) > 0 // not if this node was joining or isolated
+	compared := len(dial.First.Sums) > 0 // false if this node was joining or isolated
 	foundDifferences := compared && len(answer.Buckets) > 0
 	if !dial.First.Join && !foundDifferences {
-		rest.Rows = []repair.Row{rest.From} // the peer may not list this node, and then waits for this frame: see isTrusted
+		rest.Rows = []repair.Row{rest.From} // a peer that does not list this node waits for this frame: see isTrusted
 	} else if compared {
 		rest.Rows = repair.Better(c.view, answer.Buckets, answer.Rows)
 	}
@@ -135,9 +135,11 @@ func (c *Core) mergeWholeList(now time.Duration, dial *Dial, f *Frame) {
 	sender := c.view.Get(f.From.Name)
 	c.mergeFrame(now, f, dial.To)
 	if sender.State == member.Dead {
-		c.probeFor(now, sender, probe.Doubt) // each side has read that it is dead; a ping and its ack carry both refutations
+		// Each side has just read that the other lists it as dead. A ping and its ack carry both refutations.
+		c.probeFor(now, sender, probe.Doubt)
 	}
-	c.repairs.Seen(now, dial.To, c.view.Fingerprint(), f.Print) // they become equal when the new candidates are admitted
+	// The fingerprints become equal when the new candidates have been admitted.
+	c.repairs.Seen(now, dial.To, c.view.Fingerprint(), f.Print)
 }
 
 // mergeFrame applies the updates of a frame. The sender is admitted at once if it has responded at its advertised or listed address.

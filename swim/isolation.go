@@ -14,8 +14,8 @@ import (
 // Only a response to an outstanding request counts, so a node that can receive but not send is isolated too, and a delayed or
 // replayed packet ends no isolation.
 type isolation struct {
-	since  time.Duration // valid while members.CutOff is set
-	target string        // the member whose failed probe began it
+	since  time.Duration // when the isolation began; valid while members.CutOff is set
+	target string        // the member whose failed probe began the isolation
 }
 
 // survivorSample is the number of members that a newly isolated node pings, in case the target and the relays have crashed together.
@@ -61,14 +61,15 @@ func (c *Core) endIsolation(now time.Duration) {
 		}
 		c.handleChanges(now, change)
 	}
-	// If the relays were only slow, the target may be dead after all. This response keeps a second probe from beginning an isolation.
+	// If the relays were only slow, the target may be dead after all, so it is probed again. Since a member has now responded, a failure of
+	// that probe is not mistaken for isolation.
 	if m := c.view.Get(c.isolation.target); m.State == member.Alive {
 		c.probeFor(now, m, probe.Doubt)
 	}
 }
 
-// isWithheldDeath reports whether a member is dead in the list of a node that is isolated, or was when it declared that. The member is
-// not told, and need not refute it.
+// isWithheldDeath reports whether a member is listed as dead while this node is isolated, or was declared dead during an isolation. Such a
+// member is not told, and need not refute its death.
 func (c *Core) isWithheldDeath(m *member.Member) bool {
 	if m.State != member.Dead || c.cfg.BelieveDeaths {
 		return false

@@ -12,25 +12,31 @@ import (
 // Extension: acknowledged leave. SWIM disseminates a leave like any update (§3.2), so a process that exits at once is usually reported as
 // failed. Here the leave is piggybacked on pings, whose acks say when the process can exit.
 //
-// Only a member that stays can take over a leave, so an ack from one that is leaving is not enough. And a member that has taken over may
-// leave a moment later, so it passes recent leaves on with its own. The last member to leave thus hands them to one that stays.
+// The leave is handed over to members that stay, which go on disseminating it, so an ack from a member that is leaving too is not enough. A
+// member that has acked may itself leave a moment later, so it passes recent leaves on with its own. The last member to leave thus hands
+// them all to one that stays.
 type leave struct {
-	remaining map[string]bool // the pinged members that have neither left nor refused a connection, and whether each has acked
-	takers    int             // how many of them have acked
-	acks      int             // from all members, also those that are leaving
-	untold    arc             // the members that were not pinged yet
-	pending   map[string]bool // the remaining members whose ack is outstanding
-	probing   int             // the probes in progress, also of members that have left since
+	// remaining holds the pinged members that have neither left nor refused a connection. The value says whether the member has acked.
+	remaining map[string]bool
 
-	others  []member.Claim // the leaves of other members during this one or just before it, latest first
-	hasNews bool           // some of them have arrived after the latest pings began
+	takers  int             // remaining members that have acked
+	acks    int             // acks from all members, including those that are leaving
+	untold  arc             // members that have not been pinged yet
+	pending map[string]bool // remaining members whose ack is outstanding
+	probing int             // probes in progress, including those of members that have left since
+
+	// others holds the leaves of other members that arrived during this node's leave or just before it, latest first.
+	others []member.Claim
+
+	// hasNews is set if one of those leaves has arrived after the latest pings were sent.
+	hasNews bool
 }
 
-// An arc is the part of the ring from one place up to, but without, another. It stands for its members, so that a leave takes no copy
-// of the list. The zero value is empty.
+// An arc is the half-open range [from, to) of places on the ring. It stands for the members in that range, so that a leave need not copy
+// the list. The zero value is empty.
 type arc struct{ from, to uint64 }
 
-// has relies on the wraparound of unsigned numbers, which is that of the ring.
+// has reports whether a place is in the arc. The subtractions wrap around, as the ring does.
 func (a arc) has(place uint64) bool { return place-a.from < a.to-a.from }
 
 func (a arc) count(ring member.Ring) int {
@@ -72,7 +78,7 @@ func (c *Core) Leave(now time.Duration) {
 		l.untold = arc{first.Place, last.Place + 1}
 	}
 	c.continueLeave(now)
-	for _, m := range l.others { // they may still be counting on this node
+	for _, m := range l.others { // these members may still be waiting for this node's ack
 		c.send(probe.Peer{Name: m.Name, Addr: m.Addr}, probe.Message{Kind: probe.Ping, Seq: c.cfg.Rand.Uint32(), Name: m.Name})
 	}
 }
@@ -88,8 +94,8 @@ func (c *Core) Departed() (heard, missed int, done bool) {
 	return l.acks, missed, l.takers >= leaveAcks || l.isAnswered()
 }
 
-// isAnswered reports whether no ack is worth waiting for. That of a leaving member is, if it would be the first: when all leave at once,
-// each then stays long enough to ack the others.
+// isAnswered reports whether no outstanding ack is worth waiting for. The ack of a leaving member is awaited only while no ack at all has
+// arrived. When all members leave at once, each thus stays long enough to ack the others.
 func (l *leave) isAnswered() bool {
 	if l.probing == 0 {
 		return true
@@ -97,8 +103,8 @@ func (l *leave) isAnswered() bool {
 	return len(l.pending) == 0 && l.acks > 0
 }
 
-// continueLeave pings further members until enough have taken over. If fewer remain, it pings those again with the leaves that have
-// arrived in the meantime, whose senders may have no link to them.
+// continueLeave pings further members until leaveAcks of them have acked. If fewer remain, it pings those again with the leaves that have
+// arrived in the meantime, because the members that left may have had no link to them.
 func (c *Core) continueLeave(now time.Duration) {
 	l := &c.leave
 	if l.takers >= leaveAcks {
@@ -131,11 +137,11 @@ func (c *Core) announceLeave(now time.Duration, to member.Member) {
 // addLeaves adds this node's leave and the other recent ones to a probe message, whatever the retransmit limit says. An ack then proves
 // that the member has them, and shows whether it is leaving too.
 func (c *Core) addLeaves(p *Packet, to *member.Member) {
-	// As with other updates, an unverified address gets none.
+	// Like other updates, leaves are not sent to an unverified address.
 	if to.State == member.Unknown || to.Addr != p.To.Addr {
 		return
 	}
-	p.For = Mark(to.Name, to.Stamp.Life) // an isolated node sends no other updates
+	p.For = Mark(to.Name, to.Stamp.Life) // addressPacket does not set it while this node is isolated
 	c.addOwnUpdate(p)
 	for i := range c.leave.others {
 		if other := &c.leave.others[i]; other.Name != to.Name {
@@ -160,7 +166,7 @@ func (c *Core) noteLeaveResult(v probe.Verdict) {
 	switch acked, remains := l.remaining[name]; {
 	case v.Refused:
 		l.forget(name)
-	case v.Alive && !remains: // it is leaving too, and cannot take over
+	case v.Alive && !remains: // the member is leaving too, and will not disseminate the leave
 		l.acks++
 	case v.Alive && !acked:
 		l.remaining[name] = true
@@ -169,7 +175,7 @@ func (c *Core) noteLeaveResult(v probe.Verdict) {
 	}
 }
 
-// noteOtherLeave stops counting on a member that leaves while this node does.
+// noteOtherLeave handles a member that leaves while this node does: its ack no longer counts, and its leave is passed on.
 func (c *Core) noteOtherLeave(m *member.Member) {
 	l := &c.leave
 	if _, remains := l.remaining[m.Name]; m.State == member.Left && (remains || l.untold.has(m.Place)) {

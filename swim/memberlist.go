@@ -66,11 +66,13 @@ func (c *Core) announceToSelected(change member.Change) {
 	}
 }
 
-// recentDeparture is how long every push-pull carries a tombstone, in case gossip has missed the peer. No fingerprints skip equal entries
-// on this wire protocol, so an older one goes only to a peer that needs it. It stays in the list, and still keeps its member out.
+// recentDeparture is how long every push-pull carries a tombstone, in case gossip has missed the peer. This wire protocol has no
+// fingerprints to skip equal entries, so an older tombstone is sent only to a peer that needs it. It stays in the list, where it still
+// keeps old updates from adding the member again.
 const recentDeparture = time.Minute
 
-// wholeListFor returns the entries with which to open a push-pull. A member that is listed as gone may have missed any departure.
+// wholeListFor returns the entries with which to open a push-pull. A peer that is listed as dead or left gets all tombstones, since it may
+// have missed any departure.
 func (c *Core) wholeListFor(peer netip.AddrPort) []repair.Row {
 	if c.isGone(c.view.Whose(peer)) {
 		return repair.All(c.view)
@@ -78,8 +80,8 @@ func (c *Core) wholeListFor(peer netip.AddrPort) []repair.Row {
 	return c.currentRows(nil)
 }
 
-// wholeListAgainst returns the entries with which to answer a peer's list. If that has no member but departed ones, the peer is back from
-// a partition, or peeks. It then needs all tombstones, also to recognize this cluster.
+// wholeListAgainst returns the entries with which to answer a peer's list. If that list holds only departed members, the peer is back from
+// a partition, or is only reading this list (see peek). It then needs all tombstones, also to recognize this cluster.
 func (c *Core) wholeListAgainst(theirs []repair.Row) []repair.Row {
 	departed := map[string]bool{}
 	for _, r := range theirs {
@@ -93,7 +95,7 @@ func (c *Core) wholeListAgainst(theirs []repair.Row) []repair.Row {
 	return c.currentRows(departed)
 }
 
-// currentRows returns the live members, the recent departures, and the wanted ones.
+// currentRows returns the live members, the recent departures, and the departed members that are named in wanted.
 func (c *Core) currentRows(wanted map[string]bool) []repair.Row {
 	rows := make([]repair.Row, 0, c.view.Live())
 	for m := range c.view.All() {

@@ -33,7 +33,7 @@ func (c *Core) addUpdate(p *Packet, update *member.Claim, reserved int) bool {
 		reserved = 0
 	}
 	p.Claims = append(p.Claims, *update)
-	size := c.cfg.Wire.ClaimSize(&p.Claims[last]) // of the copy, so that update does not escape to the heap
+	size := c.cfg.Wire.ClaimSize(&p.Claims[last]) // measures the copy, so that update does not escape to the heap
 	if size+reserved > p.Room {
 		p.Claims = p.Claims[:last]
 		return false

@@ -18,16 +18,21 @@ type reach struct {
 	requested   time.Duration // when this node last asked to be pinged
 	unreachable bool
 
-	witness   string        // a member whose list omits this node; empty: none
-	apart     []string      // the live members in that list
-	since     time.Duration // when the first such list arrived
-	recheckAt time.Duration // when to request the list again
-	confirmed bool          // a second one has arrived at least a period later
+	// witness is a member whose list omits this node, or empty if none is known.
+	witness string
+
+	apart     []string      // the live members in the witness's list
+	since     time.Duration // when the first list without this node arrived
+	recheckAt time.Duration // when to request the witness's list again
+	confirmed bool          // another list without this node has arrived at least a period later
 }
 
 const (
-	overduePeriods     = 4 // without a ping, after which this node asks to be pinged
-	unreachablePeriods = 8 // without a ping, after which it is unreachable
+	// overduePeriods is the number of periods without a ping after which this node asks to be pinged.
+	overduePeriods = 4
+
+	// unreachablePeriods is the number of periods without a ping after which this node considers itself unreachable.
+	unreachablePeriods = 8
 )
 
 // dropWitness records that a member lists this node, or is gone.
@@ -104,7 +109,8 @@ func (c *Core) checkReach(now time.Duration) {
 	}
 }
 
-// checkListed looks for this node in a peer's list. A joining node is not in it yet, and an anonymous list could not be requested again.
+// checkListed looks for this node in a peer's list, and makes the peer the witness if the node is missing. It skips a join, where the node
+// cannot be listed yet, and a list without a sender's name, which could not be requested again.
 func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
 	r := &c.reach
 	peer := list.From.Name
@@ -130,8 +136,8 @@ func (c *Core) checkListed(now time.Duration, dial *Dial, list *Frame) {
 	r.apart = apart
 }
 
-// isReplaced reports whether a process has left, or another one has its name. It may still answer, with an outdated list. It must not
-// become the witness, since its name does not lead to it, and nothing would clear its evidence.
+// isReplaced reports whether a process has left, or another process has taken its name. Such a process may still answer, with an outdated
+// list. It must not become the witness, because its name no longer leads to it, and so nothing would clear its evidence.
 func (c *Core) isReplaced(process *member.Claim) bool {
 	m := c.view.Get(process.Name)
 	isOlder := m.State.Live() && process.Stamp.Life.Compare(m.Stamp.Life) < 0

@@ -9,7 +9,7 @@ import (
 
 // Extension: probes out of turn, which probe/reason.go lists. This part starts them, and routes their results.
 
-// verifyChange contacts a member if a change of its entry needs its own response.
+// verifyChange contacts a member if a change of its entry has to be confirmed by the member itself.
 func (c *Core) verifyChange(now time.Duration, change member.Change) {
 	m := change.Member
 	switch {
@@ -33,7 +33,8 @@ func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
 	c.handleOutcome(now, c.probes.Ask(now, m, why))
 }
 
-// maybeHandleExtraVerdict handles the result of a probe, unless it is a failure that makes the target suspect.
+// maybeHandleExtraVerdict handles a probe result that an extension waits for, and reports whether it did. It leaves the failures that make
+// the target suspect to the caller.
 func (c *Core) maybeHandleExtraVerdict(now time.Duration, v probe.Verdict) bool {
 	c.AlsoAt(v.Member.Name, v.OtherAddrs)
 	switch {

@@ -28,8 +28,8 @@ func (c *Core) informRepairs(change member.Change) {
 	}
 }
 
-// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. That is expected while
-// members are being admitted, and a peer may even put the fingerprint of its incomplete list into its greeting.
+// compareFingerprint schedules a push-pull with a member, at its listed address, if its fingerprint differs. It ignores differences while
+// members are being admitted: the lists are incomplete then, and a peer may send the fingerprint of such a list in its greeting.
 func (c *Core) compareFingerprint(now time.Duration, name string, theirs uint64) {
 	m := c.view.Get(name)
 	if theirs == 0 || !m.State.Live() || name == c.cfg.Self.Name {

@@ -78,7 +78,7 @@ func (c *Core) Changes() iter.Seq[member.Change] {
 type Unmet struct {
 	Claim member.Claim
 	At    time.Duration // when its latest admission probe failed
-	Since time.Duration // when the first one of this instance did
+	Since time.Duration // when the first admission probe of this instance failed
 }
 
 const maxUnmet = 8

@@ -17,7 +17,8 @@ func (c *Core) gossipRound(now time.Duration) {
 	}
 }
 
-// chooseMembers returns first, filled up to k with random members. Nekton's rules skip suspects, which might not forward anything.
+// chooseMembers returns first, extended with random members to a total of k. Nekton's rules skip suspects, which might not forward
+// anything.
 func (c *Core) chooseMembers(k int, first ...member.Member) []member.Member {
 	k, first = c.selection.First(c.view, k, first)
 	if len(first) >= k {
@@ -67,7 +68,7 @@ func (c *Core) News() { c.rounds.Fresh() }
 // Churn is News for a change of metadata, which may recur at any rate. While it does, gossip rounds come more often, and push-pulls less.
 func (c *Core) Churn() {
 	c.rounds.Churn()
-	if !c.cfg.WholeTables { // there, fingerprints cover only Meta: see informRepairs
+	if !c.cfg.WholeTables { // with WholeTables, fingerprints cover only Meta: see informRepairs
 		c.repairs.Churn()
 	}
 }

@@ -21,7 +21,7 @@ import (
 // The witnesses are the suspect's successors on the ring. The question is a ping-req, whose random number makes the answer as hard to forge
 // as a refused connection. A member that gets no answer, or not that one, connects itself when the suspect is declared dead.
 type witnesses struct {
-	asked map[string]question // by suspect
+	asked map[string]question // by the suspect's name
 }
 
 // A question is a ping-req to a witness.
@@ -30,7 +30,8 @@ type question struct {
 	about member.Stamp
 }
 
-// spreadAbove is the same as in probe/spread.go.
+// spreadAbove is the cluster size above which members no longer all contact one member at once. probe/spread.go gives the reason for the
+// value.
 const spreadAbove = 128
 
 // confirmLeave tells a member that it has left. If that update was forged, the member refutes it.
@@ -45,8 +46,8 @@ func (c *Core) confirmLeave(m member.Member) {
 func (c *Core) maybeAskWitness(m member.Member) bool {
 	w := &c.witnesses
 	n := c.view.Live()
-	// One question per suspicion is enough: if it has brought no refusal, this node connects itself. A nack of memberlist cannot report
-	// one.
+	// One question per suspicion is enough: if it has brought no refusal, this node connects itself. On memberlist's wire protocol, a nack
+	// cannot report a refusal.
 	if n <= spreadAbove || w.asked[m.Name].about == m.Stamp || c.dialect != nil {
 		return false
 	}
@@ -58,7 +59,8 @@ func (c *Core) maybeAskWitness(m member.Member) bool {
 	if isWitness || !isAlive(witness) {
 		return false
 	}
-	if len(w.asked) >= 2*c.view.Suspects() { // only then, so that a zone of suspects does not cost a pass for each
+	// Old questions are pruned only when they pile up, so that the failure of a zone does not cost one pass per suspect.
+	if len(w.asked) >= 2*c.view.Suspects() {
 		maps.DeleteFunc(w.asked, func(name string, _ question) bool { return c.view.Get(name).State != member.Suspect })
 	}
 	if w.asked == nil {

@@ -6,8 +6,8 @@ import "time"
 // still wait in the socket, so SWIM declares healthy members dead. Here the timers are postponed. This is the only stall detector.
 type stalls struct {
 	lastInput   time.Duration
-	end, length time.Duration    // of the latest stall
-	minute      time.Duration    // the start of the minute of worst[0]
+	end, length time.Duration    // the end and the length of the latest stall
+	minute      time.Duration    // when the minute that worst[0] covers began
 	worst       [2]time.Duration // the largest delay behind Ready.Next, in that minute and in the one before
 }
 
@@ -18,7 +18,7 @@ func (c *Core) noteInput(now time.Duration) {
 	s.worst[0] = max(s.worst[0], now-c.wakeAt)
 	if now-c.wakeAt > c.cfg.ProbeTimeout {
 		s.end = now
-		s.length = now - s.lastInput // it may have begun at any time since then
+		s.length = now - s.lastInput // the stall may have begun at any time since the last input
 		c.wakeAt = now               // so that the next input does not count it again
 		c.lastPing = min(now, c.lastPing+s.length)
 		if c.cfg.Rules == Nekton {

@@ -29,8 +29,9 @@ func (c *Core) startRound(now time.Duration) (targets []member.Member) {
 // zoneFetchers is how many members of a zone fetch from other zones at a time, on average. It equals the number of carriers.
 const zoneFetchers = 2
 
-// PreferOwnZone takes the address of a member that may have data that this node lacks. If traffic is routed by zone, it mostly replaces
-// a member of another zone with a random one of this node's, so that few members fetch across zones, and the others from them.
+// PreferOwnZone chooses where to fetch data that this node lacks, given the address of a member that may have it. If traffic is routed by
+// zone, a source in another zone is usually replaced with a random member of this node's zone. Only a few members then fetch across zones,
+// and the others fetch from them.
 func (c *Core) PreferOwnZone(source netip.AddrPort) netip.AddrPort {
 	if !source.IsValid() || !c.view.IsZoned() {
 		return source

@@ -53,19 +53,19 @@ func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (drop
 	return dropped
 }
 
-// graphWeight returns how many transmissions a duplicate replaces among n members. Below 100 of them, log n leaves a single copy after
-// the first round, which is cheap and worth keeping.
+// graphWeight returns how many transmissions a duplicate replaces among n members. Below 100 members, a weight of log n leaves a single
+// copy to send after the first round, which is cheap and worth keeping.
 func (q *Queue[T]) graphWeight(n int) int {
 	if n < 100 {
 		return digits(n)
 	}
 	afterRound := q.Copies(n) - q.fanout
-	duplicates := q.fanout - 1 // the first copy is none
+	duplicates := q.fanout - 1 // the first copy that arrives is not a duplicate
 	return (afterRound + duplicates - 1) / duplicates
 }
 
-// TakeOften is Take for such items. One that has been through a round is not offered again for the time wait, in which its duplicates
-// can arrive.
+// TakeOften is Take for items that may change at any rate. An item that has been through a round is not offered again for the duration
+// wait, so that its duplicates can arrive.
 func (q *Queue[T]) TakeOften(now, wait time.Duration, n int, fits func(T) bool) {
 	q.take(n, func(e *entry[T]) bool {
 		d := &e.duplicates

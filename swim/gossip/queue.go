@@ -12,7 +12,7 @@ type Queue[T comparable] struct {
 	Together bool // all packets of a gossip round carry the same items, oldest first (together.go)
 
 	mult    int // λ
-	fanout  int // of a gossip round
+	fanout  int // the number of targets of a gossip round
 	entries map[T]*entry[T]
 	ranks   [][]*entry[T] // the entries by rank, each list from old to new
 }
@@ -20,7 +20,7 @@ type Queue[T comparable] struct {
 type entry[T comparable] struct {
 	item T
 	sent int
-	rank int // the same as sent, except with Together
+	rank int // equal to sent, except with Together
 
 	duplicates duplicates
 }
@@ -53,8 +53,8 @@ func (q *Queue[T]) insert(e *entry[T]) {
 	q.ranks[e.rank] = append(q.ranks[e.rank], e)
 }
 
-// maxMisses is the number of items that do not fit after which a packet counts as full. A smaller item may still fit, but
-// each packet would then cost a pass over the whole queue.
+// A packet counts as full once maxMisses items have not fitted. A smaller item might still fit, but looking for it would cost each packet a
+// pass over the whole queue.
 const maxMisses = 8
 
 // Take chooses the items for one packet among n members, and counts them as sent. It offers the least-sent items first (SWIM §4.1), and
@@ -90,8 +90,8 @@ func (q *Queue[T]) take(n int, skip, fits func(*entry[T]) bool) {
 	q.countSent(taken, n)
 }
 
-// countSent drops the entries that have reached the retransmit limit, and queues the others again. That comes after the packet is full, or
-// take would offer an entry again at its next rank.
+// countSent drops the entries that have reached the retransmit limit, and queues the others again. It runs after the packet is full,
+// because take would otherwise offer an entry again at its next rank.
 func (q *Queue[T]) countSent(taken []*entry[T], n int) {
 	limit := q.Copies(n)
 	remaining := taken[:0]

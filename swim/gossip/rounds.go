@@ -20,17 +20,25 @@ type Rounds struct {
 	rng      *rand.Rand
 	last     time.Duration // the start of the latest round
 	next     time.Duration // when the next regular round is due
-	churnAt  time.Duration // when the next round for churn is due, at their average rate
-	fresh    bool          // there is an update that no round has carried
-	churn    bool          // one of them is a metadata change
-	hasOther bool          // one of them is not
-	leftOver bool          // the last round had no room for one
+
+	// churnAt is when the next round for metadata changes would be due at their average rate.
+	churnAt time.Duration
+
+	fresh    bool // an update is waiting that no round has carried
+	churn    bool // a metadata change is waiting
+	hasOther bool // another kind of update, or a backlog, is waiting
+	leftOver bool // the last round had no room for a new update
 }
 
 const (
-	maxEarlyRounds = 5  // how many rounds may run ahead of the average for new updates
-	hurryFactor    = 20 // how many rounds run per interval under a backlog
-	churnFactor    = 6  // and how many on average while metadata keeps changing
+	// maxEarlyRounds is how many rounds for new updates may run ahead of the average rate.
+	maxEarlyRounds = 5
+
+	// hurryFactor is the number of rounds per interval while there is a backlog.
+	hurryFactor = 20
+
+	// churnFactor is the average number of rounds per interval while metadata keeps changing.
+	churnFactor = 6
 )
 
 // NewRounds returns a schedule with a fanout of nodes, and on average at most one round per interval. If interval is zero, there are none.
@@ -52,8 +60,8 @@ func (r *Rounds) Churn() {
 	r.churn = r.fresh
 }
 
-// LeftOver reports that a new update did not fit, or soon will not. The next round follows the graph. It is early only for churn, which
-// then has nothing to gain by waiting.
+// LeftOver reports that a new update did not fit in a packet, or soon will not. The next round follows the graph. That round is early only
+// if metadata changes are waiting, since they then gain nothing by waiting for more.
 func (r *Rounds) LeftOver() { r.leftOver = true }
 
 // Hurry reports a backlog. The next round runs within a twentieth of the interval.
@@ -105,7 +113,7 @@ func (r *Rounds) Round(now time.Duration, view member.View) (targets []member.Me
 	return targets, true
 }
 
-// begin books a round, and reports whether it has new updates for the graph.
+// begin records the start of a round, and reports whether the round has new updates, which are sent along the graph.
 func (r *Rounds) begin(now time.Duration) (followsGraph bool) {
 	if now >= r.budgeted() { // an extra round for churn does not delay other updates
 		// An early round delays the later ones, which keeps the average. The jitter keeps the members' rounds apart.

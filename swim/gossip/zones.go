@@ -11,12 +11,12 @@ import (
 // zones. An edge between two zones is served by carriers, which add a random member of the other zone to each of their rounds. The
 // carriers follow from the zone's ring, so nothing elects them.
 
-// carriersPerEdge is two, so that a carrier that fails without being suspected delays nothing. If both do, probes and push-pulls
-// still cross.
+// carriersPerEdge is two, so that a carrier that has failed but is not suspected yet delays nothing. If both fail, updates still cross the
+// zones in probes and push-pulls.
 const carriersPerEdge = 2
 
-// RoundByZone is Round for a list that [member.View.IsZoned]. The targets are in this node's zone, unless the node is a carrier.
-// Zones are ignored while several members are suspect, since all carriers of an edge may be among them.
+// RoundByZone is Round for a list for which [member.View.IsZoned] is true. The targets are in this node's zone, unless the node is a
+// carrier. Zones are ignored while several members are suspect, since all carriers of an edge may be among them.
 func (r *Rounds) RoundByZone(now time.Duration, view member.View) (targets []member.Member, due bool) {
 	self := view.Self()
 	if now < r.Next() || !isGraphUsable(view) || !self.State.Live() {

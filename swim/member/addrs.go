@@ -13,18 +13,18 @@ import (
 // An update carries only the advertised address, and each node records for itself where it reaches the member. Gossiping all addresses
 // would enlarge every update, whose encoding is frozen.
 type addrs struct {
-	other   map[string]otherAddrs // by name
+	other   map[string]otherAddrs // by member name
 	host    []netip.AddrPort      // the addresses of this node's host
-	learned bool                  // this node's advertised address comes from a connection
+	learned bool                  // this node's advertised address was learned from a connection
 }
 
 // otherAddrs are a member's addresses besides the one in use.
 type otherAddrs struct {
-	sources  []netip.AddrPort // of traffic under its name, newest first
-	reported []netip.AddrPort // by the member itself
+	sources  []netip.AddrPort // the source addresses of traffic under the member's name, newest first
+	reported []netip.AddrPort // the addresses that the member has reported itself
 }
 
-// The limits on otherAddrs. Names can be forged, so their number is limited too.
+// These constants limit otherAddrs. Names can be forged, so the number of names is limited too.
 const (
 	maxSources  = 3
 	maxReported = 8

@@ -24,14 +24,14 @@ func (t *Table) admit(now time.Duration, m *entry, c Claim, trust Trust) Change 
 	case listed && c.Addr == m.Addr && needsNoProbe:
 		moved := c.Named != nil && *c.Named != m.Says()
 		change := t.setState(now, m, c)
-		change.Check = moved // it advertises a new address: does it still respond at the old one?
+		change.Check = moved // the member advertises a new address, so check that it still responds at the old one
 		return change
 	case !m.State.Live() && len(t.ring) >= t.cfg.MaxMembers:
 		return Change{Full: true}
 	case trust == Own:
 		return t.setState(now, t.entryOf(c.Name), c)
 	case listed && c.Addr != m.Addr && m.State == Alive:
-		return Change{Member: m.member(), Check: true} // it claims a new address: does it still respond at the old one?
+		return Change{Member: m.member(), Check: true} // check whether the member still responds at its old address
 	}
 	return Change{Member: Member{Claim: c, Suspicion: m.suspicion()}, Meet: true}
 }

@@ -9,12 +9,13 @@ import (
 // Extension: crash detection, which swim/crash.go explains. This part shortens the suspicion of a crashed process from seconds to 0.1 s.
 
 const (
-	// crashTimeoutDivisor gives the part of a period that a seemingly crashed suspect has to refute. A running process has seen its
-	// connection close too, and has already sent a ping.
+	// crashTimeoutDivisor divides the protocol period to give the time that a seemingly crashed suspect has to refute. That short time is
+	// enough, because a running process has seen its connection close too, and has already sent a ping.
 	crashTimeoutDivisor = 10
 
-	// refusalQuorum is how many accusers must report a refused connection for it to count as this node's own. That needs encryption. It
-	// detects containers, whose address disappears before all members have tried it.
+	// refusalQuorum is how many accusers must report a refused connection for it to count as if this node had been refused itself. Such
+	// reports are trusted only with encryption. The rule detects crashed containers, whose address disappears before all members have tried
+	// it.
 	refusalQuorum = 3
 )
 
@@ -39,15 +40,15 @@ func (t *Table) hasCrashed(m *entry) bool {
 
 // isTakenOver reports whether another member has joined at a suspect's address since the suspect's last message.
 func (t *Table) isTakenOver(m *entry) bool {
-	// Mostly no member has joined at all, which saves the search by address.
+	// Usually no member has joined since then, which saves the search by address.
 	if !t.cfg.BelieveRefusals || t.newcomers.latest <= m.Heard {
 		return false
 	}
 	return t.latestArrivalAt(m.Addr) > m.Heard
 }
 
-// nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption only this node's
-// own refusal counts, and a lost segment can delay it.
+// nextRedial returns when to connect again to a suspect that another member has declared crashed. Without encryption, the suspect must
+// refuse this node itself, and a lost TCP segment can delay that.
 func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
 	s := m.Suspicion
 	needsOwnRefusal := t.cfg.BelieveRefusals && !t.Encrypted
@@ -63,14 +64,15 @@ func (t *Table) nextRedial(m *entry, end time.Duration) time.Duration {
 	return Never
 }
 
-// noteRefusal handles the first update of a suspicion, whose accuser was refused. If that is another member, this node tries to connect
-// too.
+// noteRefusal handles the update that starts a suspicion, if the suspect has refused the accuser's connection. If the accuser is another
+// member, this node tries to connect too.
 func (t *Table) noteRefusal(now time.Duration, m *entry, c Claim, change *Change) {
 	t.countRefusal(now, m, c)
 	change.Check = c.From != t.self.Name
 }
 
-// confirmRefusal does the same for a confirmation. Accusers that were refused count even beyond the first K.
+// confirmRefusal is noteRefusal for a confirmation. An accuser that was refused is recorded even if the suspicion already has K
+// confirmations.
 func (t *Table) confirmRefusal(now time.Duration, m *entry, c Claim, change *Change) {
 	s := m.Suspicion
 	if c.Refused && t.needsRefusals(s) && t.isNewAccuser(s, c.From) {

@@ -37,7 +37,7 @@ func (t *Table) afterSetState(now time.Duration, m, was *entry) {
 	}
 }
 
-// afterRemoval drops what is kept for as long as a member's tombstone.
+// afterRemoval drops the state that is kept only as long as a member's tombstone.
 func (t *Table) afterRemoval(name string) {
 	delete(t.addrs.other, name)
 	delete(t.history.deaths, name)
@@ -52,7 +52,8 @@ func (t *Table) afterSuspect(now time.Duration, m *entry, c Claim, trust Trust, 
 	}
 }
 
-// afterConfirm also completes the change with the entry, whose accuser a refusal can replace.
+// afterConfirm runs the extensions of a confirmation, and then copies the entry into the change, since a refusal can replace the entry's
+// accuser.
 func (t *Table) afterConfirm(now time.Duration, m *entry, c Claim, trust Trust, change *Change) {
 	if c.Refused || m.Refused {
 		t.confirmRefusal(now, m, c, change) // crash.go

@@ -36,7 +36,8 @@ func (t *Table) TakeBack(now, since time.Duration) (changes []Change) {
 		alive.From = ""
 		alive.Refused = false
 		switch {
-		case stands && m.State == Suspect: // it may not know of the suspicion, and its accusers may be gone
+		// The suspect may not know of the suspicion, and its accusers may be gone.
+		case stands && m.State == Suspect:
 			changes = append(changes, Change{Member: m.member(), Was: Suspect, Check: true})
 		case stands:
 		case m.State == Suspect:

@@ -65,7 +65,7 @@ func (t *Table) applyToOtherLife(c Claim, trust Trust) Change {
 	case earlier || trust == Gossip:
 		return Change{} // packets are easy to forge, and a member that lists a later instance also reports it over TCP
 	case !t.isElsewhere(&c):
-		return t.outlive(c.Stamp.Life) // this node has its address, so it has exited
+		return t.outlive(c.Stamp.Life) // this node holds that instance's address, so the instance has exited
 	case c.State == Alive:
 		return Change{Member: Member{Claim: c}, Meet: true} // see resolveDuplicate
 	}
@@ -87,8 +87,8 @@ func (t *Table) resolveDuplicate(now time.Duration, c Claim, running bool) Chang
 	return change
 }
 
-// maxClockLead is a hundred years in the unit of Life.Boot. IDs further ahead of this node's start are forged, and are not outlived.
-// The next run starts later, so it can outlive any ID that this one takes.
+// maxClockLead is a hundred years in the unit of Life.Boot. An instance ID further ahead of this node's start must be forged, and outlive
+// ignores it. The next run starts later, so it can still exceed any ID that this run takes.
 const maxClockLead = 100 * 365 * 24 * 3_600_000 << 8
 
 // Renew gives this node a new instance ID.
@@ -96,7 +96,7 @@ func (t *Table) Renew() Change { return t.outlive(t.self.Stamp.Life) }
 
 // outlive raises this node's instance ID above that of a process that has exited, such as an earlier run whose clock was ahead.
 func (t *Table) outlive(life Life) Change {
-	const spread = 1 << 16 // so that two runs that outlive the same ID get different ones
+	const spread = 1 << 16 // two runs that exceed the same ID get different IDs within this range
 	if life.Boot > t.lives.firstBoot+maxClockLead {
 		return Change{}
 	}

@@ -12,9 +12,9 @@ type State uint8
 const (
 	Unknown State = iota // not in the list
 	Alive
-	Suspect // it has failed a probe, and may refute
-	Dead    // it has not refuted in time
-	Left    // it has announced a graceful leave
+	Suspect // has failed a probe, and may refute
+	Dead    // has not refuted in time
+	Left    // has announced a graceful leave
 )
 
 // Live reports whether a member is alive or suspect. Only live members are probed.
@@ -31,11 +31,11 @@ type Stamp struct {
 // A Claim is a membership update: Alive, Suspect or Confirm in the terms of SWIM §4.2.
 type Claim struct {
 	Name    string
-	Addr    netip.AddrPort  // its address; in the list, the one at which it has responded
-	Named   *netip.AddrPort // its advertised address if that is not Addr, else nil (addrs.go)
+	Addr    netip.AddrPort  // the member's address; in the list, the one at which it has responded
+	Named   *netip.AddrPort // the advertised address if it differs from Addr, else nil (addrs.go)
 	Stamp   Stamp
 	State   State
-	Refused bool   // suspect: it has refused a connection from the accuser (crash.go)
+	Refused bool   // suspect: the member has refused a connection from the accuser (crash.go)
 	From    string // suspect or dead: the accuser, which is the member whose probe failed
 
 	// Only memberlist's wire protocol has these.
@@ -78,24 +78,25 @@ func (c Claim) describedBy(o *Claim) Claim {
 // A Member is an entry of the membership list.
 type Member struct {
 	Claim
-	Since     time.Duration // when it entered its state
+	Since     time.Duration // when the member entered its state
 	Came      time.Duration // when this instance was added (newcomers.go)
-	Heard     time.Duration // when its latest message arrived (newcomers.go)
-	Suspicion Suspicion     // valid while it is suspect, except for Disputed
-	Values    uint64        // a hash of its metadata (fingerprint.go)
-	Place     uint64        // its position on the ring: the hash of its name
-	Sum       uint64        // its term of the fingerprint; zero unless it is live (fingerprint.go)
+	Heard     time.Duration // when the member's latest message arrived (newcomers.go)
+	Suspicion Suspicion     // valid while the member is suspect, except for Disputed
+	Values    uint64        // a hash of the member's metadata (fingerprint.go)
+	Place     uint64        // the position on the ring: the hash of the name
+	Sum       uint64        // the member's term of the fingerprint; zero unless it is live (fingerprint.go)
 
 	// Deprecated: it is always false. A refused connection alone no longer shortens a suspicion.
 	Filtered bool
 }
 
-// An entry is a Member as the list stores it. Few members have a suspicion, which would take a quarter of the memory.
+// An entry is a Member as the list stores it. The suspicion is a pointer, because few members have one, and it would take a quarter of the
+// memory.
 type entry struct {
 	Claim
 	Since, Came, Heard time.Duration
 	Values, Place, Sum uint64
-	Suspicion          *Suspicion // nil unless it is suspect or disputed
+	Suspicion          *Suspicion // nil unless the member is suspect or disputed
 }
 
 func (m *entry) member() Member {
@@ -158,19 +159,44 @@ func (t *Table) entryOf(name string) *entry {
 
 // A Suspicion is the state of a suspect's timer.
 type Suspicion struct {
-	Start    time.Duration
-	Refused  time.Duration // when it refused a connection from this node; zero: it has not (crash.go)
-	Silent   time.Duration // when this node last probed it as an accuser; zero: this node is none (recheck.go)
-	Asked    time.Duration // when this node began its final probe, as a non-accuser (recheck.go)
-	Accusers []string      // the first has started the suspicion, and the others have confirmed it
-	Health   int8          // the local health score when this node accused it (history.go)
-	Refusals uint8         // bit i: it has refused Accusers[i] (crash.go)
-	Declared bool          // another member has declared it dead (recheck.go)
-	Crowd    bool          // there were other suspects at the same time (history.go)
-	Crashed  bool          // it has closed its idle connection, refuses new ones, and has not pinged since (crash.go)
-	NoGossip bool          // no confirmation can arrive: this node receives no UDP (crash.go), or has missed them (recheck.go)
-	Disputed bool          // it is alive here, and dead in the list of another member (recheck.go)
-	CutOff   bool          // this node was isolated when it declared the member dead (history.go)
+	Start time.Duration
+
+	// Refused is when the suspect refused a connection from this node, or zero if it has not (crash.go).
+	Refused time.Duration
+
+	// Silent is when this node last probed the suspect as one of its accusers, or zero if this node is not an accuser (recheck.go).
+	Silent time.Duration
+
+	// Asked is when this node began its final probe of a suspect that it has not accused itself (recheck.go).
+	Asked time.Duration
+
+	// Accusers lists the member that started the suspicion, followed by those that confirmed it.
+	Accusers []string
+
+	// Health is the local health score at the time when this node accused the suspect (history.go).
+	Health int8
+
+	// Refusals has bit i set if the suspect has refused a connection from Accusers[i] (crash.go).
+	Refusals uint8
+
+	// Declared says that another member has declared the suspect dead (recheck.go).
+	Declared bool
+
+	// Crowd says that there were other suspects at the same time (history.go).
+	Crowd bool
+
+	// Crashed says that the suspect has closed its idle connection, refuses new ones, and has not pinged since (crash.go).
+	Crashed bool
+
+	// NoGossip says that no confirmation can arrive, because this node receives no UDP (crash.go), or has missed the confirmations
+	// (recheck.go).
+	NoGossip bool
+
+	// Disputed says that the member is alive in this list, but dead in the list of another member (recheck.go).
+	Disputed bool
+
+	// CutOff says that this node was isolated when it declared the member dead (history.go).
+	CutOff bool
 }
 
 // Trust is the source of an update.
@@ -184,18 +210,18 @@ const (
 
 // A Change is the effect of an update on the list. The zero value means no change.
 type Change struct {
-	Member      Member // its current entry; with Meet, the entry that the update proposes
-	Was         State  // its previous state
-	Former      Claim  // its previous entry if it was live at another address, else zero
-	Restarted   bool   // it is a new instance
+	Member      Member // the current entry; with Meet, the entry that the update proposes
+	Was         State  // the previous state
+	Former      Claim  // the previous entry if the member was live at another address, else zero
+	Restarted   bool   // the member is a new instance
 	Predecessor Life   // if Restarted: the instance that was listed before
-	Updated     bool   // its Meta has changed
+	Updated     bool   // the member's Meta has changed
 	News        bool   // the entry is to be disseminated
 	Check       bool   // the member is to be probed (recheck.go)
-	Meet        bool   // it has never responded at this address: probe it, and call Table.Met (admission.go)
-	Full        bool   // it was not added, because of MaxMembers (admission.go)
+	Meet        bool   // the member has never responded at this address: probe it, and call Table.Met (admission.go)
+	Full        bool   // the member was not added, because of MaxMembers (admission.go)
 	Replaced    bool   // another process has taken this node's name, so this node is Left (life.go)
-	Heir        Claim  // that process (life.go)
+	Heir        Claim  // if Replaced: the process that has taken the name (life.go)
 }
 
 // changeFrom describes how an entry differs from what it was.

@@ -9,15 +9,21 @@ import (
 // Extension: newcomers. A member that joins after another has failed never lists the failed one, so it neither probes it nor confirms
 // its suspicion. Relying on such members would make a suspicion last up to six times as long when a container is replaced.
 type newcomers struct {
-	latest   time.Duration // when a member was last added
-	last     *entry        // that member
-	earliest []*entry      // a cache: the first K of the alive members, in the order of Came; nil: not computed
+	latest time.Duration // when a member was last added
+	last   *entry        // the member that was added last
 
-	byAddr      map[netip.AddrPort]arrivals // a cache of the alive members, kept only while there are suspects
-	hasAllAddrs bool                        // otherwise byAddr has only the addresses that were asked for
+	// earliest caches the K alive members that were added first, in the order of Came. It is nil if it has to be computed again.
+	earliest []*entry
+
+	// byAddr caches the alive members by address. It is kept only while there are suspects.
+	byAddr map[netip.AddrPort]arrivals
+
+	// hasAllAddrs says that byAddr is complete. Otherwise it holds only the addresses that were looked up.
+	hasAllAddrs bool
 }
 
-// maxAddrPasses is how many addresses are each looked up by a pass over all members. After that, as when a zone fails, all are cached.
+// maxAddrPasses is how many addresses are looked up one by one, each with a pass over all members. If more are needed, as when a zone
+// fails, all addresses are cached at once.
 const maxAddrPasses = 4
 
 // arrivals describes the alive members at one address.
@@ -38,7 +44,7 @@ func (t *Table) noteArrival(now time.Duration, m, was *entry) {
 	t.updateCaches(m, was)
 }
 
-// updateCaches follows a change of state. It seldom drops a cache, since filling it again takes a pass over all members.
+// updateCaches adjusts the caches to a change of state. It avoids dropping a cache, since filling it again takes a pass over all members.
 func (t *Table) updateCaches(m, was *entry) {
 	n := &t.newcomers
 	if slices.Contains(n.earliest, m) {
@@ -89,7 +95,7 @@ func (n *newcomers) addToAddr(m *entry) {
 
 // expectedConfirmations returns how many confirmations of a suspicion can arrive. It counts, up to K, the alive members that joined before
 // the suspect's last message. It expects none if the suspect has been declared dead elsewhere, or if this node is isolated, receives no
-// UDP, or has missed them.
+// UDP, or has missed the confirmations.
 func (t *Table) expectedConfirmations(m *entry) int {
 	if m.Suspicion.Declared || m.Suspicion.NoGossip || t.CutOff {
 		return 0
@@ -133,8 +139,8 @@ func (v View) Before(came time.Duration) View {
 	return View{t}
 }
 
-// A partialRing is the ring of such a view. After a join, each member needs its length and one of its members in every period, so those
-// two take no copy of the list.
+// A partialRing is the ring of a view that Before has returned. After a join, every node needs the ring's length and one of its members in
+// each period, so len and at work without copying the list.
 type partialRing struct {
 	whole *Table
 	came  time.Duration
@@ -171,7 +177,7 @@ func (r *partialRing) at(places int) Member {
 			}
 		}
 	}
-	n := r.len() // only now, since it takes a pass of its own
+	n := r.len() // computed last, since it takes another pass over the ring
 	return r.at((places%n + n) % n)
 }
 

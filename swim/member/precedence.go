@@ -70,7 +70,7 @@ func (t *Table) applyAlive(now time.Duration, m *entry, c Claim, trust Trust) Ch
 	order := c.Stamp.Life.Compare(m.Stamp.Life)
 	switch {
 	case trust == Own && m.State == Dead && c.Stamp == m.Stamp:
-		// It responds without having refuted, so no other member has told it that it is dead.
+		// The member responds without having refuted, so no other member has told it that it is dead.
 	case order == 0 && !supersedes(Alive, c.Stamp.Incarnation, m.State, m.Stamp.Incarnation):
 		return Change{}
 	case order < 0 && m.State.Live():
@@ -115,7 +115,7 @@ func (t *Table) applyToSelf(c Claim, trust Trust) Change {
 	case t.self.State == Left:
 		return Change{}
 	case c.Stamp.Life != own.Life:
-		return t.applyToOtherLife(c, trust) // it concerns another process with this name
+		return t.applyToOtherLife(c, trust) // the update is about another process with this name
 	case t.isEcho(&c):
 		return Change{}
 	case c.Stamp.Incarnation < own.Incarnation:
@@ -141,7 +141,8 @@ func (t *Table) isEcho(c *Claim) bool {
 func (t *Table) refute(c Claim) Change {
 	own := &t.self.Stamp
 	if c.Stamp.Incarnation < math.MaxUint32 {
-		own.Incarnation = c.Stamp.Incarnation // higher than the own one if it is forged, or from before a restart without instance IDs
+		// The update's incarnation exceeds this node's if it is forged, or dates from before a restart without instance IDs.
+		own.Incarnation = c.Stamp.Incarnation
 	}
 	own.Incarnation = max(1, own.Incarnation+1)
 	t.updateFingerprint(t.self)

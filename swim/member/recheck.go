@@ -5,7 +5,7 @@ import "time"
 // Extension: rechecks. SWIM accepts other members' conclusions at once, although the accuser may be the one whose network has failed.
 // Here a node verifies them with probes of its own, which prevents most false positives under packet loss and partial partitions.
 
-// A deathReading is what this node takes another member's dead update for.
+// A deathReading is how this node interprets another member's dead update.
 type deathReading uint8
 
 const (
@@ -13,7 +13,7 @@ const (
 	asConfirmation              // one more accuser of a suspect
 	asDispute                   // the member stays alive, is probed, and is told to refute
 	asSuspicion                 // an ordinary suspect update
-	asDeclaration               // the member is suspect, with the shortest timeout from when this node first held it so
+	asDeclaration               // the member is suspect, with the shortest timeout, counted from the start of its suspicion
 )
 
 // readDeath judges a dead update from another member:
@@ -45,7 +45,7 @@ func (t *Table) readDeath(m *entry, c *Claim, trust Trust) deathReading {
 	return asSuspicion
 }
 
-// verifyDeath applies a dead update from another member. None makes the member dead at once.
+// verifyDeath applies a dead update from another member. No such update makes the member dead at once.
 func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	switch t.readDeath(m, &c, trust) {
 	case asConfirmation:
@@ -55,7 +55,8 @@ func (t *Table) verifyDeath(now time.Duration, m *entry, c Claim, trust Trust) C
 		return Change{Member: m.member(), Was: Alive, Check: true}
 	case asSuspicion:
 		if t.cfg.BelieveDeaths && m.suspicion().Silent > 0 {
-			m.Suspicion.NoGossip = true // the confirmations are over, and memberlist's entries name no accuser that could count as one
+			// The other members have stopped confirming, and an entry of memberlist names no accuser that could count as a confirmation.
+			m.Suspicion.NoGossip = true
 		}
 		return t.accuse(now, m, c, trust)
 	case asDeclaration:
@@ -76,7 +77,7 @@ func (t *Table) accuse(now time.Duration, m *entry, c Claim, trust Trust) Change
 func (t *Table) applyDeclaration(now time.Duration, m *entry, c Claim, trust Trust) Change {
 	change := t.accuse(now, m, c, trust)
 	if change.Was == Suspect {
-		change.News = false // the dead update is under way, and says more than a confirmation
+		change.News = false // the dead update is already being gossiped, and says more than a confirmation
 	}
 	probeDecides := t.cfg.BelieveDeaths && !m.Suspicion.Declared // see adjustForRecheck
 	if change.Was == Alive || probeDecides {
@@ -103,7 +104,7 @@ func acceptsRefutation(m *entry, c *Claim) bool {
 	return c.Stamp.Incarnation > m.Stamp.Incarnation && m.suspicion().Silent == 0
 }
 
-// nextRecheck returns when to probe a suspect again whose timeout ends at end. The result is Never, or not later than end.
+// nextRecheck returns when to probe a suspect again, given that its timeout ends at end. The result is Never, or not later than end.
 func (t *Table) nextRecheck(m *entry, end time.Duration) time.Duration {
 	s := m.Suspicion
 	period := t.cfg.ProbeInterval
@@ -134,20 +135,20 @@ func (t *Table) nextRecheckAsAccuser(s *Suspicion, end time.Duration) time.Durat
 	lastProbe := s.Silent
 	switch {
 	case !t.CutOff && lastProbe+2*period <= end:
-		return lastProbe + period // the suspicion may not have reached it, or another relay may
+		return lastProbe + period // the suspect may not have heard of the suspicion, or another relay may reach it
 	case s.Refused > 0 && t.cfg.BelieveRefusals && lastProbe+period/2 <= end:
-		return max(lastProbe+period/4, end-period) // its host is up, and a firewall may open at any moment
+		return max(lastProbe+period/4, end-period) // the suspect's host is up, and a firewall may open at any moment
 	}
 	return Never
 }
 
-// isRecheckDue reports whether to probe a suspect again. It is then not declared dead yet.
+// isRecheckDue reports whether to probe a suspect again. If so, the suspect is not declared dead yet.
 func (t *Table) isRecheckDue(now time.Duration, m *entry, end time.Duration) bool {
 	finalProbeExpired := m.Suspicion.Asked > 0 && now >= end
 	return now >= t.nextRecheck(m, end) && !finalProbeExpired
 }
 
-// recheck asks for that probe.
+// recheck records the start of another probe of a suspect, and returns the change that asks for it.
 func (t *Table) recheck(now time.Duration, m *entry) Change {
 	if s := m.Suspicion; s.isOwn() {
 		s.Silent = now

@@ -4,7 +4,7 @@ import "time"
 
 // Extension: spreading, which swim/spread.go explains. This part spreads the final probes of a suspect.
 
-// As in probe/spread.go.
+// These constants have the same values as in probe/spread.go, which gives the reasons.
 const (
 	spreadAbove     = 128
 	spreadPerMember = 100 * time.Microsecond

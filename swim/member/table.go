@@ -17,7 +17,7 @@ type Config struct {
 	BelieveDeaths   bool           // a dead update is accepted as soon as this node's own probe fails (recheck.go)
 	TombstoneTTL    time.Duration  // how long dead and left members are remembered
 	MaxMembers      int            // the limit on live members, and on tombstones
-	Networks        []netip.Prefix // where members may be; none: anywhere (admission.go)
+	Networks        []netip.Prefix // the networks that members may be in; none: any (admission.go)
 }
 
 // Never is later than any time.
@@ -29,7 +29,7 @@ const Never = time.Duration(1<<63 - 1)
 // none has to be kept in step.
 type Table struct {
 	CutOff    bool // this node is isolated: see Distrust (isolation.go)
-	Health    int  // the local health score, to be recorded with the next own accusation (history.go)
+	Health    int  // the local health score, which is recorded when this node next accuses a member (history.go)
 	Encrypted bool // all senders hold a key, so their reports of refused connections are trusted (crash.go)
 
 	// Deprecated: it is neither set nor read. A refused connection alone no longer shortens a suspicion.
@@ -39,7 +39,7 @@ type Table struct {
 	self       *entry
 	members    entries
 	ring       []*entry // the live members, sorted by Place: the same order at all nodes
-	places     []uint64 // the Place of each of them, for binary search
+	places     []uint64 // the Place of each member of ring, for binary search
 	suspects   []*entry
 	tombstones []*entry // dead and left members, oldest first; they keep old updates from adding a member again
 
@@ -122,7 +122,7 @@ func (t *Table) position(m *entry) int {
 	return i
 }
 
-// removeTombstones removes those that are older than TombstoneTTL, and the oldest ones beyond MaxMembers.
+// removeTombstones removes the tombstones that are older than TombstoneTTL, and the oldest ones beyond MaxMembers.
 func (t *Table) removeTombstones(now time.Duration) {
 	for len(t.tombstones) > 0 {
 		oldest := t.tombstones[0]

@@ -2,14 +2,14 @@ package member
 
 import "time"
 
-// Extension: the timer cache. A zone that fails leaves thousands of suspects, and every input ends with the question which of their timers
-// is next. The answer is kept until it can have changed, so that most inputs cost the same however many members are suspect.
+// Extension: the timer cache. A zone that fails leaves thousands of suspects, and the earliest of their timers is needed after every input.
+// It is cached until it can have changed, so that most inputs cost the same however many members are suspect.
 type timers struct {
 	isValid   bool
 	due       time.Duration // the earliest timer
-	first     *entry        // whose it is
-	cutOff    bool          // the Table's exported fields, as they were when the cache was filled
-	encrypted bool
+	first     *entry        // the suspect that has the earliest timer
+	cutOff    bool          // Table.CutOff when the cache was filled
+	encrypted bool          // Table.Encrypted when the cache was filled
 
 	size     int               // the number of members for which timeouts were computed
 	timeouts [][]time.Duration // SuspicionTimeout by expected and by actual confirmations
@@ -21,7 +21,8 @@ func (t *Table) timerOf(m *entry) time.Duration {
 	return min(end, t.nextRecheck(m, end))
 }
 
-// cachedTimer is nextTimer. The caller can set CutOff and Encrypted without any call, so they are compared each time.
+// cachedTimer returns the earliest timer of all suspects. The caller can assign CutOff and Encrypted directly, so they are compared on each
+// call.
 func (t *Table) cachedTimer() time.Duration {
 	c := &t.timers
 	if !c.isValid || c.cutOff != t.CutOff || c.encrypted != t.Encrypted {
@@ -37,7 +38,7 @@ func (t *Table) cachedTimer() time.Duration {
 	return c.due
 }
 
-// retime must follow each change that can move the timer of one member.
+// retime updates the cache for one member. It must be called after each change that can move that member's timer.
 func (t *Table) retime(m *entry) {
 	c := &t.timers
 	if !c.isValid || m.State != Suspect {
@@ -52,7 +53,7 @@ func (t *Table) retime(m *entry) {
 	}
 }
 
-// retimeAll must accompany each change that can move the timers of several members.
+// retimeAll invalidates the cache. It must be called with each change that can move the timers of several members.
 func (t *Table) retimeAll() { t.timers.isValid = false }
 
 // timeout is SuspicionTimeout for the current number of members, without computing its logarithms for each suspect.

@@ -39,7 +39,7 @@ func (v View) Answers(asker, name string, life Life) bool {
 	self := v.t.self
 	switch {
 	case name != "" && name != self.Name:
-		return false // an ack would keep the member alive that had this address before
+		return false // an ack would keep a previous owner of this address listed as alive
 	case life != (Life{}) && life != self.Stamp.Life:
 		return false
 	}

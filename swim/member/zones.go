@@ -8,9 +8,9 @@ import (
 // Extension: zones. Traffic between availability zones costs money, so the list also keeps a ring for each zone. The caller learns
 // the zones, since updates do not carry them. Failure detection never looks at them.
 type zones struct {
-	of      map[string]string // by member: this node, and the live members whose zone is known
-	all     []Zone            // those with live members, in the order of their places
-	members int               // in all of them
+	of      map[string]string // the zone by member name, for this node and the live members whose zone is known
+	all     []Zone            // the zones that have live members, in the order of their places
+	members int               // the number of members in all zones
 }
 
 // MaxZone is the length of the longest name of a zone, in bytes. Any label value of Kubernetes fits.
@@ -19,10 +19,10 @@ const MaxZone = 63
 // A Zone is the ring of the live members that have named one zone.
 type Zone struct {
 	Ring
-	Place uint64 // its position on the ring of zones: the hash of its name
+	Place uint64 // the position on the ring of zones: the hash of the zone's name
 }
 
-// SetZone records the zone of a live member. That of another member is forgotten when it restarts, fails or leaves.
+// SetZone records the zone of a live member. The zone of another member is forgotten when that member restarts, fails or leaves.
 func (t *Table) SetZone(name, zone string) {
 	m := t.members.find(name)
 	if m == nil || !m.State.Live() || t.zones.of[name] == zone {
@@ -32,7 +32,7 @@ func (t *Table) SetZone(name, zone string) {
 	if z.of == nil {
 		z.of = map[string]string{}
 	}
-	m = t.edit(name) // the zone's ring must have the entry that later changes
+	m = t.edit(name) // the zone's ring must hold this list's own entry, not a shared one
 	z.remove(m)
 	z.of[name] = zone
 	z.insert(m)
@@ -70,8 +70,8 @@ func (v View) IsZoned() bool {
 	return z.members == v.Live() && len(z.all) > 1
 }
 
-// Zones returns the zones in the order of their places, and the index of this node's, which alone may be empty. Members without a
-// zone are in none. The result must not be modified, and is valid until the list changes.
+// Zones returns the zones in the order of their places, and the index of this node's zone, which is the only one that may be empty. Members
+// without a zone are in none. The result must not be modified, and is valid until the list changes.
 func (v View) Zones() (all []Zone, own int) {
 	all = v.t.zones.all
 	own, found := v.t.zones.find(v.OwnZone())

@@ -12,12 +12,13 @@ import (
 // target moves only if it no longer responds at its current address, so a third party cannot redirect its traffic.
 type otherAddrs struct {
 	tried   []netip.AddrPort
-	pending []Dial         // the pings there that may still be acked
+	pending []Dial         // the pings to other addresses that may still be acked
 	found   netip.AddrPort // the address that has acked
 	vouched bool           // a relay has forwarded an ack, and the probe continues only to find a direct path
 }
 
-// unadvertisedAddrs returns the addresses of a target that a relay passes on with the ack, since the prober may know only the other one.
+// unadvertisedAddrs returns a target's addresses other than the advertised one. A relay passes them on with the ack, since the prober may
+// know only the advertised address.
 func unadvertisedAddrs(target member.Member, view member.View) []netip.AddrPort {
 	return slices.DeleteFunc(view.Addrs(target), func(at netip.AddrPort) bool { return at == target.Says() })
 }
@@ -89,7 +90,7 @@ func (p *Prober) endLocating(q *probe, from Peer, seq uint32, v *Verdict) {
 	if i := q.addrs.index(seq); i >= 0 {
 		*v = p.moveTarget(q, q.addrs.pending[i].To.Addr)
 	} else if q.isRelayed(from) {
-		p.Forget(q.target.Name) // the address is no longer proven, unless it responds next time
+		p.Forget(q.target.Name) // the address counts as unproven until the target responds there again
 	}
 }
 
@@ -112,7 +113,7 @@ func (p *Prober) succeedElsewhere(q *probe) {
 
 // moveTarget returns the result that gives the target another address.
 func (p *Prober) moveTarget(q *probe, to netip.AddrPort) Verdict {
-	p.Forget(q.target.Name) // its round trips were those of another path
+	p.Forget(q.target.Name) // the measured round trips belong to the old path
 	v := q.verdict()
 	v.Member.Claim = q.target.At(to)
 	v.Moved = true

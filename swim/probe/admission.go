@@ -26,15 +26,20 @@ type admission struct {
 }
 
 type candidate struct {
-	place  uint64 // on the ring
+	place  uint64 // the position on the ring
 	target member.Claim
 	why    Reason
 }
 
 const (
-	maxProbing = 256     // admission probes in progress
-	maxQueued  = 1 << 14 // candidates; beyond that, half of them are dropped
-	maxJoining = 1024    // candidates that are passed on to a joining node
+	// maxProbing limits the admission probes in progress.
+	maxProbing = 256
+
+	// maxQueued limits the queue of candidates, and that of disputed members. When the candidates exceed it, half of them are dropped.
+	maxQueued = 1 << 14
+
+	// maxJoining limits the candidates that are passed on to a joining node.
+	maxJoining = 1024
 )
 
 // search returns the index of the first candidate at or after a place.
@@ -137,8 +142,8 @@ func (a *admission) noteFinished(q *probe) {
 	}
 }
 
-// greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack is also this node's ping. A prober
-// that has sent no greeting would not read that, and waits for its turn.
+// greetBack completes the ack to an admission probe. If the prober is a queued candidate, the ack doubles as this node's ping to it. A
+// prober whose ping did not carry its own alive update would ignore such a ping, so it stays in the queue.
 func (p *Prober) greetBack(now time.Duration, from Peer, ping, ack *Message, view member.View) {
 	ack.Greets = true
 	ack.OtherAddrs = view.OtherAddrs()

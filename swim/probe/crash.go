@@ -10,20 +10,20 @@ import (
 // Extension: crash detection, which swim/crash.go explains. This part ends a probe within milliseconds if the target refuses the
 // connections of the prober and of its relays.
 
-// refusal is the evidence of one probe.
+// refusal is the evidence of a crash that one probe has collected.
 type refusal struct {
 	afterFIN bool // the probe was started by a closed idle connection
 	refused  bool // the target has refused this node's connection
-	relays   int  // relays that it has refused too
+	relays   int  // the number of relays that the target has refused too
 }
 
-// relayRefusal is the evidence of one relay.
+// relayRefusal is the evidence of a crash that this node has collected as a relay.
 type relayRefusal struct {
 	stamp   member.Stamp // the target's version when the ping-req arrived
 	refused bool
 }
 
-// finTimeoutDivisor gives the part of its timeout after which a probe that follows a FIN asks relays.
+// A probe that follows a FIN asks relays after its timeout divided by finTimeoutDivisor.
 const finTimeoutDivisor = 50
 
 // hurryAfterFIN connects at once to a member that has closed its idle connection, which shows whether the process still exists.
@@ -55,7 +55,8 @@ func (p *Prober) Refused(now time.Duration, seq uint32) *Outcome {
 	return out
 }
 
-// maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and all relays. After a FIN, one is enough.
+// maybeFailEarly fails a probe whose target has refused this node at all of its addresses, and has refused all relays too. After a FIN, one
+// refused relay is enough.
 func (p *Prober) maybeFailEarly(q *probe) {
 	if q.stage != indirect || !q.refusal.refused || len(q.addrs.pending) > 0 {
 		return
@@ -67,7 +68,8 @@ func (p *Prober) maybeFailEarly(q *probe) {
 }
 
 // provesCrash reports whether a refused probe shows a crash. That is certain only if a ping from the target would have arrived. If no UDP
-// response has, this node's own proxy may be restarting too. Without relays there is no way to check.
+// response has arrived during the probe, this node's own proxy may be restarting too. Without relays there is no way to check, so the
+// refusal counts.
 func (p *Prober) provesCrash(q *probe) bool {
 	canReceive := p.lastHeard >= q.start || q.relays == 0
 	return q.why == StreamEnded && canReceive

@@ -10,11 +10,16 @@ import (
 // that has succeeded is always asked again. And if a suspect has refuted through gossip, some member can reach it, so the number of
 // relays doubles until one succeeds.
 
-// detour is the state of one probe's search.
+// detour is the state of one probe's search for a relay that can reach the target.
 type detour struct {
-	k      int  // relays in the latest round
-	wanted int  // relays in all rounds; if probe.relays is lower, there are no more
-	barred bool // the target is not listed at this address, and may be invented to make this node send packets
+	k int // the number of relays in the latest round
+
+	// wanted is the number of relays requested in all rounds. If probe.relays is lower, there are no more members to ask.
+	wanted int
+
+	// barred says that the target is not listed at this address. It may be invented to make this node send packets, so it gets one relay at
+	// most.
+	barred bool
 }
 
 const (
@@ -52,7 +57,7 @@ func (p *Prober) chooseDetours(q *probe, k int, view member.View) []member.Membe
 // wantsMoreRelays reports whether the target of an admission probe is a suspect that has refuted, and there are more relays to ask.
 func (q *probe) wantsMoreRelays(view member.View) bool {
 	if q.addrs.vouched || q.isSearch {
-		return false // a relay has reached it, or search.go sets the pace
+		return false // a relay has reached the target, or search.go sets the pace
 	}
 	canAskMore := !q.detour.barred && q.relays >= q.detour.wanted
 	return canAskMore && view.Get(q.target.Name).State == member.Suspect

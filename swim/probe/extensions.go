@@ -23,15 +23,15 @@ type extensions struct {
 	lastRelay string        // the latest member that has forwarded an ack (detour.go)
 }
 
-// probeExtensions is the state that they add to a probe.
+// probeExtensions is the state that the extensions add to a probe.
 type probeExtensions struct {
 	addrs   otherAddrs
 	detour  detour
 	refusal refusal
 	retry   retry
 
-	inWindow bool // queued probes may be waiting for its ack (window.go)
-	isSearch bool // it follows a failed admission probe (search.go)
+	inWindow bool // queued probes may be waiting for this probe's ack (window.go)
+	isSearch bool // the probe follows a failed admission probe (search.go)
 }
 
 func newExtensions() (e extensions) {
@@ -100,7 +100,7 @@ func (p *Prober) Meet(now time.Duration, view member.View) *Outcome {
 		p.probeQueued(now, view) // admission.go
 	}
 	if !p.isPacing() {
-		p.admission.window = window{} // what it has measured says nothing about the next occasion
+		p.admission.window = window{} // the measurements would be outdated when pacing is next needed
 	}
 	return out
 }
@@ -206,7 +206,7 @@ func (p *Prober) afterAck(now time.Duration, q *probe, from Peer, ack *Message, 
 		return
 	}
 	p.out.Answered = true
-	if ack.Kind == Ack { // not over TCP
+	if ack.Kind == Ack { // the ack came over UDP
 		p.lastHeard = max(p.lastHeard, q.start)
 	}
 	if q.isRelayed(from) {

@@ -13,7 +13,7 @@ import "time"
 // target's host has not refused a connection.
 //
 // Deviation: the paper adds 1 for a failed probe and 1 for any missing nack, up to 8. These rules are those of memberlist, the authors'
-// implementation. They leave a node healthy whose target has really failed, since all its relays nack.
+// implementation. Under them a node stays healthy if its target has really failed, since all relays then nack.
 type health struct {
 	enabled bool // false under plain SWIM
 	score   int

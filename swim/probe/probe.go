@@ -22,7 +22,7 @@ type Config struct {
 type Prober struct {
 	cfg        Config
 	rng        *rand.Rand
-	probes     []*probe // in progress
+	probes     []*probe // the probes in progress
 	relays     []*relay // pings in progress on behalf of other members
 	roundRobin roundRobin
 	health     health
@@ -244,7 +244,7 @@ func (p *Prober) find(seq uint32) *probe {
 func (p *Prober) handleNack(now time.Duration, nack Message, view member.View) {
 	q := p.find(nack.Seq)
 	if q == nil || q.seq != nack.Seq || q.nacks >= q.relays {
-		return // it answers no ping-req, or the network has duplicated it
+		return // the nack answers no ping-req, or the network has duplicated it
 	}
 	q.nacks++
 

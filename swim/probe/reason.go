@@ -22,17 +22,17 @@ import (
 type Reason uint8
 
 const (
-	Turn        Reason = iota // it is the target of this protocol period
-	Doubt                     // an update about it is to be verified
-	Beside                    // it is a relay of another probe
-	Meet                      // admission: it has never responded at this address
+	Turn        Reason = iota // the member is the target of this protocol period
+	Doubt                     // an update about the member is to be verified
+	Beside                    // the member is a relay of another probe
+	Meet                      // admission of a member that has never responded at this address
 	Learn                     // admission of a member that all others already list
 	Farewell                  // the ping carries this node's leave
-	Command                   // the application has asked for it
+	Command                   // the application has asked for the probe
 	Lost                      // Deprecated: it is no longer used, and is treated as Command.
-	StreamEnded               // it has closed its idle connection
+	StreamEnded               // the member has closed its idle connection
 	Join                      // admission of a node that has joined through this one
-	Dispute                   // another member lists it as dead (member/recheck.go)
+	Dispute                   // another member lists the member as dead (member/recheck.go)
 )
 
 // hasPurposeOf reports whether one probe can serve both reasons.
@@ -50,7 +50,7 @@ func (r Reason) hasPurposeOf(other Reason) bool {
 func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 	out := p.out.reset()
 	switch _, measured := p.timing.byHash[member.Hash(m.Name)]; {
-	case why == Doubt && m.Refused: // the only question is whether it refuses this node too
+	case why == Doubt && m.Refused: // the only question is whether the member refuses this node too
 		out.Dials = append(out.Dials, Dial{To: Peer{m.Name, m.Addr}, Seq: p.rng.Uint32()})
 	case why.IsStranger() && p.mayQueue(&m):
 		p.holdQueue(now, why)
@@ -59,7 +59,8 @@ func (p *Prober) Ask(now time.Duration, m member.Member, why Reason) *Outcome {
 		if a := &p.admission; len(a.disputed) < maxQueued { // the next push-pull repeats what is dropped
 			a.disputed = append(a.disputed, m.Name)
 		}
-	case why == StreamEnded && !measured: // it has never responded over UDP, so it could not report that it is still running
+	// The member has never responded over UDP, so it could not report that it is still running.
+	case why == StreamEnded && !measured:
 		p.startProbe(now, m.Claim, Doubt)
 	default:
 		p.startProbe(now, m.Claim, why)

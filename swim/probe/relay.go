@@ -17,12 +17,12 @@ import (
 type relay struct {
 	prober  Peer
 	request Message
-	seq     uint32        // of the ping to the target
+	seq     uint32        // the sequence number of the ping to the target
 	next    time.Duration // when to nack, and after that when to stop waiting
 	nacked  bool
-	awaited time.Duration // until when the prober waits for an ack
+	awaited time.Duration // when the prober stops waiting for an ack
 
-	addrs   []netip.AddrPort // of the target, besides the advertised one (addrs.go)
+	addrs   []netip.AddrPort // the target's addresses besides the advertised one (addrs.go)
 	refusal relayRefusal
 }
 
@@ -38,7 +38,8 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 		p.nack(r)
 		return
 	}
-	if req.Name == view.Self().Name { // addrs.go: this node has taken the relay's address, and its ack would pass for a direct one
+	// addrs.go: this node is the target, and has taken over the relay's address. Its ack would pass for a direct one.
+	if req.Name == view.Self().Name {
 		p.nack(r)
 		return
 	}
@@ -49,7 +50,7 @@ func (p *Prober) handlePingReq(now time.Duration, from Peer, req Message, view m
 	}
 	// The nack is sent after 80 % of the prober's wait, so that it arrives in time (Lifeguard §IV-A). memberlist does not send its wait.
 	wait := min(cmp.Or(req.Wait, p.cfg.ProbeTimeout*2/5), p.cfg.ProbeTimeout)
-	r.seq = p.rng.Uint32() // not the prober's number, which only has to be unique there
+	r.seq = p.rng.Uint32() // a new number, since the prober's is unique only at the prober
 	r.next = now + wait*4/5
 	r.awaited = now + min(req.Wait, p.cfg.ProbeInterval)
 	p.relays = append(p.relays, r)

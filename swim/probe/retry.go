@@ -16,7 +16,8 @@ type retry struct {
 
 const maxRetries = 2
 
-// isRetry reports whether seq is that of the repeated pings. It differs from the first, so that a lost ping is not taken for a slow one.
+// isRetry reports whether seq is that of the repeated pings. They have another number than the first ping, so that a lost ping is not taken
+// for a slow one.
 func (q *probe) isRetry(seq uint32) bool { return q.retry.count > 0 && seq == q.seq+1 }
 
 // scheduleRetries replaces the papers' timers of a new probe.

@@ -13,7 +13,7 @@ import (
 //
 // Under nekton's rules, schedule.go selects the targets instead.
 type roundRobin struct {
-	seed     uint64        // of this pass
+	seed     uint64        // the hash seed of this pass
 	position uint64        // the hash of the previous target
 	due      time.Duration // the start of the next protocol period
 }

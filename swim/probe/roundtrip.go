@@ -11,18 +11,22 @@ import (
 // Extension: adaptive timeouts. Measured round trips decide when an ack is overdue, so retries come early on a fast network. Where all
 // responses are slow, a probe takes longer instead of adding packets to a network that is already congested.
 type timing struct {
-	byHash  map[uint64]roundTrip // by the hash of the name, which takes half the memory
-	typical time.Duration        // the smoothed round-trip time over all members: of scheduled probes, and see window.go
-	timed   timedPing
+	// byHash holds the round-trip estimate of each member. The key is the hash of the name, which takes half the memory.
+	byHash map[uint64]roundTrip
 
-	// overdue has the latest round trip of the members whose ack came too late to be sampled. Such a member may only have paused, so
-	// the value decides no retry. It may also be far away, so it counts when the member is a relay.
+	// typical is the smoothed round-trip time over all members. Scheduled probes feed it, and so do series of admissions (window.go).
+	typical time.Duration
+
+	timed timedPing
+
+	// overdue holds the latest round trip of each member whose ack came too late to be sampled. Such a member may only have paused, so the
+	// value does not affect retries. It may also be far away, so the value does count when the member is a relay.
 	overdue map[uint64]time.Duration
 
-	admissions    int // in the current series (window.go)
+	admissions    int // the admissions in the current series (window.go)
 	lastAdmission time.Duration
 
-	acks      int           // of first pings
+	acks      int           // the number of first pings that were acked
 	total     time.Duration // the sum of their round-trip times
 	histogram [18]uint64
 }
@@ -77,7 +81,7 @@ func (p *Prober) ackOverdueAt(now time.Duration, q *probe) time.Duration {
 	return min(q.deadline, now+wait)
 }
 
-// startTiming times a scheduled probe, unless the ack of another one may still arrive.
+// startTiming starts to time a scheduled probe, unless the ack of the previous timed ping may still arrive.
 func (p *Prober) startTiming(now time.Duration, q *probe) {
 	t := &p.timing
 	if t.timed.name == "" || now-t.timed.sent > 4*p.cfg.ProbeTimeout {
@@ -85,7 +89,8 @@ func (p *Prober) startTiming(now time.Duration, q *probe) {
 	}
 }
 
-// maybeEndTiming takes the round trip of the timed ping, and reports whether an ack belongs to that. A relay's ack does not.
+// maybeEndTiming reports whether an ack answers the timed ping, and if so records its round trip. An ack that a relay has forwarded does
+// not count.
 func (p *Prober) maybeEndTiming(now time.Duration, from Peer, seq uint32) bool {
 	t := &p.timing
 	if from.Name == "" || from.Name != t.timed.name || seq != t.timed.seq {

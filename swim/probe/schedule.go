@@ -19,7 +19,7 @@ type schedule struct {
 
 // A turn is the next probe of a schedule.
 type turn struct {
-	hasNewcomers bool // its ring includes them
+	hasNewcomers bool // the schedule's ring includes the newcomers
 
 	period   int64
 	newSince time.Duration // members that were added after this time are newcomers
@@ -29,8 +29,13 @@ type turn struct {
 }
 
 const (
-	newcomerPeriods = 5 // how long a member is a newcomer: enough to detect a failure and to collect three confirmations
-	massStartGrowth = 4 // a ring that has grown by this factor voids a newcomer's turn, since all would probe the same few members
+	// newcomerPeriods is how many periods a member counts as a newcomer. That is enough to detect a failure and to collect three
+	// confirmations.
+	newcomerPeriods = 5
+
+	// A planned probe of a newcomer is skipped if the ring has since grown by the factor massStartGrowth, because all nodes would probe the
+	// same few members.
+	massStartGrowth = 4
 )
 
 // targetOf returns this node's target in a protocol period, and the wall-clock time of the probe:

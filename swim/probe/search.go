@@ -11,8 +11,8 @@ import (
 // after it has failed, this node asks k relays, then 2k, and so on, in rounds that are far enough apart for a relay to admit the candidate
 // itself. Relays ping only members that they list, so a search for an invented candidate sends nothing to its address.
 //
-// The rounds count from the start of the admission probe, and those for which it is too late are skipped, except the last. Otherwise a slow
-// probe or a mass start would prolong the search for a crashed or forged candidate until after the cluster has converged.
+// Rounds are counted from the start of the admission probe. A round whose time has passed is skipped, unless it is the last. Otherwise a
+// slow probe or a mass start would prolong the search for a crashed or forged candidate until after the cluster has converged.
 type searches struct {
 	missing []missing
 	next    time.Duration // when the next round is due, if any candidate is missing
@@ -21,19 +21,27 @@ type searches struct {
 // missing is a candidate whose admission probe has failed.
 type missing struct {
 	target member.Claim
-	since  time.Duration // the start of that probe
-	rounds int           // so far, with the skipped ones
+	since  time.Duration // when the admission probe started
+	rounds int           // the rounds so far, including skipped ones
 }
 
 const (
-	searchRounds   = 5   // with k = 3, the last one asks 48 relays
-	searchTimeouts = 2   // between two rounds, in units of ProbeTimeout
-	searchRequests = 256 // ping-reqs in one round, for all candidates together
-	maxMissing     = 128 // candidates, so that each gets a random relay besides the last successful one; a push-pull repeats the others
+	// searchRounds is the number of rounds of a search. With k = 3, the last round asks 48 relays.
+	searchRounds = 5
+
+	// searchTimeouts is the time between two rounds, in units of ProbeTimeout.
+	searchTimeouts = 2
+
+	// searchRequests limits the ping-reqs of one round, for all candidates together.
+	searchRequests = 256
+
+	// maxMissing limits the candidates that are searched for at once, so that each gets a random relay besides the last successful one. A
+	// later push-pull announces the others again.
+	maxMissing = 128
 )
 
-// maybeBeginSearch starts to search for the target of a failed admission probe. It does not on memberlist's wire protocol, whose relays
-// ping any address.
+// maybeBeginSearch starts to search for the target of a failed admission probe. There is no search on memberlist's wire protocol, whose
+// relays ping any address.
 func (p *Prober) maybeBeginSearch(now time.Duration, q *probe) {
 	s := &p.searches
 	if p.cfg.Rules != member.Nekton || q.life == (member.Life{}) || q.isSearch {
@@ -83,7 +91,7 @@ func (p *Prober) continueSearches(now time.Duration, view member.View) {
 // isOver reports whether the rounds are used up, or the candidate or its successor has been listed or has left.
 func (m *missing) isOver(view member.View) bool {
 	if m.rounds == searchRounds {
-		return true // the next update or push-pull that names it begins another search
+		return true // the next update or push-pull that names the candidate begins another search
 	}
 	entry := view.Get(m.target.Name)
 	isSettled := entry.State.Live() || entry.State == member.Left

@@ -8,8 +8,8 @@ import (
 )
 
 // Extension: silent suspects. A relay pings its target over TCP too, which may be the only path. But accusers repeat their probes in every
-// period, so they and their relays would dial the same suspects again and again. A relay dials a silent one once per suspicion. An
-// accuser that has several, as in a partition, dials again only when the suspect is about to be declared dead.
+// period, so they and their relays would dial the same suspects again and again. So a relay dials a silent suspect once per suspicion. An
+// accuser that has several silent suspects, as in a partition, dials again only when the suspect is about to be declared dead.
 //
 // The number of such suspects is not limited: failed hosts would use up the limit, and hide a member that only TCP reaches.
 type silent struct {

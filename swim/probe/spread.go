@@ -14,7 +14,8 @@ type spread struct {
 }
 
 const (
-	// spreadAbove is how many members may ping one at once. Linux's default receive buffer holds 512 small packets, or 184 large ones.
+	// spreadAbove is how many members may ping the same member at once. Linux's default receive buffer holds 512 small packets, or 184 large
+	// ones.
 	spreadAbove = 128
 	// spreadPerMember is how much each further member widens the window, which allows 10,000 pings a second.
 	spreadPerMember = 100 * time.Microsecond
@@ -25,8 +26,9 @@ func (s *spread) window() time.Duration {
 	return time.Duration(max(0, s.members-spreadAbove)) * spreadPerMember
 }
 
-// mayQueue reports whether an admission probe can wait. That of a suspect cannot, since it has little time to refute. But only its
-// accusers probe for that reason. All others do when it has restarted or moved, which in a large cluster they must not do at once.
+// mayQueue reports whether an admission probe can wait in the queue. The probe of a suspect normally cannot, since the suspect has little
+// time to refute. But only accusers probe to verify a refutation. The other members probe a suspect when it has restarted or moved, and in
+// a large cluster they must not all do so at once.
 func (p *Prober) mayQueue(m *member.Member) bool {
 	if len(m.Suspicion.Accusers) == 0 {
 		return true
@@ -35,8 +37,9 @@ func (p *Prober) mayQueue(m *member.Member) bool {
 	return p.spread.window() > 0 && !isAccuser
 }
 
-// holdQueue is called before a candidate is queued. If other members have announced it, they are all about to ping it, so each waits for a
-// random time. Most then need not go first, because the joiner pings them, at the pace of its acks. Later candidates share that wait.
+// holdQueue is called before a candidate is queued. If other members have announced the candidate, they are all about to ping it, so each
+// waits for a random time. Meanwhile the candidate pings most of them itself, at the pace of its acks. Later candidates share the same
+// wait.
 func (p *Prober) holdQueue(now time.Duration, why Reason) {
 	s := &p.spread
 	switch {
@@ -47,8 +50,8 @@ func (p *Prober) holdQueue(now time.Duration, why Reason) {
 	}
 }
 
-// maybeAnswerAsWitness handles a ping-req for a member that has refused its accuser, and reports whether it did. All requests of a moment
-// share one connection attempt: one that the target has just refused, or one that is under way.
+// maybeAnswerAsWitness handles a ping-req for a suspect that has refused its accuser's connection, and reports whether it did. Requests
+// that arrive close together share one connection attempt: one that the target has just refused, or one that is under way.
 func (p *Prober) maybeAnswerAsWitness(now time.Duration, r *relay, target *member.Member) bool {
 	if p.spread.window() == 0 || target.State != member.Suspect || target.Stamp.Life != r.request.Life {
 		return false

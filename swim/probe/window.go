@@ -14,26 +14,30 @@ import (
 //	a late ack      − ½, so it halves; unless a later ping has had a timely one, which shows that the cause is distance
 //	no ack          + 1 if a later ping has had a timely one, since a member that is gone costs nothing
 //
-// An ack is timely if it takes at most a third of ProbeTimeout longer than the fastest one. While a node has a crowd of members to probe,
-// an overdue ack may just be waiting in a queue. No probe is then retried, or fails, until a later ping has been acked.
+// An ack is timely if it takes at most a third of ProbeTimeout longer than the fastest one. While a node has more than crowdAbove members
+// to probe, an overdue ack may just be waiting in a queue. No probe is then retried, or fails, until a later ping has been acked.
 //
 // The window starts at initialWindow, and stays between minWindow and maxProbing. A burst also limits the pings per unit of time.
 //
 // The zero value is a new window.
 type window struct {
-	growth     float64       // the size, less initialWindow
+	growth     float64       // the window's size minus initialWindow
 	fastest    time.Duration // the shortest round trip; zero: no ack yet
-	lastAcked  time.Duration // when the latest ping was sent that has been acked, over UDP or TCP
-	lastTimely time.Duration // the same for timely acks
+	lastAcked  time.Duration // the send time of the latest ping that was acked, over UDP or TCP
+	lastTimely time.Duration // the send time of the latest ping that got a timely ack
 	giveUpAt   time.Duration // when to drop the announced candidates, unless an ack arrives; zero: no ack is overdue
 }
 
 const (
-	initialWindow = 4 // probes
+	// initialWindow and minWindow are the initial and the smallest size of the window, in probes.
+	initialWindow = 4
 	minWindow     = 2
 
-	crowdAbove    = 16 // members to probe
-	crowdTimeouts = 10 // the longest wait for the ack of a later ping, in units of ProbeTimeout
+	// crowdAbove is the number of members waiting for a probe above which the prober is crowded: see IsCrowded.
+	crowdAbove = 16
+
+	// crowdTimeouts is how long a crowded prober waits at most for the ack of a later ping, in units of ProbeTimeout.
+	crowdTimeouts = 10
 )
 
 func (w *window) resize(by float64) {
@@ -100,8 +104,8 @@ func (p *Prober) paceByAck(now time.Duration, q *probe, from Peer, ack *Message)
 	}
 }
 
-// sampleAdmission lets the typical round trip follow the acks of a series of admissions. A busy host delays them very unevenly, so it
-// rises at once and falls slowly. That also protects the probes of a node whose own queue is empty.
+// sampleAdmission updates the typical round trip with an ack from a series of admissions. A busy host delays such acks very unevenly, so
+// the estimate rises quickly and falls slowly. That also protects the probes of a node whose own queue is empty.
 func (p *Prober) sampleAdmission(now, took time.Duration) {
 	t := &p.timing
 	timeout := p.cfg.ProbeTimeout
@@ -144,9 +148,9 @@ func (p *Prober) maybeWaitForQueue(now time.Duration, q *probe) bool {
 	return false
 }
 
-// maybeDropAnnounced ends the wait of the announced candidates if no ack at all has arrived for as long as a probe waits for one. Their
-// probes would have failed too, and a push-pull repeats those that exist. Otherwise a node that is cut off would collect forged
-// candidates, and ping all of them when it reconnects.
+// maybeDropAnnounced drops the queued candidates that other members have announced, if no ack at all has arrived for as long as a probe
+// waits for one. Their probes would have failed too, and a push-pull announces the real ones again. Otherwise an isolated node would
+// collect forged candidates, and ping all of them when it reconnects.
 func (p *Prober) maybeDropAnnounced(now time.Duration, overdue *probe) {
 	a := &p.admission
 	if a.window.giveUpAt == 0 {

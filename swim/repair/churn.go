@@ -19,5 +19,5 @@ func (r *Repairer) Churn() { r.churn.recent = true }
 // postpone the next push-pull.
 func (r *Repairer) MembersChanged() { r.churn.until = 0 }
 
-// explains reports whether a difference of fingerprints is taken for changes in flight.
+// explains reports whether a difference of fingerprints is attributed to metadata changes that are still in flight.
 func (c *churn) explains(now time.Duration) bool { return c.recent && now < c.until }

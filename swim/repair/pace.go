@@ -2,8 +2,8 @@ package repair
 
 import "time"
 
-// Extension: pacing. Each change of a value that fits no packet calls for a push-pull at every member. One push-pull brings all changes
-// that the peer has, so a node limits their rate with a token bucket: an occasional change is fetched at once, and frequent changes
+// Extension: pacing. Each change of a value that is too large for a packet requires a push-pull at every member. One push-pull brings all
+// changes that the peer has, so a node limits their rate with a token bucket: an occasional change is fetched at once, and frequent changes
 // share a connection.
 //
 // The zero value is a full bucket.
@@ -12,8 +12,11 @@ type pace struct {
 }
 
 const (
-	paceInterval = time.Second / 9 // between two push-pulls, on average
-	paceBurst    = 8               // push-pulls without a pause: enough for a joining node's batches to grow to their full size
+	// paceInterval is the average time between two push-pulls at the highest sustained rate.
+	paceInterval = time.Second / 9
+
+	// paceBurst is how many push-pulls may run without a pause. It is enough for a joining node's batches to grow to their full size.
+	paceBurst = 8
 )
 
 // spend counts a push-pull.

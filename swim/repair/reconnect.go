@@ -24,21 +24,29 @@ type reconnect struct {
 	queue   []seed        // the same addresses, in the order in which to try them
 	shuffle uint64        // determines the order of new seeds, so that the nodes start with different ones
 	next    time.Duration // this node's next turn
-	backoff time.Duration // between two turns while this node is alone
+	backoff time.Duration // the time between two turns while this node is alone
 }
 
 type seed struct {
 	addr  netip.AddrPort
-	isNew bool // this node has neither tried it, nor seen a live member there
+	isNew bool // this node has neither tried the address, nor seen a live member there
 }
 
 const (
-	minBackoff     = 250 * time.Millisecond
-	maxBackoff     = time.Second
-	attemptsAlone  = 6                // addresses per turn while this node is alone
-	groupWindow    = 10 * time.Second // within which the other side of a partition is declared dead
-	maxSeedsAtOnce = 32               // per turn of a node that is not alone
-	turnsPerSweep  = 8                // in which a node tries all seeds again, as far as that limit allows
+	minBackoff = 250 * time.Millisecond
+	maxBackoff = time.Second
+
+	// attemptsAlone is how many addresses a node that is alone tries per turn.
+	attemptsAlone = 6
+
+	// Members that are declared dead within groupWindow form one group, as the other side of a partition does.
+	groupWindow = 10 * time.Second
+
+	// maxSeedsAtOnce limits the seeds that a node tries per turn, unless it is alone.
+	maxSeedsAtOnce = 32
+
+	// turnsPerSweep is the number of turns in which a node tries all seeds again, as far as maxSeedsAtOnce allows.
+	turnsPerSweep = 8
 )
 
 // Seeds sets the seed addresses. If they have changed, they are tried at once.
@@ -82,7 +90,7 @@ func (r *Repairer) Seek(now, wall time.Duration, view member.View, alone bool) (
 		return nil
 	}
 	alone = alone || view.Live() == 1
-	justJoined := c.backoff > minBackoff // most of its seeds may be members that it has yet to admit
+	justJoined := c.backoff > minBackoff // most seeds may be members that this node has yet to admit
 	if alone {
 		c.next = now + c.backoff
 		c.backoff = min(2*c.backoff, maxBackoff)
@@ -132,7 +140,8 @@ func (c *reconnect) seedsDue(taken map[netip.AddrPort]bool) int {
 	return min(max(untried, (vacant+turnsPerSweep-1)/turnsPerSweep), maxSeedsAtOnce)
 }
 
-// takeSeeds returns the first seeds without a live member. It moves them to the end of the queue, behind those with one.
+// takeSeeds returns the first count seeds at which no live member is listed. It moves them to the end of the queue, behind the seeds that
+// have a live member.
 func (c *reconnect) takeSeeds(taken map[netip.AddrPort]bool, count int) (places []netip.AddrPort) {
 	var waiting, occupied, tried []seed
 	for _, s := range c.queue {
@@ -159,13 +168,15 @@ func (r *Repairer) drawDead(dead []member.Member, pairs int) (places []netip.Add
 	group := largestGroup(dead)
 	for range pairs {
 		places = append(places, group[r.rng.IntN(len(group))].Addr)
-		recent := n - int(math.Pow(float64(n+1), r.rng.Float64())) // log-uniform: one of the latest 10 as often as one of the 90 before them
+		// The choice is log-uniform: one of the latest 10 failures is drawn as often as one of the 90 before them.
+		recent := n - int(math.Pow(float64(n+1), r.rng.Float64()))
 		places = append(places, dead[recent].Addr)
 	}
 	return places
 }
 
-// largestGroup returns the most members that have failed within groupWindow, and of equal groups the latest. dead is sorted by time.
+// largestGroup returns the largest group of members that have failed within groupWindow. Of equal groups, it returns the latest. dead is
+// sorted by time.
 func largestGroup(dead []member.Member) (group []member.Member) {
 	first := 0
 	for i, m := range dead {

@@ -14,7 +14,7 @@ import (
 type Config struct {
 	Rules            member.Rules  // unless Nekton, lists have to differ for a whole PushPullInterval
 	PushPullInterval time.Duration // the longest delay between two push-pulls while lists differ; zero: 30 s
-	HealInterval     time.Duration // between two reconnect attempts of the whole cluster
+	HealInterval     time.Duration // the time between two reconnect attempts of the whole cluster
 	WholeTables      bool          // push-pulls also run periodically, because fingerprints may be missing
 
 	// Deprecated: it is the same as WholeTables.
@@ -22,23 +22,29 @@ type Config struct {
 }
 
 const (
-	minDelay        = 400 * time.Millisecond // before a push-pull, since gossip usually removes the difference first
-	unansweredDelay = time.Second            // before another peer is tried, if one does not respond or cannot help
+	// minDelay is the shortest wait between a differing fingerprint and a push-pull, since gossip usually removes the difference first.
+	minDelay = 400 * time.Millisecond
+
+	// unansweredDelay is the wait before another peer is tried, if a peer does not respond or lacks the missing data.
+	unansweredDelay = time.Second
 )
 
 // A Repairer decides when to run a push-pull, and with whom.
 type Repairer struct {
-	cfg       Config
-	rng       *rand.Rand
-	maxDelay  time.Duration
-	peer      netip.AddrPort // the member whose fingerprint has differed; zero: any
-	theirs    uint64         // that fingerprint
-	next      time.Duration  // when to run the push-pull with it
-	delay     time.Duration  // before the next one; it doubles while push-pulls bring nothing
-	lastPeer  netip.AddrPort
-	started   time.Duration // of the last push-pull; zero: it was answered
-	restUntil time.Duration // lastPeer could not help, and is not asked again before
-	regularAt time.Duration // the next periodic push-pull
+	cfg      Config
+	rng      *rand.Rand
+	maxDelay time.Duration
+	peer     netip.AddrPort // the member whose fingerprint has differed; zero: any
+	theirs   uint64         // the peer's fingerprint; zero if the push-pull is for missing data
+	next     time.Duration  // when to run the push-pull with the peer
+	delay    time.Duration  // the wait before the next push-pull, which doubles while push-pulls bring nothing
+	lastPeer netip.AddrPort
+	started  time.Duration // when the last push-pull started; zero once it was answered
+
+	// restUntil is the time before which Missing does not ask lastPeer again, because that peer lacked the missing data.
+	restUntil time.Duration
+
+	regularAt time.Duration // when the next periodic push-pull is due
 
 	churn     churn
 	pace      pace
@@ -169,7 +175,7 @@ func (r *Repairer) Partner(now time.Duration, view member.View) (peer netip.Addr
 		r.next = now + minDelay
 		r.churn.recent = false
 		return peer
-	case r.cfg.WholeTables: // Compared is not called there
+	case r.cfg.WholeTables: // with WholeTables, Compared is never called
 		peer = r.peer
 		r.peer = netip.AddrPort{}
 		r.next = now + r.delay

@@ -166,7 +166,7 @@ var swimMutants = []mutant{
 	{"newcomers: they are expected to confirm", "perftest.TestNewcomersDelayNoVerdict", "swim/member/newcomers.go",
 		"return n.countBefore(m.Heard)", "return len(n.earliest)"},
 	{"reach: a node without pings does not ask for one", "perftest.TestWhoIsReachedStaysInQuorum/64", "swim/reach.go",
-		"overduePeriods     = 4", "overduePeriods = 8"},
+		"overduePeriods = 4", "overduePeriods = 8"},
 	{"reach: a list that omits this node is ignored", "perftest.TestAnUnreachableNodeLosesQuorum/3_of_8", "swim/reach.go",
 		"|| peer == \"\"", "|| true"},
 	{"reason: a refused probe raises the health score", "apitest.TestACrashDoesNotRaiseTheHealthScoreOfOthers", "swim/probe/health.go",
