@@ -264,6 +264,16 @@ func (c *cluster) removeDeparted(m *Member) {
 	}
 }
 
+// dropFailed takes a failed member off the list of departures.
+func (c *cluster) dropFailed(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.goneByName[name]; m != nil {
+		c.removeDeparted(m)
+	}
+	delete(c.excerpts, name)
+}
+
 // departedBy returns the number of listed departures up to and including time t.
 func (c *cluster) departedBy(t time.Time) int {
 	return sort.Search(len(c.departed), func(i int) bool { return c.departed[i].Since.After(t) })
@@ -284,6 +294,9 @@ func (c *cluster) goneFor(name string) time.Duration {
 	defer c.mu.Unlock()
 	if m := cmp.Or(c.goneByName[name], c.leaving[name].left); m != nil {
 		return time.Since(m.Since)
+	}
+	if c.list().Get(name) == nil {
+		return rememberGone // It has been forgotten.
 	}
 	return 0
 }

@@ -33,6 +33,8 @@ var (
 	ErrBusy = errors.New("too many messages in flight")
 	// ErrNoHandler means that a member has no handler for the topic of a request.
 	ErrNoHandler = errors.New("no handler")
+	// ErrCannotForget means that [Node.Forget] refused a member, because it has not failed or is a voter. Nothing was changed.
+	ErrCannotForget = errors.New("cannot forget")
 	// ErrReplaced means that the node closed itself because a newer process took its name. It wraps [net.ErrClosed].
 	ErrReplaced = fmt.Errorf("replaced by a newer process with the same node name: %w", net.ErrClosed)
 )

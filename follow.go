@@ -35,9 +35,11 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 		case node.Published:
 			n.copyMember(us, e.Name)
 		case node.Missed:
-			if d, ok := us.Missed(e.Name); ok {
+			if d, ok := us.Missed(e.Name); ok && !us.IsForgotten(e.Name) {
 				n.cluster.setMissed(missedMember(now, d))
 			}
+		case node.Forgotten:
+			n.noteForgotten(&e)
 		case node.Status:
 			n.logQuorum(us)
 			n.cluster.setMajority(us.Quorum.InQuorum())
@@ -54,7 +56,7 @@ func (n *Node) follow(now time.Duration, us *node.Node, events []node.Event) {
 // copyMember copies a member's current state to n.cluster.
 func (n *Node) copyMember(us *node.Node, name string) {
 	m := us.Core().View().Get(name)
-	if m.State == member.Unknown {
+	if m.State == member.Unknown || us.IsForgotten(name) {
 		return
 	}
 	_, listed := n.Member(name)

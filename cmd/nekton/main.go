@@ -6,6 +6,7 @@
 //	nekton why      explain the state and history of one member
 //	nekton shards   show the shard groups, or why a key does not run
 //	nekton page     serve a live dashboard of a running cluster
+//	nekton forget   declare that failed members are gone for good
 //	nekton keygen   create a key file
 //	nekton rotate   rotate the key in a key file
 //	nekton keys     derive read-only keys
@@ -77,6 +78,10 @@ Inspect a running cluster through any of its members:
   nekton page HOST:PORT        serve a live dashboard
   nekton keys FILE             derive read-only keys for an encrypted cluster
 
+Change it:
+
+  nekton forget HOST:PORT NAME…  declare that failed members are gone for good
+
 Run nekton COMMAND -help for details.
 `
 
@@ -86,7 +91,7 @@ const versionHelp = "Prints the module version, the commit if known, the Go vers
 func commands() map[string]func(context.Context, *command) error {
 	return map[string]func(context.Context, *command) error{
 		"demo": demo, "agent": agent, "sim": simulate, "lab": showLab, "members": members, "why": why,
-		"shards": shards, "doctor": doctor, "page": showPage, "keygen": keygen, "rotate": rotate, "keys": readerKeys,
+		"shards": shards, "doctor": doctor, "page": showPage, "keygen": keygen, "rotate": rotate, "keys": readerKeys, "forget": forget,
 	}
 }
 

@@ -88,6 +88,9 @@ func (e *Engine) serveFrames(s *transport.Stream, conn net.Conn) (err error) {
 			e.reject(reasonReadOnly, s.Peer())
 			return e.refuse(framing, "a read-only key permits only diagnostic queries")
 		}
+		if isForget(&f) {
+			return e.serveForget(s, framing)
+		}
 		s.Prove()
 
 		if f.Kind == swim.FrameOpen {

@@ -31,9 +31,8 @@ type Client struct {
 
 // Query sends a query to "host:port", and returns the answer.
 func (c *Client) Query(ctx context.Context, address string, q report.Question) (a report.Answer, err error) {
-	// No member can have this name, and a node never lists an unknown peer that claims to have left.
 	question := swim.Frame{Kind: swim.FramePing, State: appendQuery(nil, q)}
-	question.From.Claim = member.Claim{Name: "\x00", State: member.Left, Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), 0)}
+	question.From.Claim = engine.ClientClaim()
 	var answer swim.Frame
 	b, err := c.exchange(ctx, address, c.Wire.AppendFrame(nil, &question))
 	if errors.Is(err, report.ErrHangs) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
@@ -69,34 +68,44 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 }
 
 // exchange sends a frame, and returns the response frame.
-func (c *Client) exchange(ctx context.Context, address string, frame []byte) ([]byte, error) {
+func (c *Client) exchange(ctx context.Context, address string, frame []byte) (response []byte, err error) {
+	err = c.Converse(ctx, address, func(framing seal.Framing) (err error) {
+		if err = framing.Write(frame); err == nil {
+			response, err = framing.Next()
+		}
+		return err
+	})
+	return response, err
+}
+
+// Converse runs talk on a new connection, and maps its failure to the errors of a query.
+func (c *Client) Converse(ctx context.Context, address string, talk func(seal.Framing) error) error {
 	conn, err := c.Dial(ctx, "tcp", address)
 	if err != nil {
-		return nil, whyNoAnswer(ctx, false, err)
+		return whyNoAnswer(ctx, false, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	framing := c.Layer.Stream(new(seal.Buffers), conn, transport.Limits{}, true)
-	err = framing.Write(frame)
-	if err == nil {
-		frame, err = framing.Next()
-	}
+	err = talk(c.Layer.Stream(new(seal.Buffers), conn, transport.Limits{}, true))
 	var rejected *seal.RejectedError
+	var refused *engine.RefusedError
 	switch {
+	case errors.As(err, &refused), errors.Is(err, engine.ErrNoForget): // the node has answered
+		return err
 	case errors.As(err, &rejected) && isKeyMismatch(rejected.Reason): // by either side: a node that accepts a key may respond with another
-		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
+		return &engine.RefusedError{Reason: rejected.Reason.String()}
 	case errors.As(err, &rejected) && rejected.ByUs: // the response is not in the client's wire protocol
-		return nil, report.ErrOther
+		return report.ErrOther
 	case errors.As(err, &rejected):
-		return nil, &engine.RefusedError{Reason: rejected.Reason.String()}
+		return &engine.RefusedError{Reason: rejected.Reason.String()}
 	case errors.Is(err, seal.ErrTooLarge):
-		return nil, report.ErrTooLarge
+		return report.ErrTooLarge
 	case ctx.Err() != nil:
-		return nil, whyNoAnswer(ctx, true, err)
+		return whyNoAnswer(ctx, true, err)
 	case err != nil:
-		return nil, fmt.Errorf("%w (%w)", report.ErrOther, err)
+		return fmt.Errorf("%w (%w)", report.ErrOther, err)
 	}
-	return frame, nil
+	return nil
 }
 
 func isKeyMismatch(reason seal.Drop) bool {

@@ -67,6 +67,7 @@ func (n *Node) Missed(name string) (d Departure, ok bool) {
 func (n *Node) emitMissed(names []string) {
 	for _, name := range names {
 		n.events = append(n.events, Event{Kind: Missed, Name: name})
+		n.reviewForgetting(name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -26,6 +27,7 @@ const (
 	Skipped                   // broadcasts of a member are lost for this node. Count
 	NewVoters                 // this node has another voter list
 	Leaving                   // a member has left. Its Changed event follows when its final metadata is here
+	Forgotten                 // an operator has declared a failed member gone. By
 )
 
 // An Event is something that has happened. Events are reported in order.
@@ -40,6 +42,7 @@ type Event struct {
 	Text   []byte
 	Count  uint64
 	Err    error
+	By     netip.AddrPort // the client or peer that has asked; not valid for the application
 
 	overtakesLeave bool // the member is back before its leave was a Changed event
 }
@@ -59,6 +62,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if m.State != member.Dead {
 		n.Recall(m.Name)
 	}
+	n.reviewForgetting(m.Name)
 	if n.rollCall != nil {
 		n.rollCall.Follow(now, &c)
 	}

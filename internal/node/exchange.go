@@ -53,6 +53,9 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	default:
 		n.readAccount(now, f)
 	}
+	if piece, ok := entries.Find(f.State, entries.Forgotten); ok && dial != nil {
+		n.receiveForgotten(now, f.From.Name, piece)
+	}
 	if f.Print == view.Fingerprint() { // where UDP is blocked, this is the only sign that the lists agree
 		n.departures.maybeAsk(now, f.From.Name)
 	}
@@ -110,6 +113,7 @@ func (n *Node) finishAnswer(answer *swim.Frame) {
 	}
 	if answer.Kind == swim.FrameAnswer || answer.Kind == swim.FrameAck { // a response makes the peer list this node
 		answer.State = n.announced.appendOwn(answer.State, n.Voting.Version())
+		answer.State = n.forgetting.appendTo(answer.State)
 	}
 	n.values.Describe(answer)
 }

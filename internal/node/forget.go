@@ -11,8 +11,10 @@ import (
 // An operator can declare that a failed process is gone for good. The node then no longer tries to reconnect to it, leaves it out of its
 // reports, and does not tell joining nodes of its failure.
 //
-// Forgetting is local, and is no evidence that the process has stopped. So its row stays a tombstone in the state Dead, which still guards
-// against old updates and against another cluster at its address. If the process runs after all, it rejoins like any failed member.
+// Forgetting is no evidence that the process has stopped. So its row stays a tombstone in the state Dead, which still guards against old
+// updates and against another cluster at its address. If the process runs after all, it rejoins like any failed member.
+//
+// This file acts on one node. forget_spread.go takes the decision to the others.
 
 // forgotten has the forgotten process of each member. An entry ends when the member is alive again or leaves.
 type forgotten map[string]member.Life

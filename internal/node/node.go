@@ -118,6 +118,7 @@ type run struct {
 	rollCall   *rollcall.Part // nil unless the quorum provider needs it
 	departures departures
 	forgotten  forgotten
+	forgetting forgetting
 	announced  announcements
 	idle       idleRing
 	goodbyes   map[string]goodbye
@@ -224,6 +225,7 @@ func (n *Node) sweep(now time.Duration) {
 	}
 	n.broadcasts.Forget(now, view)
 	n.departures.expire(now)
+	n.expireForgetting()
 }
 
 // Waiting says whether the owner has messages of the application, which it adds to packets itself.
@@ -259,8 +261,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	}
 	n.followCore(now)
 	batches := n.continueBatches(now) // first, because it may leave changes to gossip
-	wantsRounds := n.waiting || n.values.WantsRounds() || n.batches.WantsRounds(now) || n.broadcasts.WantsRounds(now)
-	n.core.Ready(now, wantsRounds, r)
+	n.core.Ready(now, n.wantsRounds(now), r)
 	n.dropForgottenDials(r)
 	r.Next = min(r.Next, batches.Next, n.endArrivals(now))
 	n.continueLeaves(now, r)
@@ -287,6 +288,12 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	r.Packets = append(r.Packets, batches.Packets...)
 	n.sendBroadcasts(now, r)
 	n.continueRollCall(now, r)
+}
+
+// wantsRounds reports whether the owner or a part has something for rounds of gossip.
+func (n *Node) wantsRounds(now time.Duration) bool {
+	return n.waiting || n.values.WantsRounds() || n.batches.WantsRounds(now) || n.broadcasts.WantsRounds(now) ||
+		n.forgetting.wantsRounds(now)
 }
 
 // finishPackets fills the core's packets, and drops those that stay empty.

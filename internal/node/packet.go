@@ -39,6 +39,8 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		switch isRumor, isSequence := broadcast.IsRumor(piece), broadcast.IsSequence(piece); {
 		case batch.IsPiece(piece):
 			n.receiveBatch(now, p.From, piece)
+		case isForgottenPiece(piece):
+			n.receiveForgotten(now, p.From, piece)
 		case !isRumor && !isSequence:
 			n.receiveDelta(now, p.From, piece)
 		case isRumor && !n.isStale(now), isSequence && !n.hasJustResumed(now): // a sequence repairs what is dropped
@@ -71,6 +73,9 @@ func (n *Node) fillPackets(now time.Duration, r *swim.Ready) {
 		n.addValues(now, r, added)
 	}
 	n.batches.Piggyback(now, r.Packets)
+	for i := range r.Packets {
+		n.addForgotten(now, &r.Packets[i])
+	}
 }
 
 // addValues adds changes of metadata. added says for each packet whose it has already.

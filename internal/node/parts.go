@@ -19,16 +19,17 @@ type Part uint64
 
 // Each feature is a bit, which is never reused.
 const (
-	idleStreams        Part = 1 << 0 // it keeps idle connections with its neighbors on the ring: see idle.go
-	repairsOverTCP     Part = 1 << 1 // it serves requests for broadcasts over TCP, and answers polls about the sequences of others
-	tellsVoters        Part = 1 << 2 // it announces its voter list, and follows changes: see package voters
-	KeptRequests       Part = 1 << 3 // it serves many requests on one connection. The owner announces it: see Config.Parts
-	broadcastSequences Part = 1 << 4 // it relays and repairs numbered broadcasts: see package broadcast
-	farStreams         Part = 1 << 5 // it accepts idle connections from more than the two preceding members
-	HidesLeaseHints    Part = 1 << 6 // it hides the metadata of package lease from the application. The owner announces it
-	Batches            Part = 1 << 7 // it collects, relays and reads batches of metadata: see package batch. The owner announces it
-	rollCalls          Part = 1 << 8 // it takes part in roll calls, as its quorum provider requires: see package rollcall
-	largeBatches       Part = 1 << 9 // with Batches, it also takes large changes, and more batches per interval
+	idleStreams        Part = 1 << 0  // it keeps idle connections with its neighbors on the ring: see idle.go
+	repairsOverTCP     Part = 1 << 1  // it serves requests for broadcasts over TCP, and answers polls about the sequences of others
+	tellsVoters        Part = 1 << 2  // it announces its voter list, and follows changes: see package voters
+	KeptRequests       Part = 1 << 3  // it serves many requests on one connection. The owner announces it: see Config.Parts
+	broadcastSequences Part = 1 << 4  // it relays and repairs numbered broadcasts: see package broadcast
+	farStreams         Part = 1 << 5  // it accepts idle connections from more than the two preceding members
+	HidesLeaseHints    Part = 1 << 6  // it hides the metadata of package lease from the application. The owner announces it
+	Batches            Part = 1 << 7  // it collects, relays and reads batches of metadata: see package batch. The owner announces it
+	rollCalls          Part = 1 << 8  // it takes part in roll calls, as its quorum provider requires: see package rollcall
+	largeBatches       Part = 1 << 9  // with Batches, it also takes large changes, and more batches per interval
+	Forgets            Part = 1 << 10 // it forgets the failed processes that peers name: see forget_spread.go. The owner announces it
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.

@@ -90,7 +90,9 @@ func (n *Node) rejectRoll(from string, err error) {
 }
 
 // IsHeardOf reports whether the roll call has a recent sign of life from a peer that this node misses.
-func (n *Node) IsHeardOf(id types.NodeId) bool { return n.rollCall != nil && n.rollCall.IsHeardOf(string(id)) }
+func (n *Node) IsHeardOf(id types.NodeId) bool {
+	return n.rollCall != nil && n.rollCall.IsHeardOf(string(id))
+}
 
 // listedUntil returns until when a live member is taken to list this node. The core infers that from one peer's list, for all members
 // in it, and so errs behind a firewall that affects only some. A member's own claim in a roll call corrects it.

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"slices"
 )
 
 // ReaderKey derives a read-only key from a cluster key, by HKDF with SHA-256 (RFC 5869) without a salt. A client with that key can send
@@ -34,6 +35,12 @@ func RightsOf(f Framing) Rights {
 		return s.rights
 	}
 	return Clear
+}
+
+// HasKeys reports whether a V2 layer has a key, even if it also accepts plaintext.
+func HasKeys(l Layer) bool {
+	v, ok := l.(*v2)
+	return ok && slices.ContainsFunc(v.keyring.Keys(), func(key []byte) bool { return len(key) > 0 })
 }
 
 // ForQueries returns a layer with the keys of l and a nonce sequence of its own. A node sends queries through it, so that no number

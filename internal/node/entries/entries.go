@@ -34,6 +34,8 @@ const (
 	Sender     Kind = 11 // node: the sender's name, on memberlist's wire protocol
 	Broadcast  Kind = 12 // broadcast: a head, a request for messages, or its response
 	Roll       Kind = 13 // rollcall: a call or its reply
+	Forgotten  Kind = 14 // node: the failed processes that an operator has forgotten
+	Forget     Kind = 15 // engine: an operator's request to forget members, or its response
 )
 
 // An Entry is one part of a state. Its slices point into the state.

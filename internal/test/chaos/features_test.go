@@ -28,6 +28,7 @@ const (
 	voterChanges     feature = "voter-changes"
 	keyRotation      feature = "key-rotation"
 	healthChecks     feature = "health-checks"
+	forgets          feature = "forgets"
 	doctor           feature = "doctor"
 	stalls           feature = "stalls"
 	shortDeadlines   feature = "short-deadlines"
@@ -61,7 +62,7 @@ const (
 func workloads() featureList {
 	return featureList{
 		staggeredStart, seedless, values, broadcasts, steadyBroadcasts, newcomers, bursts, requests, polling, holds, campaigns,
-		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads, steadyValues,
+		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads, steadyValues, forgets,
 	}
 }
 

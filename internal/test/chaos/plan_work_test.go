@@ -20,6 +20,7 @@ func (p *planner) workActivities() []activity {
 		{sharding, time.Minute, p.reshard},
 		{voterChanges, time.Minute, p.changeVoters},
 		{keyRotation, time.Minute, p.rotateKey},
+		{forgets, 30 * time.Second, p.forgetFailed},
 		{doctor, time.Minute, p.doctor},
 		{stalls, time.Minute, p.stall},
 		{shortDeadlines, 40 * time.Second, p.query},

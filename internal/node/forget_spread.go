@@ -1,0 +1,165 @@
+package node
+
+import (
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// When an operator forgets a process for the whole cluster, each node that has forgotten it keeps naming it to its peers, by its mark:
+//
+//	5 │ mark 4 │ mark 4 …      a piece of a packet, or the body of an entry
+//
+// A receiver forgets the named processes that it holds as failed, and ignores the others. So it keeps nothing that could later hit a live
+// member, and a node that was away, or declares the failure late, catches up with its next probe. A leave would be simpler, but would
+// remove a process that still runs from the members that reach it.
+type forgetting struct {
+	processes  []forgottenProcess // from old to new
+	turn       int                // the index of the process that the next probe names first
+	roundsTill time.Duration      // rounds of gossip name the newest ones until then
+
+	// failed has the members whose failure is not forgotten, by mark. It is nil when it is out of date.
+	failed map[uint32]string
+}
+
+type forgottenProcess struct {
+	name string
+	mark uint32
+}
+
+const (
+	forgottenPiece = 5 // the first byte
+	markSize       = 4
+
+	maxMarksInProbe = 4    // Probes go on for a day, so they take turns. They mostly reach members that have nothing left to forget.
+	maxMarksInFrame = 1024 // the newest ones
+
+	// forgetRounds is for how many gossip intervals a node runs rounds after it has forgotten a process.
+	forgetRounds = 3
+)
+
+// These are the reasons for which ForgetEverywhere refuses.
+var (
+	errForgetUnknown = errors.New("this node knows no member of that name; nekton members lists the names, and another node may know it")
+	errForgetAlive   = errors.New("it is alive; stop it first, or expel it with a key that it does not get")
+	errForgetSuspect = errors.New("it is only suspect, and may still refute that; retry when it has been declared failed")
+	errForgetVoter   = errors.New("it is a voter; remove it from the voters first, with ChangeVoters or the voters file")
+)
+
+// ForgetEverywhere forgets the latest process of a member, here and on all nodes that hold it as failed. by is the address that has asked
+// for it, if any. There is nothing to do for a member that has left or is forgotten.
+func (n *Node) ForgetEverywhere(now time.Duration, name string, by netip.AddrPort) error {
+	state := n.core.View().Get(name).State
+	if d, isMissed := n.Missed(name); isMissed {
+		state = d.State
+	}
+	switch {
+	case state == member.Alive:
+		return errForgetAlive
+	case state == member.Suspect:
+		return errForgetSuspect
+	case n.isVoter(name):
+		return errForgetVoter
+	case state == member.Unknown:
+		return errForgetUnknown
+	}
+	n.forgetAndSpread(now, name, by)
+	return nil
+}
+
+// SpreadsForgetting reports whether the owner lets operators forget members.
+func (n *Node) SpreadsForgetting() bool { return n.cfg.Parts&Forgets != 0 }
+
+func (n *Node) isVoter(name string) bool { return slices.Contains(n.Voting.List(), name) }
+
+func (n *Node) forgetAndSpread(now time.Duration, name string, by netip.AddrPort) {
+	failure, _ := n.Failure(name)
+	if !n.Forget(name, failure.Life) {
+		return
+	}
+	f := &n.forgetting
+	mark := swim.Mark(name, failure.Life)
+	f.processes = append(f.processes, forgottenProcess{name, mark})
+	delete(f.failed, mark)
+	f.roundsTill = now + forgetRounds*n.cfg.Protocol.GossipInterval
+	n.core.News()
+	n.events = append(n.events, Event{Kind: Forgotten, Name: name, By: by})
+}
+
+// reviewForgetting is called when a member's state has changed, or its departure is new.
+func (n *Node) reviewForgetting(name string) {
+	f := &n.forgetting
+	f.failed = nil
+	if !n.IsForgotten(name) {
+		f.processes = slices.DeleteFunc(f.processes, func(p forgottenProcess) bool { return p.name == name })
+	}
+}
+
+// expireForgetting drops the processes whose tombstones have expired.
+func (n *Node) expireForgetting() {
+	f := &n.forgetting
+	f.processes = slices.DeleteFunc(f.processes, func(p forgottenProcess) bool { return !n.IsForgotten(p.name) })
+}
+
+func isForgottenPiece(piece []byte) bool { return len(piece) > 0 && piece[0] == forgottenPiece }
+
+// receiveForgotten forgets the failed processes that a member names.
+func (n *Node) receiveForgotten(now time.Duration, from string, piece []byte) {
+	sender := n.core.View().Get(from)
+	if !n.SpreadsForgetting() || !sender.State.Live() || !isForgottenPiece(piece) {
+		return
+	}
+	f := &n.forgetting
+	if f.failed == nil {
+		f.failed = map[uint32]string{}
+		for _, d := range n.departures.all() {
+			if d.State == member.Dead && !n.forgotten.has(d) {
+				f.failed[swim.Mark(d.Name, d.Life)] = d.Name
+			}
+		}
+	}
+	for marks := piece[1:]; len(marks) >= markSize; marks = marks[markSize:] {
+		if name, hasFailed := f.failed[binary.BigEndian.Uint32(marks)]; hasFailed && !n.isVoter(name) {
+			n.forgetAndSpread(now, name, sender.Addr)
+		}
+	}
+}
+
+func (f *forgetting) wantsRounds(now time.Duration) bool { return now < f.roundsTill }
+
+// piece names up to count processes, from an index backward.
+func (f *forgetting) piece(from, count int) []byte {
+	b := []byte{forgottenPiece}
+	for i := range min(count, len(f.processes)) {
+		b = binary.BigEndian.AppendUint32(b, f.processes[(from+len(f.processes)-i)%len(f.processes)].mark)
+	}
+	return b
+}
+
+// addForgotten names forgotten processes in a packet, as far as there is room.
+func (n *Node) addForgotten(now time.Duration, p *swim.Packet) {
+	f := &n.forgetting
+	room := (p.Room - entries.PieceOverhead - 1) / markSize
+	switch {
+	case len(f.processes) == 0 || room <= 0 || !n.announced.has(p.To.Name, Forgets):
+	case p.Probe.Kind != 0:
+		f.turn = (f.turn + maxMarksInProbe) % len(f.processes)
+		entries.AddPiece(p, f.piece(f.turn, min(room, maxMarksInProbe)))
+	case f.wantsRounds(now):
+		entries.AddPiece(p, f.piece(len(f.processes)-1, room))
+	}
+}
+
+// appendTo names the forgotten processes in the state of a frame. That is for members that return from a partition, or have no UDP.
+func (f *forgetting) appendTo(state []byte) []byte {
+	if len(f.processes) == 0 {
+		return state
+	}
+	return entries.Append(state, entries.Forgotten, f.piece(len(f.processes)-1, maxMarksInFrame))
+}
