@@ -36,7 +36,7 @@ func (d delta) newest() Version {
 	return newest
 }
 
-// begin is the first byte of a delta.
+// begin is the first byte of a delta, which identifies the format.
 const begin = 'd'
 
 // AppendNews appends a delta to gossip. It holds the entries of id that have been transmitted fewer than copies times,
@@ -76,14 +76,14 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	return r.appendDelta(b, from, r.whole, all, fitting)
 }
 
-// maxTold is the highest retransmit limit for an entry.
+// maxTold is the highest retransmit limit for an entry. In this package, to tell an entry means to gossip it.
 const maxTold = 255
 
-// maxMisses is the number of entries that did not fit after which the search for smaller ones ends, so that the cost of a packet
-// does not depend on the size of the map.
+// The search for smaller entries ends once maxMisses entries have not fitted, so that the cost of a packet does not depend on the size of
+// the map.
 const maxMisses = 64
 
-// addOld adds the remaining entries that fit in room, newest first.
+// addOld adds the record's other entries, whether or not they are queued for gossip, as far as they fit in room, newest first.
 func (r *record) addOld(entries []*entry, room int) []*entry {
 	news := make(map[*entry]bool, len(entries))
 	for _, e := range entries {
@@ -163,7 +163,9 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 		from = 0 // tombstones since then have been discarded
 	}
 	var lacking []*entry
-	var omitted Version // the newest entry that is left out. A replica needs none of the overwritten versions after it
+	// omitted is the version of the newest entry that is left out. The delta's range can start there, because the versions between it and the
+	// first entry sent have all been overwritten.
+	var omitted Version
 	for e := range r.versions.Backward() {
 		if e.version <= from {
 			omitted = e.version

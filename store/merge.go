@@ -45,7 +45,7 @@ func (s *Store) Merge(b []byte, tell bool) (Merged, error) {
 	}
 	m := Merged{ID: r.id}
 	if r == s.own {
-		// A map has one writer. If peers hold versions that it never made, they will ignore its real ones, so the caller has to know.
+		// A map has one writer. If peers hold versions that this node never made, they will ignore its real changes, so the caller has to know.
 		m.Invented = d.life == r.life && d.newest() > r.newest
 		return m, nil
 	}
@@ -97,7 +97,7 @@ func (s *Store) apply(r *record, d delta, tell bool) (stored bool, err error) {
 	return stored, err
 }
 
-// applyEntries stores the entries that are newer than both the version known and the replica's entry for their key. The error is that of
+// applyEntries stores the entries whose version is above known, and above that of the replica's entry for their key. The error is that of
 // the last entry that a limit has rejected.
 func (s *Store) applyEntries(r *record, entries reader, known Version, tell bool) (stored bool, err error) {
 	isFull := false
@@ -121,11 +121,11 @@ func (s *Store) applyEntries(r *record, entries reader, known Version, tell bool
 		}
 		if refusal := s.checkReplica(r, e); refusal != nil {
 			err = refusal
-			r.refused = max(r.refused, version) // so that it is not fetched again and again
+			r.refused = max(r.refused, version) // so that the rejected change is not fetched again and again
 			isFull = isFull || errors.Is(err, ErrRecordTooLarge) || errors.Is(err, ErrStoreFull)
 			continue
 		}
-		e.value = bytes.Clone(value) // it aliased the delta until now
+		e.value = bytes.Clone(value) // value aliases the delta, which the caller may reuse
 		s.put(r, e, tell)
 		stored = true
 	}

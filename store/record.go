@@ -15,19 +15,25 @@ import (
 // change was a deletion ≤ floor and the record holds nothing for the key. A record whose whole equals the owner's
 // version therefore has exactly the owner's keys.
 type record struct {
-	id      types.NodeId
-	life    Life
-	whole   Version // the record is complete up to here; the own record always is
-	newest  Version // the highest version known to exist
-	missed  Version // peers have changes up to here that were missing when announced
-	refused Version // the newest change rejected by a limit
-	floor   Version // the newest discarded tombstone
+	id   types.NodeId
+	life Life
+
+	// whole is the version up to which the record is complete. This node's own record is always complete.
+	whole Version
+
+	newest Version // the highest version known to exist
+
+	// missed is the highest version that a peer has announced while changes up to it were missing here.
+	missed Version
+
+	refused Version // the version of the newest change that a limit has rejected
+	floor   Version // the version of the newest discarded tombstone
 	updated int64   // the owner's wall clock at its latest change, in Unix ns; 0 means never
 
 	entries  tree.Set[*entry, byKey]
-	versions history // the same entries
+	versions history // the same entries, ordered by version
 	bytes    int     // size of all entries
-	dead     int     // size of the tombstones among them
+	dead     int     // size of the tombstones among the entries
 	sum      uint64  // sum of the hashes of the live entries
 
 	news []history // the gossip queue: news[i] has the entries transmitted i times
@@ -103,14 +109,14 @@ func (s *Store) remove(r *record, e *entry) {
 	s.unlist(r, e)
 }
 
-// unlist takes an entry out of everything but r.entries.
+// unlist removes an entry from the version order, the gossip queue and the sums, but not from r.entries.
 func (s *Store) unlist(r *record, e *entry) {
 	r.versions = r.versions.Without(e)
 	r.forgetNews(e)
 	s.count(r, e, -1)
 }
 
-// count adds an entry to the sums, or subtracts it.
+// count adds an entry to the sizes and the hash sum if sign is +1, and subtracts it if sign is -1.
 func (s *Store) count(r *record, e *entry, sign int) {
 	size := sign * e.size()
 	s.bytes += size
@@ -122,7 +128,7 @@ func (s *Store) count(r *record, e *entry, sign int) {
 	r.sum += uint64(sign) * member.Hash(string(e.key), uint64(e.version))
 }
 
-// discardTombstones drops their older half when they take more space than the rest of the record. A replica
+// discardTombstones drops the older half of a record's tombstones when they take more space than the rest of the record. A replica
 // that has missed them receives the full record, which is smaller at that point.
 func (s *Store) discardTombstones(r *record) {
 	if r.dead <= r.bytes-r.dead+minDeletions {
