@@ -4,6 +4,7 @@ package gossip_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"os"
 	"slices"
@@ -19,6 +20,7 @@ import (
 // spread evenly over a protocol period, because the wait for the next probe is most of the difference between them.
 func TestDetectionTimesAreThoseOfTheGuide(t *testing.T) {
 	testkit.SkipIfShort(t)
+	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelError + 1)) // The guide names this test, so it prints only its results.
 	const runs = 10
 	events := []struct {
 		label     string
