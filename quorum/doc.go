@@ -3,7 +3,7 @@
 // the outputs are status changes, deadlines and requests to ping peers.
 //
 // Read count.go for the majority, transition.go for the changes of status, and then machine.go, which connects them to
-// the inputs. The joins and failures among those come from [github.com/nekton-go/nekton/swim].
+// the inputs. The joins and failures among the inputs come from [github.com/nekton-go/nekton/swim].
 //
 // # Self status
 //

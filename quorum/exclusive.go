@@ -24,7 +24,7 @@ func (m *Machine) HandlePeerRunning(now time.Duration, id types.NodeId, until ti
 	}
 }
 
-// setDown makes a peer DOWN, or spares it while it is known to run.
+// setDown makes a peer DOWN. A peer that is known to be running becomes SUSPECT_DOWN instead, until that knowledge expires.
 func (m *Machine) setDown(now time.Duration, id types.NodeId) {
 	if until := m.nodes[id].runsUntil; now < until {
 		m.spared[id] = until
@@ -47,7 +47,7 @@ func (m *Machine) HandlePeerMap(now time.Duration, id types.NodeId, inactive []s
 }
 
 // withholdsVote reports whether a voter has deactivated a domain that is active here, and this node has no majority by the voter's map.
-// A map without quorum members gives no node quorum, and so is no rival.
+// A map without quorum members gives no node quorum, and so withholds no vote.
 func (m *Machine) withholdsVote(voter *node) bool {
 	if !slices.ContainsFunc(voter.inactive, m.DomainActive) {
 		return false

@@ -29,7 +29,10 @@ type Machine struct {
 	nodes   map[types.NodeId]*node
 	counted map[types.NodeId]string        // the quorum members from UpdateCluster, with their domains
 	suspect map[types.NodeId]time.Duration // end of probation for each SUSPECT_DOWN peer
-	spared  map[types.NodeId]time.Duration // the peers that are SUSPECT_DOWN only because they are known to run, and until when
+
+	// spared holds the peers that are SUSPECT_DOWN instead of DOWN only because they are known to be running. The value is when that
+	// knowledge expires.
+	spared map[types.NodeId]time.Duration
 
 	changes  []Change
 	siblings []types.NodeId
@@ -50,8 +53,8 @@ type node struct {
 	apart   bool           // the peer is alive, but its vote does not count: see HandleApart
 	waiting []types.NodeId // the peer has failed, and pings to these siblings are outstanding
 
-	runsUntil time.Duration // see HandlePeerRunning
-	inactive  []string      // see HandlePeerMap
+	runsUntil time.Duration // the peer is known to be running until then: see HandlePeerRunning
+	inactive  []string      // the domains that the peer has deactivated: see HandlePeerMap
 }
 
 const never = time.Duration(math.MaxInt64)
