@@ -19,10 +19,17 @@ import (
 )
 
 const (
-	maxText     = 16 << 20         // bytes of JSON per message; existing applications may send this much
-	maxPeers    = 256              // concurrent connections of a listening channel
-	callTimeout = 10 * time.Second // for each send and receive of a dialing channel
-	idleTimeout = 5 * time.Minute  // the same for a listening channel, unless RunOnRcvData overrides it
+	// maxText limits the JSON of one message, in bytes. Existing applications may send this much.
+	maxText = 16 << 20
+
+	// maxPeers limits the concurrent connections of a listening channel.
+	maxPeers = 256
+
+	// callTimeout limits each send and receive of a dialing channel.
+	callTimeout = 10 * time.Second
+
+	// idleTimeout limits each send and receive of a listening channel, unless RunOnRcvData overrides it.
+	idleTimeout = 5 * time.Minute
 )
 
 // ErrMessageTooLarge is returned for a message with more than 16 MiB of JSON. If SendData returns it, nothing was sent.

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// checkEndAfter is how long a connection must have been idle for a send to call isAtEnd. That takes a millisecond, so a burst skips it.
+// checkEndAfter is how long a connection must have been idle for a send to call isAtEnd. The check takes a millisecond here, so a burst of
+// sends skips it.
 const checkEndAfter = 5 * time.Millisecond
 
 // isAtEnd reports whether the next read from the socket would fail.

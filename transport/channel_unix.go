@@ -4,7 +4,8 @@ package transport
 
 import "syscall"
 
-// checkEndAfter is how long a connection must have been idle for a send to call isAtEnd. That takes one system call, so every send does.
+// checkEndAfter is how long a connection must have been idle for a send to call isAtEnd. The check takes only one system call here, so
+// every send makes it.
 const checkEndAfter = 0
 
 // isAtEnd reports whether the next read from the socket would fail. It does not wait, because Go's sockets are nonblocking.

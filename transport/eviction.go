@@ -73,14 +73,14 @@ func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
 // busy is the rank of a connection that is never evicted.
 const busy = math.MaxInt64
 
-// silentBefore returns the rank below which an idle connection has been silent for long enough.
+// silentBefore returns the rank below which a connection has been idle for longer than silence, and may be evicted.
 func silentBefore() int64 { return time.Now().Add(-silence).UnixNano() }
 
 // A ranking counts connections, and finds the one to evict first. Streams and message channels share it.
 type ranking[C any] struct {
 	count  int
 	lowest C
-	rank   int64 // of lowest
+	rank   int64 // the rank of lowest
 }
 
 func (r *ranking[C]) add(conn C, rank int64) {

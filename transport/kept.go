@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// keptShare is the inverse of the share of the process's file descriptors that kept connections may hold.
+	// Connections that are kept open for later use may hold 1/keptShare of the process's file descriptors.
 	keptShare = 4
 	// scarceFor is how long no further connection is kept after the process has run out of file descriptors.
 	scarceFor = 10 * time.Second
@@ -33,15 +33,15 @@ func (s *Stream) Keep(giveWay func()) bool {
 	return true
 }
 
-// EndIdleRead makes a read time out that has been waiting for a while. It is the argument of [Stream.Keep] for a connection that is read
-// only while it is idle.
+// EndIdleRead makes a pending read time out if it has been waiting for a while. Pass it to [Stream.Keep] for a connection that is read only
+// while it is idle.
 func (s *Stream) EndIdleRead() {
 	if since := s.conn.waits.Load(); since != 0 && time.Since(time.Unix(0, since)) >= idleAfter {
 		_ = s.conn.SetReadDeadline(time.Now())
 	}
 }
 
-// freeDescriptors asks all kept connections to give way.
+// freeDescriptors asks all kept connections to close if they are idle, because the process has run out of file descriptors.
 func (s *Streams) freeDescriptors() {
 	s.mu.Lock()
 	s.scarce = time.Now()

@@ -28,10 +28,13 @@ type memConn struct {
 	stream *network.Stream
 
 	open   bool
-	closed bool         // closed locally
-	ended  error        // why no more data will arrive; Read returns it once in is empty
-	in     bytes.Buffer // arrived and not read yet
-	out    int          // bytes in flight
+	closed bool // closed locally
+
+	// ended is the reason why no more data will arrive. Read returns it once the buffer in is empty.
+	ended error
+
+	in  bytes.Buffer // data that has arrived and has not been read yet
+	out int          // bytes in flight
 
 	readDeadline, writeDeadline memDeadline
 

@@ -19,8 +19,8 @@ const networkQueue = 4096
 type memNode struct {
 	network  *Network
 	host     *network.Host
-	also     []*network.Host       // its other addresses; guarded by the network's mu
-	dialing  map[*memConn]struct{} // its pending Dial calls; guarded by the network's mu
+	also     []*network.Host       // the node's other addresses; guarded by the network's mu
+	dialing  map[*memConn]struct{} // the pending Dial calls; guarded by the network's mu
 	packets  func() chan packet    // see newQueue
 	accepted func() chan *memConn
 	counts   counters
@@ -89,7 +89,7 @@ func (m *memNode) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 		return 0, netip.AddrPort{}, net.ErrClosed
 	case p := <-m.packets():
 		n := copy(b, p.data)
-		if n == len(b) { // as Transport specifies: it may have been truncated
+		if n == len(b) { // the datagram may have been truncated: see Transport.ReadPacket
 			m.counts.packetsDropped.Add(1)
 			return 0, netip.AddrPort{}, ErrTruncated
 		}
@@ -153,7 +153,7 @@ func (m *memNode) Close() error {
 			h.Close()
 		}
 		close(m.closed)
-		for len(m.accepted()) > 0 { // they will never be accepted
+		for len(m.accepted()) > 0 { // these connections will never be accepted
 			(<-m.accepted()).stream.Reset()
 		}
 		for c := range m.dialing {

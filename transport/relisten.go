@@ -27,8 +27,8 @@ func IsExhausted(err error) bool {
 }
 
 // KeepListening returns a listener that replaces l with the result of reopen whenever l is lost. Its Accept returns every error, so the
-// caller has to pause and retry until it gets [net.ErrClosed]. That follows Close, or a reopen that returns it. Only one goroutine may
-// call Accept.
+// caller has to pause and retry until it gets [net.ErrClosed]. Accept returns that error after Close, or if reopen returns it. Only one
+// goroutine may call Accept.
 func KeepListening(l net.Listener, reopen func() (net.Listener, error)) net.Listener {
 	return &keptListener{addr: l.Addr(), reopen: reopen, current: l}
 }
@@ -36,7 +36,7 @@ func KeepListening(l net.Listener, reopen func() (net.Listener, error)) net.List
 type keptListener struct {
 	addr     net.Addr
 	reopen   func() (net.Listener, error)
-	failures int // of Accept, in a row
+	failures int // consecutive failures of Accept
 
 	mu      sync.Mutex // guards what follows
 	current net.Listener
@@ -91,7 +91,7 @@ func (k *keptListener) Close() error {
 	k.closed = true
 	l := k.current
 	k.mu.Unlock()
-	if err := l.Close(); !errors.Is(err, net.ErrClosed) { // a lost one is closed already
+	if err := l.Close(); !errors.Is(err, net.ErrClosed) { // a lost listener is already closed
 		return err
 	}
 	return nil

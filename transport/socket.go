@@ -19,7 +19,7 @@ const (
 	// portTries is how many ports are tried to find one that is free for both UDP and TCP.
 	portTries = 32
 
-	// systemTries is how many of them the OS chooses. The others are random, because Windows hands out consecutive TCP ports, and
+	// systemTries is how many of those ports the OS chooses. The others are random, because Windows hands out consecutive TCP ports, and
 	// Hyper-V reserves blocks of about a hundred ports per protocol.
 	systemTries = 4
 
@@ -35,7 +35,7 @@ type Socket struct {
 	life   context.Context // ends with Close
 	end    context.CancelFunc
 
-	exhausted func() // nil, or see OnExhausted
+	exhausted func() // the callback of OnExhausted, or nil
 }
 
 // Listen opens UDP and TCP sockets on addr, given as "host:port". The host is a local IP address, or a name that r
@@ -65,7 +65,7 @@ func Listen(ctx context.Context, r Resolver, addr string) (*Socket, error) {
 
 // setBuffer requests socketBuffer, and half as much after each refusal. Linux grants less instead of refusing, but FreeBSD does not.
 func setBuffer(set func(bytes int) error) {
-	const smallest = 64 << 10 // below that, the default stays
+	const smallest = 64 << 10 // if even this size is refused, the OS default stays
 	for size := socketBuffer; size >= smallest; size /= 2 {
 		if err := set(size); err == nil {
 			return

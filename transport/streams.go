@@ -21,14 +21,18 @@ const (
 	maxIncoming = 1024 // concurrent inbound connections
 	maxOutgoing = 1024 // concurrent outbound connections
 
-	strangersShare = 8           // a host without a member may use an eighth of maxIncoming
-	silence        = time.Second // a connection that has been idle this long may be evicted
+	// A host on which no member runs may use 1/strangersShare of maxIncoming.
+	strangersShare = 8
+
+	// silence is how long a connection must have been idle before a new one may evict it from its host's share, or from a message channel.
+	silence = time.Second
+
 	// grace is how long a connection may be idle before it can be evicted when all slots are in use. In a burst, most
 	// connections have only just been accepted. New ones then wait in the kernel's backlog, and no request is cut off.
 	grace = 50 * time.Millisecond
-	// strangerBytes is how much any connection may deliver before it is authenticated, which is enough for a joining
-	// member. On memberlist's protocol a join carries a full membership list, so connections may exceed it, but only by
-	// strangersBytes in total, or by four times that for the hosts of members.
+	// strangerBytes is how much any connection may deliver before it is authenticated, which is enough for a joining member. On memberlist's
+	// protocol a join carries a full membership list, so connections may exceed that limit. strangersBytes limits the excess of all
+	// connections together. Connections from the hosts of members may raise the total to four times as much.
 	strangerBytes  = 64 << 10
 	strangersBytes = 32 << 20
 )
@@ -83,9 +87,9 @@ type Streams struct {
 	mu     sync.Mutex // guards what follows
 	closed bool
 	served map[*Stream]struct{}
-	kept   map[*Stream]func() // how each gives way; see [Stream.Keep]
+	kept   map[*Stream]func() // the giveWay callback of each kept connection; see [Stream.Keep]
 	scarce time.Time          // when the process last ran out of file descriptors
-	group  sync.WaitGroup     // not added to once closed is set
+	group  sync.WaitGroup     // the goroutines that Close waits for; none is added once closed is set
 }
 
 // A Handler serves one connection, which is closed when the Handler returns.

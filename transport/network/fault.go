@@ -48,19 +48,19 @@ type Fault struct {
 	Rate int
 }
 
-// A hop is a transmission, as far as faults can tell it from others.
+// A hop describes one transmission by the properties that faults select on.
 type hop struct {
 	from, to *Host
 	what     Traffic
 	size     int
-	reply    bool   // it goes from the listener of a connection to the dialer
+	reply    bool   // the data flows from the listener of a connection to the dialer
 	stream   uint64 // the connection's number; zero for datagrams and handshakes
 }
 
 // injected is a fault in effect.
 type injected struct {
 	Fault
-	opened uint64 // the number of the last connection that was opened before it
+	opened uint64 // the number of the last connection that was opened before the fault
 }
 
 func (f *injected) concerns(h hop) bool {
@@ -91,7 +91,7 @@ func (n *Network) latency(h hop) (sum time.Duration) {
 	return sum
 }
 
-// travel draws the rest of the latency of a transmission, and the number of copies that arrive.
+// travel draws the random part of a transmission's latency, and the number of copies that arrive.
 func (n *Network) travel(h hop) (took time.Duration, copies int) {
 	took, copies = n.Fastest, 1
 	if n.Slowest > n.Fastest {

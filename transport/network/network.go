@@ -23,7 +23,7 @@ type Network struct {
 	rand   *rand.Rand
 	hosts  map[netip.AddrPort]*Host // the most recent host at each address
 	faults []*injected
-	opened uint64 // connections so far
+	opened uint64 // the number of connections opened so far
 }
 
 // New returns an empty network. r is its only source of randomness.

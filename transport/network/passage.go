@@ -22,7 +22,7 @@ type Fate uint8
 // The possible outcomes.
 const (
 	Arrives Fate = iota
-	Lost         // on a connection, it is retransmitted
+	Lost         // on a connection, the data is retransmitted
 	Refused      // the connection is refused
 )
 

@@ -34,7 +34,7 @@ type Stream struct {
 	handler Handler
 
 	accepted bool   // the other end has dialed
-	number   uint64 // of the connection, from 1; zero until it is open
+	number   uint64 // the connection's number, from 1; zero until it is open
 
 	unsent [][]byte
 	last   error // delivered to the peer after unsent; nil while more data may follow
@@ -47,8 +47,10 @@ type Stream struct {
 const (
 	firstConnect = time.Second            // initial SYN retransmission timeout
 	firstRetry   = 200 * time.Millisecond // initial timeout for other segments: the minimum on Linux
-	segment      = 1400                   // bytes
-	window       = 2                      // segments that a rate-limited link carries per connection and turn
+	segment      = 1400                   // the size of a segment, in bytes
+
+	// window is how many segments a connection sends over a rate-limited link before the other connections get a turn.
+	window = 2
 )
 
 // Dial opens a connection.
