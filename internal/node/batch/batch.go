@@ -14,29 +14,41 @@ import (
 
 // A Batcher is the state of one run of a node. It is not safe for concurrent use.
 type Batcher struct {
-	cfg       Config
-	view      member.View
-	self      string
-	interval  time.Duration // GossipInterval, the unit of this package's times
-	gap       time.Duration // between two batches
+	cfg  Config
+	view member.View
+	self string
+
+	// interval is the GossipInterval, which is the unit of this package's times. gap is the time between two batches.
+	interval, gap time.Duration
+
 	collector collector
 	submitter submitter
 	echoes    echoes
 	series    []*series
-	requests  []*request // of other members, from old to new
 	owners    owners
-	out       Outcome // for the next Ready
+
+	// requests has the requests of other members that are not fully answered, from old to new.
+	requests []*request
+
+	// out collects the result of the next Ready.
+	out Outcome
 }
 
 // Config has the settings of a Batcher.
 type Config struct {
-	Protocol   swim.Config // of the node, with Self and Rand
-	MaxPiece   int         // bytes of the largest piece that fits into a packet of gossip
-	View       member.View
-	Store      *store.Store                    // which the Batcher only reads
-	Supports   func(name string) bool          // reports whether a member has announced that it supports batches
-	AllSupport func() bool                     // the same for all live members
-	RoundTrip  func(name string) time.Duration // 0 if it is not known
+	// Protocol has the node's settings, with Self and Rand.
+	Protocol swim.Config
+	// MaxPiece is the size in bytes of the largest piece that fits into a packet of gossip.
+	MaxPiece int
+	View     member.View
+	// Store has the metadata. The Batcher only reads it.
+	Store *store.Store
+	// RoundTrip returns the round-trip time to a member, or 0 if that is not known.
+	RoundTrip func(name string) time.Duration
+
+	// Supports reports whether a member has announced that it supports batches, and AllSupport whether all live members have.
+	Supports   func(name string) bool
+	AllSupport func() bool
 
 	// These are Supports and AllSupport for large changes and the higher rate of batches.
 	SupportsLarge   func(name string) bool
@@ -45,19 +57,26 @@ type Config struct {
 
 // An Outcome is what the caller has to do.
 type Outcome struct {
-	Packets   []swim.Packet
-	Changes   []Change      // to merge, without gossiping them
-	Gossip    bool          // this node's changes have to be gossiped after all
-	News      bool          // there is a new series, which a round of gossip should announce at once
-	Confirmed bool          // all of them have come back in batches
-	Lost      bool          // batches may be missing for good, so anti-entropy should not wait
-	Next      time.Duration // when to call Ready again
+	Packets []swim.Packet
+	// Changes are to be merged, but not gossiped.
+	Changes []Change
+	// Gossip says that this node's changes have to be gossiped after all.
+	Gossip bool
+	// Confirmed says that all of this node's changes have come back in batches.
+	Confirmed bool
+	// News says that there is a new series, which a round of gossip should announce at once.
+	News bool
+	// Lost says that batches may be missing for good, so anti-entropy should not wait.
+	Lost bool
+	// Next is the time for the next call of Ready.
+	Next time.Duration
 }
 
 // A Change is a delta of another member's metadata.
 type Change struct {
-	Delta  []byte
-	Source string // a member to ask if earlier changes are missing; empty if a batch may still bring those
+	Delta []byte
+	// Source is the member to ask if earlier changes are missing. It is empty if a batch may still bring those.
+	Source string
 }
 
 // batchesPerInterval is the pace of gossip under steady change, so a change waits no longer at the collector than at one hop of gossip.

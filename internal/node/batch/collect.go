@@ -14,16 +14,22 @@ import (
 //
 // Every member measures the load, so that a successor can open its series at once.
 type collector struct {
-	load      bucket        // each change adds the gap between two batches
-	busySince time.Duration // when load was last empty
+	// Each change adds the gap between two batches to load, so its level rises while there are more changes than batches.
+	load bucket
+	// busySince is the last time at which load was empty.
+	busySince time.Duration
+	// This node opens no series before restUntil.
 	restUntil time.Duration
 
-	series *series  // nil unless one is open
-	queue  []change // for the next batch; never more than fit into it
+	// series is the open series of this node, or nil.
+	series *series
+	// queue has the changes for the batch that is due at sendAt. They always fit into it.
+	queue  []change
 	sendAt time.Duration
-	sent   bucket // each batch adds its share of an interval at the highest rate
-
-	lossyUntil time.Duration // a member has requested a batch, so trees have several roots until then
+	// Each batch adds its share of an interval to sent, so its level rises while the collector exceeds its highest rate.
+	sent bucket
+	// Trees have several roots until lossyUntil, because a member has requested a batch.
+	lossyUntil time.Duration
 
 	// support is the number of submitted changes less that of gossiped ones, in the period that ends at reviewAt.
 	support  int
@@ -32,12 +38,21 @@ type collector struct {
 
 // These are in gossip intervals.
 const (
-	minLoad     = 3  // at which a series opens
-	maxLoad     = 6  // it closes so long after the last change, which bridges changes that all come at once, every second
-	minBusyTime = 4  // a single burst is over sooner
-	reviewTime  = 5  // after each such period, a series closes if most changes were gossiped
-	lossyTime   = 25 // for which a request counts as a sign of loss
-	restTime    = 25 // between two series of a collector
+	// A series opens when the level of the load exceeds minLoad, and has not been empty for minBusyTime. A single burst is over sooner.
+	minLoad     = 3
+	minBusyTime = 4
+
+	// A series stays open for up to maxLoad after the last change, so that it outlasts the pause between bursts that are a second apart.
+	maxLoad = 6
+
+	// After each reviewTime, a series closes if most changes were gossiped.
+	reviewTime = 5
+
+	// A request for a batch counts as a sign of packet loss for lossyTime.
+	lossyTime = 25
+
+	// A collector waits for restTime between two of its series, so that an unsuitable one costs little.
+	restTime = 25
 )
 
 // These limit what a collector sends per interval. Beyond them, it closes its series.
@@ -68,7 +83,7 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 	if mayCollect && fitsWire && now-c.busySince >= time.Duration(1+rank)*minBusyTime*b.interval {
 		self := b.view.Self()
 		c.series = b.findOrAddSeries(now, seriesID{markOf(&self), uint16(millis), uint16(b.cfg.Protocol.Rand.Uint32())})
-		c.load.emptyAt = now + maxLoad*b.interval // the members need time to switch
+		c.load.emptyAt = now + maxLoad*b.interval // The members need time to switch.
 		c.sendAt = now
 		c.support = 0
 		c.reviewAt = now + reviewTime*b.interval
@@ -119,13 +134,14 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 	}
 	o.collected = submitted.to
 	c.support++
-	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner }) // submissions are cumulative
+	// Submissions are cumulative, so this one replaces any earlier one of its owner.
+	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner })
 	isLarge := len(delta) > maxSmallChange
 	switch {
 	case !isLarge && len(pack(append(c.queue, submitted))) <= maxSharedBody:
 		c.queue = append(c.queue, submitted)
 	case c.sent.level(now) > b.interval:
-		b.closeSeries(now) // changes would have to wait
+		b.closeSeries(now) // The collector is overloaded, and changes would have to wait.
 	case isLarge:
 		b.sendAlone(now, submitted)
 	default:
@@ -162,7 +178,7 @@ func (b *Batcher) shouldClose(now time.Duration) bool {
 		return true
 	}
 	if chosen := b.runningSeries(now); chosen != nil && chosen != c.series {
-		return true // There are two after a pause or a partition.
+		return true // There are two series after a pause or a partition, and the members use the other one.
 	}
 	return now >= c.reviewAt && c.support < 0
 }
@@ -195,7 +211,7 @@ func (b *Batcher) closeSeries(now time.Duration) {
 func (b *Batcher) sendBatch(now time.Duration, body []byte) {
 	c := &b.collector
 	seq := c.series.head() + 1
-	_ = b.accept(now, c.series, b.slot(now, c.series, seq), body) // it is well formed
+	_ = b.accept(now, c.series, b.slot(now, c.series, seq), body) // This node has packed the body, so it is well formed.
 	ring := b.view.Ring()
 	first := ring.At(b.view.Position() + 1 + int(seq%uint64(max(ring.Len()-1, 1))))
 	root := b.relay(c.series, piece{kind: kindBatch, series: c.series.id, seq: seq, body: body})

@@ -16,16 +16,19 @@ import (
 // Round-trip times would be a worse guide. Probes measure each of them too rarely in a large cluster, and they show neither an MTU black
 // hole nor the detours of the tree.
 type echoes struct {
-	gossiped   sentChange    // the gossiped change whose echo is being timed
-	gossipTime time.Duration // the moving average of those echoes
+	// gossiped is the gossiped change whose echo is being timed, and gossipTime the moving average of those echoes.
+	gossiped   sentChange
+	gossipTime time.Duration
 
-	lateness      time.Duration // by which consecutive echoes in batches have exceeded maxEcho, in sum
-	lateSince     time.Duration // the arrival of the first of them
+	// lateness is the sum by which consecutive echoes in batches have exceeded maxEcho. The first of them arrived at lateSince.
+	lateness  time.Duration
+	lateSince time.Duration
+
+	// While prefersGossip is set, the next trial is due at trialAt, which is backoff after the previous one.
 	prefersGossip bool
-
-	trial   sentChange
-	trialAt time.Duration // the earliest time for the next trial
-	backoff time.Duration // before that trial
+	trial         sentChange
+	trialAt       time.Duration
+	backoff       time.Duration
 }
 
 // A sentChange awaits its echo. The zero value awaits none.
@@ -99,7 +102,7 @@ func (b *Batcher) shortestDetour() time.Duration {
 			nearest = min(cmp.Or(nearest, roundTrip), roundTrip)
 		}
 	}
-	hops := 2 // to the collector, and from there to a root
+	hops := 2 // A change goes to the collector, and from there to a root.
 	for reached := multicast.FanOut; reached < b.view.Live(); reached *= multicast.FanOut {
 		hops++
 	}

@@ -5,11 +5,14 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// owners finds processes by their marks. Neither the collector nor a receiver uses a mark that two processes in its table share, so those
-// two gossip their changes.
+// owners finds processes by their marks, the four-byte hashes of swim.Mark.
+//
+// Neither the collector nor a receiver uses a mark that two processes in its table share, so those two gossip their changes.
 type owners struct {
-	view   member.View
-	byMark map[uint32]*owner // nil until it is needed. The owner of a shared mark is nil
+	view member.View
+
+	// byMark is nil until it is needed. A mark that two processes share maps to nil.
+	byMark map[uint32]*owner
 }
 
 type owner struct {
@@ -48,7 +51,7 @@ func (o *owners) add(m *member.Member) {
 
 func (o *owners) noteListed(m *member.Member) {
 	if len(o.byMark) > 2*o.view.Len() {
-		o.byMark = nil // most of them have been replaced or forgotten
+		o.byMark = nil // Most of these processes have been replaced or dropped from the list.
 	}
 	if o.byMark != nil {
 		o.add(m)

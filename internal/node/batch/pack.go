@@ -18,12 +18,13 @@ import (
 // Values are never compressed, so the size of an encrypted batch does not reveal what one member's value has in common with another's.
 const (
 	beginsChange = 1 << iota
-	hasFrom      // otherwise from is 0
-	isAll        // as in the delta
-	hasVersion   // otherwise it is to
-	hasSize      // otherwise it is that of the latest entry with this key
+	hasFrom      // Without this bit, from is 0.
+	isAll        // This bit is the delta's flag all.
+	hasVersion   // Without this bit, the entry's version is the delta's to.
+	hasSize      // Without this bit, the size is that of the latest entry with this key.
 
-	keyShift = iota // the higher bits number the batch's keys from 0. A key follows where its number first occurs
+	// The bits from keyShift on number the batch's keys from 0. A key follows where its number first occurs.
+	keyShift = iota
 )
 
 // The first byte of a body.
@@ -45,8 +46,10 @@ const (
 )
 
 type packer struct {
-	keys    []packedKey
-	updated uint64 // of the previous change. The wire has the difference
+	keys []packedKey
+
+	// updated is the timestamp of the previous change. The wire has only the difference.
+	updated uint64
 }
 
 type packedKey struct {

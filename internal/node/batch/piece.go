@@ -20,14 +20,14 @@ type piece struct {
 	seq          uint64
 	route        multicast.Route
 	wanted       []uint64
-	isNarrow     bool // each fragment of the response is to have a packet of its own
+	isNarrow     bool // A narrow request asks for one fragment per packet.
 	index, count int
 	body         []byte
 }
 
 const (
 	firstByte = 4
-	maxSeq    = 1 << 48 // so that no sum overflows
+	maxSeq    = 1 << 48 // No sum of numbers up to this overflows.
 
 	// batchHeader is the most bytes by which the piece of a batch with one change is longer than the delta of that change.
 	batchHeader = 24

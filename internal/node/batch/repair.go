@@ -12,13 +12,16 @@ import (
 // responses come in fragments, which get a packet each for a while once a batch has been missing for an interval: the path may drop large
 // packets.
 type search struct {
+	// No request is sent before restUntil, and requests are narrow before narrowUntil.
 	restUntil   time.Duration
 	narrowUntil time.Duration
-	failures    int // requests since the last response
+
+	// failures counts the requests since the last response.
+	failures int
 }
 
 const (
-	maxRequested = 32  // batches at a time
+	maxRequested = 32  // batches per request
 	fragmentSize = 128 // bytes
 	maxFragments = maxAccepted / fragmentSize
 )
@@ -78,7 +81,7 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 		}
 	}
 	for _, m := range b.chooseSupplier(s) {
-		b.post(m, request.encode()).From = b.self // behind a NAT, the address would not tell
+		b.post(m, request.encode()).From = b.self // Behind a NAT, the address would not identify this node.
 		slack = max(slack, b.slack(m.Name, s.interval()))
 	}
 	s.search.restUntil = now + slack*time.Duration(1+s.search.failures/8)

@@ -10,22 +10,33 @@ import (
 
 // A series is the batches of one collector in one busy period, numbered from 1. They are unpacked as they arrive, in any order.
 type series struct {
-	id         seriesID
-	began      time.Duration // when this node has learned of it
-	floor      uint64        // the batches up to this one are no longer retained or requested
-	slots      []*slot       // the later ones, up to the newest that is known to exist
-	complete   uint64        // no retained batch up to this one is missing; see firstMissing
-	advancedAt time.Duration // when that became known
-	isClosed   bool          // the final batch has arrived
-	source     string        // the member that has last sent a batch
-	treeHead   uint64        // the newest batch that the tree has brought
-	search     search
+	id seriesID
+	// began is the time at which this node learned of the series.
+	began time.Duration
+
+	// The batches up to floor are no longer retained or requested. slots has the later ones up to the head, which is the newest batch that
+	// is known to exist. The head last moved at advancedAt.
+	floor      uint64
+	slots      []*slot
+	advancedAt time.Duration
+	// No retained batch up to complete is missing, so firstMissing need not look at those.
+	complete uint64
+	// treeHead is the newest batch that has come by the tree, and not by request.
+	treeHead uint64
+
+	// isClosed is set when the final batch has arrived.
+	isClosed bool
+	// source is the member that has last sent a batch, or announced a new one.
+	source string
+	search search
 }
 
 type seriesID struct {
-	collector uint32 // its mark
-	millis    uint16 // its GossipInterval, which differs from a member's while that setting is being changed
-	random    uint16
+	// collector is the mark of the collector's process.
+	collector uint32
+	// millis is the collector's GossipInterval, which differs from a member's while that setting is being changed.
+	millis uint16
+	random uint16
 }
 
 func (s *series) interval() time.Duration { return time.Duration(s.id.millis) * time.Millisecond }
@@ -34,18 +45,27 @@ func (s *series) gap() time.Duration { return s.interval() / batchesPerInterval 
 
 // A slot is a batch that is retained or missing.
 type slot struct {
-	since       time.Duration
-	body        []byte   // nil while it is missing
-	fragments   [][]byte // of the body, as far as they have arrived
+	since time.Duration
+	// body is nil while the batch is missing. fragments has the parts of it that have arrived meanwhile.
+	body      []byte
+	fragments [][]byte
+
 	isForwarded bool
-	isLarge     bool     // it has a large change
-	strangers   []uint32 // the marks in it that no listed process had
+	// isLarge says that the body has a large change, which not every member can read.
+	isLarge bool
+	// unknownOwners has the marks in the body that matched no member when the batch arrived.
+	unknownOwners []uint32
 }
 
 const (
-	retention = 10   // gossip intervals for which a batch is retained or requested
-	maxSlots  = 2048 // of a series, which then takes about 3 MB
-	maxSeries = 8    // at a time. There are several after a change of the collector, or a partition
+	// A batch is retained or requested for this many gossip intervals.
+	retention = 10
+
+	// A series retains at most maxSlots batches, which take about 3 MB.
+	maxSlots = 2048
+
+	// A node follows at most maxSeries at a time. There are several after a change of the collector, or a partition.
+	maxSeries = 8
 
 	// After a join or a pause, a node requests only the newer half of the retained batches. The others would expire first.
 	maxCatchUp = retention * batchesPerInterval / 2
@@ -186,7 +206,7 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 func (b *Batcher) deliver(now time.Duration, l *slot, c *change, source string) {
 	switch o := b.owners.find(c.owner); {
 	case o == nil:
-		l.strangers = append(l.strangers, c.owner)
+		l.unknownOwners = append(l.unknownOwners, c.owner)
 	case o.name != b.self:
 		b.out.Changes = append(b.out.Changes, Change{c.delta(o.process), source})
 	case o.life == b.view.Self().Stamp.Life:
@@ -200,8 +220,8 @@ func (b *Batcher) Listed(now time.Duration, m *member.Member) {
 	mark := markOf(m)
 	for _, s := range b.series {
 		for _, l := range s.slots {
-			if i := slices.Index(l.strangers, mark); i >= 0 {
-				l.strangers = slices.Delete(l.strangers, i, i+1)
+			if i := slices.Index(l.unknownOwners, mark); i >= 0 {
+				l.unknownOwners = slices.Delete(l.unknownOwners, i, i+1)
 				changes, _ := unpack(l.body)
 				own := slices.IndexFunc(changes, func(c change) bool { return c.owner == mark })
 				b.deliver(now, l, &changes[own], "")
@@ -219,7 +239,7 @@ func (b *Batcher) continueSeries(now time.Duration) (next time.Duration) {
 			return false
 		}
 		if s.isSilent(now) {
-			b.out.Lost = true // the cause may be a partition, in which gossip loses changes too
+			b.out.Lost = true // The cause may be a partition, in which gossip loses changes too.
 		}
 		if len(s.slots) == 0 {
 			return true

@@ -13,14 +13,19 @@ import (
 // A node keeps only the latest request of each member, so a packet with many of them draws a single response.
 type request struct {
 	piece
-	from    string
-	until   time.Duration
-	packets int // that the response may still take
+	from  string
+	until time.Duration
+
+	// packets is how many packets the response may still take.
+	packets int
 }
 
 const (
-	maxResponse = 64 // packets, which fit the default buffer of a socket
-	maxRequests = 32 // that a node keeps
+	// A response takes at most this many packets, which fit the default buffer of a socket.
+	maxResponse = 64
+
+	// A node keeps at most this many requests, and drops the oldest for a new one.
+	maxRequests = 32
 
 	// requestTime is for how many gossip intervals a request is kept. The batches of maxLookahead take about half of that.
 	requestTime = 5
@@ -40,7 +45,7 @@ func (b *Batcher) receiveRequest(now time.Duration, from string, p *piece) {
 	if len(b.requests) == maxRequests {
 		b.requests = slices.Delete(b.requests, 0, 1)
 	}
-	p.body = nil // it points into the packet
+	p.body = nil // The body points into the packet, whose memory is reused.
 	r := &request{piece: *p, from: from, until: now, packets: maxResponse}
 	if slices.Max(p.wanted) >= s.head()+minLookahead {
 		r.until += requestTime * b.interval
@@ -92,7 +97,7 @@ func (b *Batcher) respond(to member.Member, r *request, fragments [][]byte) {
 			return
 		}
 		r.packets--
-		slices.Reverse(packet) // receivers expect the newest first
+		slices.Reverse(packet) // Receivers expect the newest piece first.
 		b.post(to, packet...)
 	}
 }

@@ -10,19 +10,27 @@ import (
 // A submitter sends this node's changes to the collector. A change is confirmed when it comes back in a batch, since this node can then
 // supply that batch to others. Each submission has all unconfirmed changes, so a lost one leaves no gap in the versions.
 type submitter struct {
-	isPossible bool         // at the last Ready, there was a collector that this node would use
-	hasChanged bool         // since the last submission
-	isGossiped bool         // the caller has gossiped changes since the last Ready
-	base       []byte       // the digest of what is confirmed, or left to gossip
-	pending    []submission // from old to new
-	sent       bucket       // each submission adds the gap between two batches
-	retryAt    time.Duration
+	// isPossible says that at the last Ready, there was a collector that this node would use.
+	isPossible bool
+	// hasChanged says that the metadata has changed since the last submission.
+	hasChanged bool
+	// isGossiped says that the caller has gossiped changes since the last Ready.
+	isGossiped bool
+
+	// base is the digest of the changes that are confirmed, or left to gossip. pending has the later submissions, from old to new.
+	base    []byte
+	pending []submission
+
+	// Each submission adds the gap between two batches to sent, which paces them.
+	sent    bucket
+	retryAt time.Duration
 }
 
 type submission struct {
 	sentChange
-	digest   []byte
-	deadline time.Duration // when to gossip it, if it is unconfirmed
+	digest []byte
+	// The change is gossiped at the deadline, unless it is confirmed by then.
+	deadline time.Duration
 }
 
 // Submit takes over the latest changes of this node's metadata, unless gossip is the better way.
@@ -132,7 +140,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 	u := &b.submitter
 	self := types.NodeId(b.self)
 	delta := b.cfg.Store.AppendDelta(nil, self, u.base)
-	if len(delta) == 0 { // the application has deleted a key that did not exist
+	if len(delta) == 0 { // The application has deleted a key that did not exist.
 		u.hasChanged = false
 		u.pending = nil
 		return
@@ -154,7 +162,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 
 func (b *Batcher) sendChange(now time.Duration, collector member.Member, delta []byte) {
 	if collector.Name == b.self {
-		_ = b.collect(now, delta) // it is well formed
+		_ = b.collect(now, delta) // This node has parsed the delta, so it is well formed.
 	} else {
 		b.post(collector, (&piece{kind: kindChange, body: delta}).encode())
 	}
