@@ -14,9 +14,9 @@ func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*
 	defer leave()
 	var (
 		stall      stall
-		err        error  // of the latest attempt
-		holder     string // that the latest attempt found, if any
-		collisions int    // in a row
+		err        error  // the error of the latest attempt
+		holder     string // the node that held the lease at the latest attempt, if any
+		collisions int    // consecutive collisions: see backoff
 	)
 	for {
 		queued := waiter.awaitTurn(ctx)
@@ -56,8 +56,8 @@ func (l *Leases) acquire(ctx context.Context, name string, ttl time.Duration) (*
 
 // backoff returns the pause after a failed attempt. The jitter separates competing candidates, and has to be longer on a slow network.
 //
-// In a collision, another candidate takes grants between the poll and the rounds. All of them may have lost, and then no holder will wake
-// them, so the first collision costs only a few round trips.
+// In a collision, another candidate takes grants between this one's poll and its rounds. All candidates may have lost, and then no holder
+// will wake them, so the pause after the first collision is only a few round trips.
 func (c *candidate) backoff(collisions int) time.Duration {
 	jitter := min(4*c.latency, c.ttl)
 	if collisions == 1 {
@@ -66,7 +66,7 @@ func (c *candidate) backoff(collisions int) time.Duration {
 	return c.ttl/20 + rand.N(c.ttl/10+jitter)
 }
 
-// withEnd adds to err why ctx has ended.
+// withEnd adds to err the reason why ctx has ended.
 func withEnd(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 		err = join(err, cause)

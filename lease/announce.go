@@ -2,7 +2,7 @@ package lease
 
 import "errors"
 
-// errExpired is the log's reason for a plain ErrLost.
+// errExpired is the reason that the log gives for an ErrLost without a more specific cause.
 var errExpired = errors.New("a quorum of voters did not renew it in time: network partition, voters down, or this process paused")
 
 // announce has the node log, count and gossip that the candidate is the holder. Safety does not depend on the announcement. The

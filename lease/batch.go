@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton/internal/attach"
 )
 
-// batchTopic is the topic of batches. They go only to a voter that has set [response.Batches].
+// batchTopic is the topic of batches. Batches go only to a voter that has set [response.Batches].
 const batchTopic = "nekton/lease/renew"
 
 // maxBatch is how many renewals a batch may have. With the longest names, that is half of [nekton.MaxMessage].
@@ -59,7 +59,7 @@ func (b batch) judge(answer func(request) (response, error)) []result {
 	return results
 }
 
-// vote returns the result as if the renewal had been sent alone, at that moment.
+// vote converts the result to the vote that the renewal would have got alone. sent is when the batch was sent.
 func (r result) vote(voter string, sent moment) vote {
 	if r.Refusal != "" {
 		return vote{voter: voter, sent: sent, err: &nekton.AnswerError{Member: voter, Text: r.Refusal}}

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// A path that drops large packets, an MTU black hole, carries single renewals but no batch. A single renewal also overtakes a batch on a
-// slow or lossy link, and after a brief cut. Renewing singly would fill such a link, because it takes more than twice the bytes. So an
-// overdue batch only opens an inquiry, and the outbox falls back if all of this holds:
+// This file detects an MTU black hole: a path that drops large packets, and so carries single renewals but no batch. A single renewal also
+// overtakes a batch on a slow or lossy link, and after a brief outage. Renewing singly would fill such a link, because it takes more than
+// twice the bytes. So an overdue batch only starts a test of the path, called an inquiry, and the outbox falls back to single renewals if
+// all of this holds:
 //
 //   - No batch as large is answered meanwhile. Congestion and loss let some through.
 //   - A single renewal is answered promptly, so the link has no long queue.
-//   - Another is, as late as the leases allow, so the batch was not just waiting for its retransmission after a cut.
+//   - So is a second one, sent as late as the leases allow, so the batch was not just awaiting retransmission after an outage.
 
 // A timetable has the times of an inquiry, counted from when the batch was sent.
 type timetable struct {
@@ -25,12 +26,12 @@ type timetable struct {
 	prompt time.Duration
 }
 
-// timetableLocked plans the inquiry for a batch with that shortest TTL.
+// timetableLocked plans the inquiry for a batch in which the shortest TTL is ttl.
 //
-// The verdict should wait for the next batch, TTL/4 later. But the leases end 0.65 TTL after this one was sent. Before that they need new
-// connections and a round of single renewals, which the round trip or the bandwidth limits.
+// Ideally the verdict waits for the next batch, TTL/4 later. But the leases end 0.65 TTL after this batch was sent. Before that, they need
+// new connections and a round of single renewals, whose duration depends on the round trip or the bandwidth.
 func (o *outbox) timetableLocked(ttl time.Duration) timetable {
-	const slots = maxInFlight * 3 / 4 // the share of each of three voters
+	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
 	roundTrip := o.roundTrip.get()
 	transfer := o.transferTimeLocked()
 	connection := 3*roundTrip + transfer // the handshake, the hello and the request
@@ -62,7 +63,7 @@ func (o *outbox) inquire(f *flight) bool {
 		return false
 	}
 	if pause := t.second - t.first; pause > 0 {
-		second := max(t.second, time.Since(f.began)+pause/2) // the first may have had to wait for the end of a cut
+		second := max(t.second, time.Since(f.began)+pause/2) // the first renewal may have waited for the end of an outage
 		if !isOpenAt(second) || !o.awaitPromptSingle(f) {
 			return false
 		}
@@ -89,7 +90,8 @@ func (o *outbox) awaitPromptSingle(f *flight) bool {
 	return false
 }
 
-// answersPromptly renews one of the leases singly. A late answer suggests a cut, so the batches then get time for their retransmission.
+// answersPromptly renews one of the leases singly, and reports whether the voter answered promptly. A late answer suggests an outage, so it
+// then pauses to give the batches time for their retransmission.
 func (o *outbox) answersPromptly(f *flight) bool {
 	h := f.liveHolder()
 	if h == nil {
@@ -105,8 +107,8 @@ func (o *outbox) answersPromptly(f *flight) bool {
 	return false
 }
 
-// couldRenewSingly reports whether the link has room for single renewals, and the slots would meet at least half of the demand. Otherwise
-// they keep no lease, whereas a batch that is merely slow still may.
+// couldRenewSingly reports whether the link has room for single renewals, and the request slots would carry at least half of them.
+// Otherwise single renewals would keep no lease, whereas a batch that is merely slow still may.
 func (o *outbox) couldRenewSingly(ttl time.Duration) bool {
 	batches, _ := o.load(o.totalDemand.Load() / 2)
 	o.mu.Lock()
@@ -114,7 +116,8 @@ func (o *outbox) couldRenewSingly(ttl time.Duration) bool {
 	return o.transferTimeLocked() <= ttl/8 && batches*float64(o.batchSize()) <= maxInFlight
 }
 
-// notePassageLocked ends the fallback and the inquiries that an answered request refutes.
+// notePassageLocked records that a request was answered, which shows that the path carries requests of its size. It ends the fallback, and
+// the inquiries of overdue batches, if their batch is no larger.
 func (o *outbox) notePassageLocked(answered *flight) {
 	if dropped := o.dropped.Load(); dropped != nil && answered.isAsLargeAs(dropped) {
 		o.dropped.Store(nil)

@@ -16,10 +16,10 @@ type candidate struct {
 	name, id string
 	ttl      time.Duration
 	token    int64
-	began    moment          // when it sent round 1, and after its election round 2
-	latency  time.Duration   // how long a quorum took to answer its poll; zero if none has
-	hasBegun bool            // it has begun round 1, so it may have grants
-	freeze   *freezeDetector // nil until it has a token
+	began    moment          // when round 1 was sent; after the election, when round 2 was sent
+	latency  time.Duration   // how long a quorum took to answer the poll; zero if none has
+	hasBegun bool            // round 1 has begun, so the candidate may have grants
+	freeze   *freezeDetector // nil until the candidate has a token
 }
 
 func newID() string { return fmt.Sprintf("%016x", rand.Uint64()) }
@@ -54,7 +54,8 @@ func (c *candidate) try(ctx context.Context, holder string) error {
 	return err
 }
 
-// compete polls the voters and runs both rounds, once the node has capacity for that. An elected candidate stays part of the demand.
+// compete polls the voters and runs both rounds, once the node has capacity for that. If the candidate is elected, its renewals stay
+// counted in totalDemand.
 func (c *candidate) compete(ctx context.Context, voters []string) error {
 	leave, err := c.enter(ctx, c.attempts)
 	if err != nil {
@@ -104,7 +105,7 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	c.freeze = newFreezeDetector(c.ttl, voters, c.began, c.token)
 	time.Sleep(tokenPause)
 	second := c.clock()
-	ctx, cancel := context.WithTimeout(ctx, c.usable()/2) // the first renewal needs as long again
+	ctx, cancel := context.WithTimeout(ctx, c.usable()/2) // the first renewal needs the other half
 	defer cancel()
 	_, err = c.runRound(ctx, voters)
 	if err != nil {
@@ -117,7 +118,7 @@ func (c *candidate) runRounds(ctx context.Context, voters []string) error {
 	return nil
 }
 
-// runRound collects grants from a quorum. Its grants block other candidates, so it waits only a few times as long as the poll took.
+// runRound collects grants from a quorum. The grants block other candidates, so it waits only a few times as long as the poll took.
 func (c *candidate) runRound(ctx context.Context, voters []string) (highest int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.ttl/5+4*c.latency)
 	defer cancel()

@@ -18,13 +18,13 @@ const (
 	// maxAttempts is how many candidates of a node may be in their poll or their rounds. That keeps the slots busy, and queues about one
 	// round trip of requests.
 	maxAttempts = 32
-	// maxSlowAttempts is how many of those may be in their rounds if the poll has taken a fifth of the TTL. Round 2 and the first renewal
-	// have to fit into one TTL, which then leaves no time to wait for a slot, or to open a connection.
+	// maxSlowAttempts is how many of those candidates may be in their rounds if the poll has taken a fifth of the TTL. Round 2 and the first
+	// renewal have to fit into one TTL, which then leaves no time to wait for a slot, or to open a connection.
 	maxSlowAttempts = 8
-	// maxWaitingPolls is how many may be polling one voter for a held lease. They have a limit of their own, so that those which wait for
-	// a silent voter do not delay attempts.
+	// maxWaitingPolls is how many candidates may be polling a single voter for a held lease. They have a limit of their own, so that polls
+	// which wait for a silent voter do not delay attempts.
 	maxWaitingPolls = 16
-	// maxReleases is how many may be waiting for a quorum to answer their release. A handover must not wait behind attempts.
+	// maxReleases is how many candidates may be waiting for a quorum to answer their release. A handover must not wait behind attempts.
 	maxReleases = 32
 )
 
@@ -68,14 +68,15 @@ func (c *candidate) enter(ctx context.Context, limit semaphore) (leave func(), e
 	return sync.OnceFunc(limit.release), nil
 }
 
-// demand returns how many renewals per hour the lease needs from each voter. A backlog may stretch its four per TTL to three.
+// demand returns how many renewals per hour the lease needs from each voter. A holder renews four times per TTL, but three are enough
+// during a backlog.
 func (c *candidate) demand() int64 { return int64(3 * time.Hour / c.ttl) }
 
-// attemptDemand is the same during an attempt: the renewals that will follow, and as much again for its own three requests.
+// attemptDemand is the demand during an attempt: the renewals that will follow, and as much again for the attempt's own three requests.
 func (c *candidate) attemptDemand() int64 { return 2 * c.demand() }
 
-// checkLoad returns nil unless so many voters are fully loaded that the others are no quorum. In practice that takes voters without
-// support for batches.
+// checkLoad returns errSaturated if so many voters are fully loaded that the others do not form a quorum. In practice that happens only
+// with voters that do not support batches.
 func (c *candidate) checkLoad(voters []string) error {
 	if isShardLease(c.name) {
 		return nil

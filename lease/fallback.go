@@ -31,8 +31,9 @@ func (o *outbox) fallBack() {
 	o.batches = nil
 }
 
-// testPath sends a copy of the dropped batch, on which no lease depends. A larger test would crowd the single renewals off a slow link.
-// Copies of the renewal of h stand in for leases that have ended. Any end but a timeout resumes batches.
+// testPath finds out whether the path still drops batches, by sending a copy of the dropped batch, on which no lease depends. A larger test
+// would crowd the single renewals off a slow link. Copies of the renewal of h stand in for leases that have ended. Any result other than a
+// timeout resumes batches.
 func (o *outbox) testPath(ctx context.Context, voters []string, dropped *flight, h *holder) {
 	defer o.isTesting.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, h.usable())

@@ -13,7 +13,7 @@ type flight struct {
 	ctx     context.Context // ends with the request
 	end     context.CancelFunc
 
-	// The inquiry into whether the path drops the request ends with it, or earlier: see blackhole.go.
+	// inquiry lasts while the outbox tests whether the path drops this request. It ends with the request, or earlier: see blackhole.go.
 	inquiry    context.Context
 	endInquiry context.CancelFunc
 	timetable  timetable

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// A freezeDetector tells a holder from the answers to its renewals that its clocks have stood still, as both do while a hypervisor has
-// paused the machine. Such a holder has not seen its lease expire, and would otherwise renew an old token once the lease is free again.
+// A freezeDetector uses the answers to a holder's renewals to detect that the holder's clocks have stood still, as both do while a
+// hypervisor has paused the machine. Such a holder has not seen its lease expire, and would otherwise renew an old token once the lease is
+// free again.
 //
 // Only a quorum makes the holder step down, because a single voter may have a stale grant, or a clock that was stepped.
 type freezeDetector struct {
@@ -17,14 +18,14 @@ type freezeDetector struct {
 	witnesses map[string]*witness // by voter
 }
 
-// A witness is what one voter has told the holder. All moments are the holder's.
+// A witness records what one voter has told the holder. All moments are readings of the holder's clocks.
 type witness struct {
-	asked  moment // when the latest request that it has answered was sent
-	isHeld bool   // that answer was that another candidate holds the lease
+	asked  moment // when the latest request that the voter has answered was sent
+	isHeld bool   // the answer was that another candidate holds the lease
 
-	read    reading // of its wall clock; zero if there is none
-	hasLead bool    // that clock has gained TTL/2 on the holder's between two readings
-	ledAt   moment  // when the second of them arrived
+	read    reading // the latest reading of the voter's wall clock; zero if there is none
+	hasLead bool    // the voter's clock has gained TTL/2 on the holder's between two readings
+	ledAt   moment  // when the second of those readings arrived
 }
 
 // A reading is a voter's wall clock, at some time after the request for it was sent.
@@ -33,7 +34,8 @@ type reading struct {
 	wall time.Duration
 }
 
-// newFreezeDetector begins with a token as the first reading of all voters. No clock of the quorum that it came from was ahead of it.
+// newFreezeDetector returns a detector that takes the token as the first reading of every voter's clock. No clock in the quorum that
+// produced the token was ahead of it.
 func newFreezeDetector(ttl time.Duration, voters []string, sent moment, token int64) *freezeDetector {
 	d := &freezeDetector{ttl: ttl, witnesses: map[string]*witness{}}
 	for _, voter := range voters {
@@ -42,7 +44,7 @@ func newFreezeDetector(ttl time.Duration, voters []string, sent moment, token in
 	return d
 }
 
-// judge takes a voter's answer to a renewal. It returns an error that wraps [ErrLost] if the holder has to step down.
+// judge evaluates a voter's answer to a renewal. It returns an error that wraps [ErrLost] if the holder has to step down.
 func (d *freezeDetector) judge(now moment, voters []string, v vote) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,7 +83,7 @@ func (d *freezeDetector) judge(now moment, voters []string, v vote) error {
 	return nil
 }
 
-// gain returns how much more the voter's clock has advanced than the holder's, at least. Neither latency nor drift counts toward it.
+// gain returns a lower bound on how much more the voter's clock has advanced than the holder's. Neither latency nor drift counts toward it.
 func (r reading) gain(now moment, wall time.Duration) time.Duration {
 	if r.wall == 0 {
 		return 0

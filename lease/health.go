@@ -43,7 +43,7 @@ type illness struct {
 	since time.Duration
 }
 
-// note records the result of checkHealth, and returns for how long it has been an error.
+// note records the result of checkHealth, and returns for how long the check has been failing.
 func (i *illness) note(now time.Duration, err error) time.Duration {
 	if err == nil || !i.isIll {
 		*i = illness{isIll: err != nil, since: now}

@@ -15,13 +15,20 @@ type holder struct {
 	held context.Context         // ends when the lease is lost, with a cause that wraps ErrLost, or when the function has returned
 	stop context.CancelCauseFunc // ends held, which is final
 
-	renewAt time.Duration // belongs to the renewer, like illness
+	// Only the renewer uses these two fields, so they need no lock.
+	renewAt time.Duration // when the next renewal is due
 	illness illness
 
-	mu      sync.Mutex        // guards what follows
-	since   moment            // a quorum has granted requests that were sent then or later
-	voters  []string          // the list of the latest renewal
-	renewed map[string]moment // by voter, for that list: when the latest request that counts was sent
+	mu sync.Mutex // guards what follows
+
+	// since is when the lease was last renewed: a quorum has granted requests that were sent then or later.
+	since moment
+
+	// voters is the voter list of the latest renewal that counted.
+	voters []string
+
+	// renewed holds, for each voter of that list, when the latest request that counts was sent.
+	renewed map[string]moment
 }
 
 func newHolder(c *candidate) *holder {
@@ -44,7 +51,8 @@ func (c *candidate) hold(ctx context.Context, f func(context.Context, int64) err
 		if errors.Is(lost, ErrUnhealthy) {
 			c.warnOfStall(c.name, lost)
 		}
-		withdraw := <-announced // only now: an announcement waits for the node's lock, and must not delay the end of ctx
+		// The announcement is awaited only now, because it waits for the node's lock, which must not delay the end of ctx.
+		withdraw := <-announced
 		withdraw(lost)
 		watched <- lost
 	}()
@@ -87,7 +95,7 @@ func (h *holder) stopIfExpired(now moment) {
 	}
 }
 
-// note takes a voter's answer to a renewal that named these voters.
+// note handles a voter's answer to a renewal. voters is the voter list that the renewal carried.
 func (h *holder) note(voters []string, v vote) {
 	now := h.clock()
 	if h.left(now) <= 0 { // even if the answer is a grant: another candidate may have held the lease in between

@@ -28,7 +28,7 @@ func newHolders() *holders {
 
 var errClosed = fmt.Errorf("%w: the node is closed", ErrLost)
 
-// addHolder has a new holder renewed and watched.
+// addHolder registers a new holder with the renewer and the clock watcher, and starts both on first use.
 func (l *Leases) addHolder(h *holder) {
 	l.holders.start.Do(func() {
 		attach.Go(l.node.AttachPoint(), l.runRenewer)

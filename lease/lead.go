@@ -2,8 +2,8 @@ package lease
 
 import "time"
 
-// warnOfLead logs that the highest token is more than MaxTerm ahead of this voter's clock. The quiet period makes up for a smaller lead.
-// With a larger one, only the voters' memory keeps the next token from being lower.
+// warnOfLead logs a warning if the highest token is more than MaxTerm ahead of this voter's clock. A smaller lead is harmless, because the
+// clock catches up during the quiet period. With a larger one, only the voters' memory keeps the next token from being lower.
 func (l *Leases) warnOfLead(now moment, token int64) {
 	lead := token - now.wall.Milliseconds()
 	if lead <= MaxTerm.Milliseconds() {

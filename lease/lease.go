@@ -45,8 +45,8 @@ type shared struct {
 	slowAttempts semaphore
 	waitingPolls semaphore
 	releases     semaphore
-	totalDemand  atomic.Int64 // of all attempts and holders: see candidate.demand
-	olderPeer    sighting     // in a voter's response
+	totalDemand  atomic.Int64 // renewals per hour for all attempts and holders: see candidate.demand
+	olderPeer    sighting     // a voter's response has shown a node that cannot be woken
 
 	// As a holder:
 	holders  *holders
@@ -54,7 +54,7 @@ type shared struct {
 	outboxes map[string]*outbox // by voter
 
 	// As a voter:
-	olderCandidate sighting   // in a request
+	olderCandidate sighting   // a request has come from a node that cannot be woken
 	mu             sync.Mutex // guards what follows
 	lender         *lender
 	waitlists      waitlists
@@ -68,7 +68,7 @@ func New(node *nekton.Node) *Leases {
 	return attach.State(node.AttachPoint(), func() *Leases { return newLeases(node, systemClock()) })
 }
 
-// newLeases starts without grants, and takes over the node's lease requests.
+// newLeases returns a Leases without any grants, and registers it as the handler of the node's lease requests.
 func newLeases(node *nekton.Node, clock func() moment) *Leases {
 	l := &Leases{node: node, clock: clock}
 	l.shared = &shared{
@@ -88,7 +88,7 @@ func newLeases(node *nekton.Node, clock func() moment) *Leases {
 		node.Logger().Info("nekton: voters grant no new lease for the quiet period after their start, which delays their first election",
 			"quiet_period", MaxTerm)
 	}
-	node.Handle(batchTopic, l.handleBatch) // before any response announces it
+	node.Handle(batchTopic, l.handleBatch) // first, because the responses of handle announce support for batches
 	node.Handle(topic, l.handle)
 	node.Handle(wakeTopic, l.queues.handleWake)
 	return l

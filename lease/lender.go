@@ -18,9 +18,13 @@ import (
 //     grants whose fencing token it has already recorded. After its start it also renews for a holder: see restart.go.
 //   - Each grant reports the highest token seen, or the wall clock in milliseconds if that is higher.
 type lender struct {
-	grants   map[leaseKey]grant
-	token    int64         // the highest of all leases
-	released []string      // IDs of the latest releases, oldest first: a release can overtake a request of the same candidate
+	grants map[leaseKey]grant
+	token  int64 // the highest fencing token seen, over all leases
+
+	// released holds the IDs of the candidates that have released last, oldest first, because a release can overtake a request of the same
+	// candidate.
+	released []string
+
 	sweepAt  time.Duration // when to delete expired grants
 	readyAt  time.Duration // when all grants of an earlier process have expired
 	isSingle bool          // see nekton.Config.SingleProcess
@@ -34,28 +38,37 @@ func (l *lender) quietFor(now moment, voters nekton.VoterList) time.Duration {
 	return max(l.readyAt-now.steady, MaxTerm-voters.StableFor)
 }
 
-// skipQuietPeriod is for a voter that serves only its own process, whose earlier grants have therefore ended with their holders.
+// skipQuietPeriod turns the quiet period off. That is safe for a voter that serves only its own process, because its earlier grants have
+// ended with their holders.
 func (l *lender) skipQuietPeriod() {
 	l.isSingle = true
 	l.readyAt = 0
 }
 
-// A leaseKey is a lease's name as a request has it.
+// A leaseKey identifies a lease by the fields Lease and Exact of a request.
 type leaseKey struct{ name, exact string }
 
 // A grant reserves a lease for one candidate.
 type grant struct {
 	to       string // the candidate's ID
-	node     string // where it runs
+	node     string // the node on which the candidate runs
 	until    time.Duration
 	hasToken bool // the candidate has sent its fencing token
 }
 
 const (
-	maxGrants     = 10_000      // at a time
-	shardGrants   = 10_000      // beyond maxGrants, only for package shard
-	maxReleased   = 64          // IDs
-	sweepInterval = time.Second // so that the cost of a request does not grow with the number of grants
+	// maxGrants limits the grants that a voter holds at a time.
+	maxGrants = 10_000
+
+	// shardGrants is the number of further grants that only package shard may use.
+	shardGrants = 10_000
+
+	// maxReleased limits the IDs in lender.released.
+	maxReleased = 64
+
+	// sweepInterval is the time between two sweeps for expired grants. Sweeping on every request would make its cost grow with the number of
+	// grants.
+	sweepInterval = time.Second
 
 	// maxTokenLead is how far a token may be ahead of the wall clock. No clock is that wrong, and tokens cannot overflow.
 	maxTokenLead = 200 * 365 * 24 * time.Hour
@@ -83,7 +96,8 @@ func (l *lender) answer(now moment, voters nekton.VoterList, node string, r requ
 	if err := l.refuse(now, voters, key, r); err != nil {
 		return reply{}, err
 	}
-	if r.Term != pollTerm { // a poll is not recorded: with a coarse clock, even its nanosecond would block others
+	// A poll is not recorded, because with a coarse clock even a grant of a nanosecond would block other candidates.
+	if r.Term != pollTerm {
 		hasToken := r.Number != 0 || l.current(now, key).hasToken
 		l.grants[key] = grant{to: r.To, node: node, until: now.steady + r.Term, hasToken: hasToken}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/nekton-go/nekton/internal/spawn"
 )
 
-// maxInFlight is how many requests with renewals may be on their way to one voter. It is as many as the node has slots for, with one
-// peer. So a backlog stays in the outbox, where waiting does not yet count against a lease.
+// maxInFlight is how many requests with renewals may be on their way to one voter. It equals the node's request slots for one peer, so a
+// backlog stays in the outbox, where waiting does not yet count against a lease.
 const maxInFlight = 32
 
 // An outbox has the renewals that wait to be sent to one voter, so that a slow voter delays no other. It is safe for concurrent use.
@@ -29,16 +29,22 @@ type outbox struct {
 	batchesTo atomic.Uint64 // the Instance of the voter that has announced support for batches; zero if none has
 
 	dropped     atomic.Pointer[flight] // a batch that the path to the voter drops, or nil: see fallback.go
-	isTesting   atomic.Bool            // a copy is on its way to find out whether it still does
+	isTesting   atomic.Bool            // a copy of that batch is testing whether the path still drops it
 	isMeasuring atomic.Bool            // see maybeMeasure
 	singles     singleflight.Group     // see awaitPromptSingle
 
-	mu        sync.Mutex       // guards what follows
-	voters    []string         // the list to send, which includes voter
-	queue     []queued         // the most urgent first
-	isOverdue map[*holder]bool // for each holder in queue: its next renewal has become due too
-	inFlight  int
-	batches   []*flight     // those with several renewals that no fallback has queued again, the oldest first
+	mu     sync.Mutex // guards what follows
+	voters []string   // the list to send, which includes voter
+	queue  []queued   // the most urgent first
+
+	// isOverdue has an entry for each holder in queue. It is true if the holder's next renewal has become due too.
+	isOverdue map[*holder]bool
+
+	inFlight int
+
+	// batches holds the requests in flight that have several renewals, oldest first. A fallback queues their renewals again, and empties it.
+	batches []*flight
+
 	latency   time.Duration // the moving average of the time for a request
 	roundTrip roundTrip
 	isFailing bool // the latest renewal got no answer, or was refused for a reason that affects all leases
@@ -49,7 +55,7 @@ type queued struct {
 	sendBy time.Time
 }
 
-// outboxOf returns the outbox of a voter. That of a former voter stays, empty, since voters change rarely.
+// outboxOf returns the outbox of a voter. The empty outbox of a former voter is never removed, since voters change rarely.
 func (l *Leases) outboxOf(voter string) *outbox {
 	l.outboxMu.Lock()
 	defer l.outboxMu.Unlock()
@@ -117,7 +123,8 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 	}
 }
 
-// batchSize returns how many renewals the voter takes in one request. After a restart it may run an earlier release.
+// batchSize returns how many renewals the voter takes in one request. Support for batches counts only for the instance that has announced
+// it, since the voter may restart with an earlier release.
 func (o *outbox) batchSize() int {
 	m, isMember := o.node.Member(o.voter)
 	if isMember && m.Instance == o.batchesTo.Load() && o.dropped.Load() == nil {
@@ -186,7 +193,7 @@ func (o *outbox) endRequest(f *flight, err error) {
 	}
 }
 
-// noteLatency takes the time in which the voter has answered a request of any kind.
+// noteLatency records how long the voter took to answer a request of any kind.
 func (o *outbox) noteLatency(took time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

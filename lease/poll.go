@@ -39,12 +39,12 @@ func (c *candidate) poll(ctx context.Context, voters, asked []string) error {
 	r.To = newID() // under the candidate's own ID, a delayed poll would cut a grant short
 	_, err := c.collect(ctx, r, asked, c.ttl/10)
 	if err == nil {
-		time.Sleep(time.Microsecond) // for the grant of the poll to expire, also in virtual time
+		time.Sleep(time.Microsecond) // lets the poll's grant expire, also in virtual time
 	}
 	return err
 }
 
-// voterToPoll returns this node if it is a voter, and otherwise a live voter that depends on the lease.
+// voterToPoll returns this node if it is a voter, and otherwise a live voter that is chosen by the lease's name.
 //
 // One voter can have a stale grant for a whole TTL: it has missed a release, or has read an abandoned request after a pause. So while
 // no member announces that it is the holder, a waiting candidate moves on to the next voter ten times per TTL.

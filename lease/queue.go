@@ -18,8 +18,8 @@ type queues struct {
 // than one does.
 type queue struct {
 	calls int
-	turn  semaphore     // of size 1
-	woken chan struct{} // capacity 1; for the call whose turn it is
+	turn  semaphore     // capacity 1; held by the call whose turn it is
+	woken chan struct{} // capacity 1; wakes the call whose turn it is
 }
 
 // A waiter is one call in a queue.

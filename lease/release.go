@@ -73,7 +73,7 @@ func (c *candidate) handOver(ctx context.Context) {
 	}
 }
 
-// inTurnAfter sorts nodes by name, beginning after the holder and wrapping around. So a contended lease visits each of them in turn.
+// inTurnAfter sorts nodes by name, beginning after the holder and wrapping around. A contended lease thus passes to each of them in turn.
 func inTurnAfter(holder string, nodes []string) []string {
 	nodes = slices.Sorted(slices.Values(nodes))
 	next := max(0, slices.IndexFunc(nodes, func(node string) bool { return node > holder }))
@@ -96,8 +96,8 @@ func (l *Leases) isAlive(node string) bool {
 	return ok && m.State == nekton.Alive
 }
 
-// A sighting remembers for MaxTerm that a node of release 0.4 or earlier uses leases. Such a node only polls, and would starve if the
-// others passed a lease on without a gap. So they wake no waiter meanwhile. It is safe for concurrent use.
+// A sighting remembers for MaxTerm that a node of release 0.4 or earlier uses leases. Such a node only polls, and would starve if the other
+// nodes passed a lease on without a gap. So holders wake no waiter while the sighting is recent. It is safe for concurrent use.
 type sighting struct{ until atomic.Int64 }
 
 func (s *sighting) note(now moment) { s.until.Store(int64(now.steady + MaxTerm)) }

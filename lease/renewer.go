@@ -42,7 +42,8 @@ func (hs *holders) takeDue(now time.Duration) (due []*holder, next time.Duration
 
 // renew queues a renewal of some leases for every voter, and stops the holders that have to step down.
 //
-// A node without quorum skips its renewals. If it can open connections but no peer can reach it, the voters would grant them forever.
+// A node without quorum skips its renewals. If it can open connections but no peer can reach it, the voters would otherwise grant them
+// forever.
 func (l *Leases) renew(ctx context.Context, requests *sync.WaitGroup, due []*holder) {
 	voters := l.node.VoterList()
 	now := l.clock()

@@ -71,7 +71,7 @@ func (r response) wall() time.Duration {
 	return time.Duration(cmp.Or(r.Clock, r.Number)) * time.Millisecond
 }
 
-// maxName is the longest lease name or candidate ID. Bytes.
+// maxName is the maximum length of a lease name or candidate ID, in bytes.
 const maxName = 255
 
 // encodeName returns the fields Lease and Exact for a name. JSON replaces each byte that is not valid UTF-8 with U+FFFD, and older
@@ -93,7 +93,7 @@ func isAmbiguous(name string) bool { return strings.ContainsRune(name, utf8.Rune
 // heldPrefix begins the refusal of a voter that has granted the lease to another candidate. It is the same in all releases.
 const heldPrefix = "lent to "
 
-// A heldError is that refusal at the voter. It is the name of the other candidate's node.
+// A heldError is the voter's form of that refusal. Its value is the name of the node on which the other candidate runs.
 type heldError string
 
 func (e heldError) Error() string { return heldPrefix + string(e) }

@@ -1,6 +1,6 @@
 package lease
 
-// countsLocked reports whether the holder may rely on a renewal, given when it sent the latest ones that it has counted.
+// countsLocked reports whether the holder may rely on a granted renewal. That is in doubt only if the voter has just started.
 //
 // A voter that has just started renews a lease without knowing what its previous process has granted. That process cannot have granted the
 // lease to another candidate if it ended while this holder's grant was still valid:

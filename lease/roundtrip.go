@@ -2,14 +2,14 @@ package lease
 
 import "time"
 
-// roundTripWindow outlasts the queue that a brief fault leaves behind.
+// roundTripWindow is the length of a measuring window. It outlasts the queue that a brief fault leaves behind.
 const roundTripWindow = 10 * time.Second
 
-// A roundTrip estimates how long a small request to a voter takes without a queue. It is the shortest time in the latest two windows
-// that have any, so it follows a change of route.
+// A roundTrip estimates how long a small request to a voter takes without a queue. The estimate is the shortest time in the latest two
+// windows that have a sample, so it follows a change of route.
 type roundTrip struct {
 	previous, current time.Duration
-	began             time.Time // of the current window
+	began             time.Time // the start of the current window
 }
 
 func (r *roundTrip) get() time.Duration { return min(r.previous, r.current) }
@@ -27,7 +27,7 @@ func (r *roundTrip) note(took time.Duration) {
 	}
 }
 
-// noteRoundTrip takes the time in which the voter has answered a request for a single lease.
+// noteRoundTrip records how long the voter took to answer a request for a single lease.
 func (o *outbox) noteRoundTrip(took time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -11,7 +11,7 @@ const stallAfter = MaxTerm + MaxTerm/4
 // A stall tells a Hold that cannot succeed from one that waits for the current holder. The zero value has seen no failure.
 type stall struct {
 	failing     bool
-	first, last time.Duration // of the failures other than a held lease
+	first, last time.Duration // the times of the first and the last failure for a reason other than a held lease
 }
 
 // note records a failed attempt, and reports whether the log should explain it. A single refusal of a held lease does not end a stall,

@@ -20,11 +20,11 @@ type vote struct {
 	wall  time.Duration // the voter's clock
 	err   error
 
-	quietFor time.Duration // see reply
-	waiting  []string      // see response
+	quietFor time.Duration // see reply.QuietFor
+	waiting  []string      // see response.Waiting
 }
 
-// vote returns the grant of a request that was sent at that moment.
+// vote converts a grant to a vote. sent is when the request was sent.
 func (r response) vote(voter string, sent moment) vote {
 	return vote{voter: voter, sent: sent, token: r.Number, wall: r.wall(), quietFor: r.QuietFor, waiting: r.Waiting}
 }
@@ -32,7 +32,7 @@ func (r response) vote(voter string, sent moment) vote {
 // quorumOf returns the smallest majority of some voters.
 func quorumOf(voters []string) int { return len(voters)/2 + 1 }
 
-// request returns the candidate's request for a grant with that TTL.
+// request returns the candidate's request for a grant with the given TTL.
 func (c *candidate) request(voters []string, ttl time.Duration) request {
 	r := request{To: c.id, Term: ttl, Number: c.token, Voters: voters, Wakes: true}
 	r.Lease, r.Exact = encodeName(c.name)
@@ -60,8 +60,9 @@ func (c *candidate) ask(ctx context.Context, r request, asked []string) iter.Seq
 
 // askVoter sends a request to one voter.
 //
-// In round 1, a candidate that is a voter asks itself when the request should reach the others, so that the earliest candidate is first
-// everywhere. Otherwise all that start within the one-way latency would get their own votes, and none a quorum.
+// In round 1, a candidate that is a voter delays the request to itself until the other requests should have arrived, so that the earliest
+// candidate is first at every voter. Otherwise all candidates that start within the one-way latency would get their own votes, and none a
+// quorum.
 func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote {
 	isFirstRound := r.Term == c.ttl && r.Number == 0
 	if isFirstRound && voter == c.node.Name() {
@@ -86,13 +87,14 @@ func (c *candidate) askVoter(ctx context.Context, r request, voter string) vote 
 	return answer.vote(voter, sent)
 }
 
-// call sends a request or a batch to a voter, and decodes the answer. The voter's process was that instance, or a later one.
+// call sends a request or a batch to a voter, and decodes the answer. It returns the voter's instance as listed before the call. The
+// process that has answered is that instance or a later one.
 func (l *Leases) call(ctx context.Context, voter, topic string, question, answer any) (instance uint64, err error) {
 	m, ok := l.node.Member(voter)
 	if !ok {
 		return 0, fmt.Errorf("voter %q is not a live member", voter)
 	}
-	body, _ := json.Marshal(question) // both can always be encoded
+	body, _ := json.Marshal(question) // a request or a batch can always be encoded
 	began := time.Now()
 	body, err = l.node.Ask(ctx, voter, topic, body)
 	if err != nil {

@@ -18,12 +18,13 @@ type waitlists struct {
 // it still waits. They list it until it has missed a release.
 type waitlist struct {
 	refusedAt map[string]time.Duration // by node
-	usedAt    time.Duration            // of the latest request for the lease
+	usedAt    time.Duration            // the time of the latest request for the lease
 	pruneAt   time.Duration            // when all waiters must have asked again after a release; zero if none is pending
 }
 
 const (
-	maxWaiters = 64 // nodes per lease; beyond that, the one that was refused longest ago is dropped
+	// maxWaiters limits the nodes that are listed for one lease. Beyond that, the node that was refused longest ago is dropped.
+	maxWaiters = 64
 
 	// askAgainWithin is how soon a waiting candidate with the longest TTL notices a new holder, and polls all voters.
 	askAgainWithin = MaxTerm / 5
