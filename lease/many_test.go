@@ -21,7 +21,7 @@ import (
 func TestANodeHoldsAsManyLeasesAsRelease04(t *testing.T) {
 	testkit.SkipIfShort(t)
 	const ms = time.Millisecond
-	for _, test := range []holding{
+	for _, test := range []manyLeases{
 		{140, 200 * ms, 5 * time.Second},
 		{110, 100 * ms, 2 * time.Second},
 		{320, 100 * ms, 5 * time.Second},
@@ -31,13 +31,13 @@ func TestANodeHoldsAsManyLeasesAsRelease04(t *testing.T) {
 	}
 }
 
-// A holding is many leases that one node acquires one after another, and keeps.
-type holding struct {
+// manyLeases is a test case in which one node acquires many leases one after another, and keeps them.
+type manyLeases struct {
 	leases         int
 	roundTrip, ttl time.Duration
 }
 
-func (test holding) run(t *testing.T) {
+func (test manyLeases) run(t *testing.T) {
 	c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
 	leases := map[string]*lease.Leases{}
 	for name, node := range c.Running() {
