@@ -126,9 +126,9 @@ groups:
       - record: job_peer:nekton_gossip_peer_failed:group
         expr: group by (job, peer) (nekton_gossip_peer_failed unless ignoring (peer) nekton_gossip_deactivated == 1)
       - alert: NektonMemberDown
-        # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day. A scale-in within about 4
-        # minutes of the failure, or within 30 minutes after this alert, looks like a missing replacement. In package gossip, it also
-        # fires for a known node that failed 20 minutes ago, until that is removed or its domain is deactivated.
+        # A member failed 15 minutes ago, and the cluster is still smaller than before. It ends after a day, or with `nekton forget`. A
+        # scale-in within about 4 minutes of the failure, or within 30 minutes after this alert, looks like a missing replacement. In package
+        # gossip, it also fires for a known node that failed 20 minutes ago, until that is removed or its domain is deactivated.
         expr: |
           min by (job) (nekton_members_down - nekton_gossip_inactive_peers_failed or nekton_members_down) > 0
             and job:nekton_incident:bool == 1
@@ -138,6 +138,8 @@ groups:
         for: 15m
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
+          description: >-
+            If it is gone for good, run nekton forget, after ChangeVoters if it is a voter. In package gossip, call UpdateCluster without it.
       # A failure counts if it is at least the third in 30 minutes and another came over 10 minutes earlier, so one partition or a short
       # crash loop does not. Nodes from 0.4 on also say whether one member has caused them. The alert outlasts the backoff between restarts.
       - record: job:nekton_repeated_failure:group

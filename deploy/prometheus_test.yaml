@@ -135,13 +135,28 @@ tests:
         alertname: NektonMemberDown
         exp_alerts:
           - exp_labels: {job: j}
-            exp_annotations: {summary: a member of j has failed and was not restarted or replaced}
+            exp_annotations:
+              summary: a member of j has failed and was not restarted or replaced
+              description: >-
+                If it is gone for good, run nekton forget, after ChangeVoters if it is a voter. In package gossip, call UpdateCluster
+                without it.
       - {<<: *memberDown, eval_time: 23h}
       - eval_time: 26h
         alertname: NektonVoterDown
         exp_alerts:
           - exp_labels: {job: j}
             exp_annotations: {summary: "every node of j misses a voter, so the cluster tolerates fewer failures"}
+
+  - name: a failed member is forgotten, and later a crashed one is replaced
+    interval: 1m
+    input_series:
+      - {series: 'nekton_members{job="j",node="a",state="alive"}', values: 10x59 9x119 8 8 9x70}
+      - {series: 'nekton_members_down{job="j",node="a"}', values: 0x59 1x29 0x89 1x72}
+    alert_rule_test:
+      - {<<: *memberDown, eval_time: 89m}
+      - {eval_time: 91m, alertname: NektonMemberDown, exp_alerts: []}
+      - {eval_time: 170m, alertname: NektonMemberDown, exp_alerts: []}
+      - {eval_time: 4h, alertname: NektonMemberDown, exp_alerts: []}
 
   - name: a scale-in follows a replaced crash
     interval: 1m

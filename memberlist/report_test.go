@@ -151,3 +151,17 @@ func TestAQueryNeedsTheKeyAndTheLabel(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorNamesForceLeaveForAHostThatHasReturnedUnderAnotherName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLAN(t)
+		nodes, _ := l.securedCluster(3, "n")
+		crashLast(t, nodes)
+		join(t, l.start("renamed", 2, secured), nodes[0])
+		time.Sleep(time.Minute)
+		_, found := l.diagnose(l.operator(9, secured))
+		if len(found) != 1 || found[0].Kind != "address reused" || !strings.Contains(found[0].Do, "force-leave") {
+			t.Errorf("got %+v", found)
+		}
+	})
+}

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/nekton-go/nekton/internal/logs"
 )
 
 // A Source sends queries to nodes. *nekton.Node, nekton.Config and *gossip.Node implement it.
@@ -149,7 +146,7 @@ func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply 
 		}
 	}
 	if r.Err == nil && r.Name != m.Name {
-		r.Err = fmt.Errorf("a different node, %s, now listens at %s", logs.Word(r.Name), logs.Word(m.Addr.String()))
+		r.Err = &otherNodeError{r.Name, m.Addr}
 	}
 	if r.Err != nil {
 		r.Answer = Answer{Name: m.Name, Addr: m.Addr}

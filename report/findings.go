@@ -146,6 +146,9 @@ func (s *survey) finding(signs []sign) Finding {
 	if d.detail != "" {
 		f.What += ". " + d.detail
 	}
+	if how := s.retirement(f.Members); how != "" && first > 0 && !f.Note {
+		f.Do += "; " + how
+	}
 	return f
 }
 

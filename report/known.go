@@ -76,8 +76,5 @@ func (s *survey) expectedSign(name string, d diagnosis, failed time.Duration) si
 	if seen, _ := s.Nodes[0].Sees(name); failed > 0 && seen.Heard.IsZero() && d.kind == queryFailed {
 		d = diagnosis{kind: "node failed", detail: "The queried node has never met it, and cannot test it", do: "check the host and the process"}
 	}
-	if failed > 0 {
-		d.do += "; " + removeIfGone
-	}
 	return sign{isDown, name, "", d, failed}
 }

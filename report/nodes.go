@@ -60,7 +60,10 @@ func (s *survey) whyDown(r *Reply) (d diagnosis, failed time.Duration) {
 	if broken := paths[Nothing] + paths[Refusing] + paths[Hanging]; !accused && broken > 0 && broken < s.answered {
 		return d, 0 // it acks probes through other members, so the fault is on the paths that checkPaths reports
 	}
+	var other *otherNodeError
 	switch {
+	case errors.As(r.Err, &other):
+		d = other.diagnosis()
 	case errors.Is(r.Err, ErrEnded) || paths[Refusing] > 0:
 		d.kind, d.detail = "process exited", "The host is up but refuses connections on that port"
 		d.do = restart
