@@ -41,6 +41,11 @@ func (b *bench) callRows() {
 		took := timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }, func(key string) { n.Owners(key, 1) })
 		b.percentiles("Owner of a key among {table/10} members, against go-rendezvous", func(i int) []float64 { return took[i] })
 
+		m, _, stop := newMute(len(names) - 1)
+		defer stop()
+		listed := timeCalls(b.size.calls/100, func(string) { m.list.Members() }, func(string) { n.Members() })
+		b.percentiles("`Members` among {table/10}", func(i int) []float64 { return listed[i] })
+
 		_, p := b.place(b.size.table / 10)
 		b.alone("Owner of a key among {table/10} members in a `Placement`, p50 / p99",
 			p50p99(timeCalls(b.size.calls, func(key string) { p.Owners(key, 1) })[0]))

@@ -130,6 +130,7 @@ func costOfNekton(table int) (c cost) {
 
 // A mute is a transport that gives a member of memberlist what the benchmark sends.
 type mute struct {
+	list    *memberlist.Memberlist
 	in      chan *memberlist.Packet
 	out     chan struct{} // a token for each packet that the member sends
 	streams chan net.Conn
@@ -171,7 +172,7 @@ func (m *mute) exchange(table []byte) {
 
 // newMute starts a member that knows so many others, and has no news. Nothing happens by itself.
 func newMute(others int) (m *mute, table []byte, stop func()) {
-	m = &mute{make(chan *memberlist.Packet), make(chan struct{}, 16), make(chan net.Conn)}
+	m = &mute{in: make(chan *memberlist.Packet), out: make(chan struct{}, 16), streams: make(chan net.Conn)}
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Transport, c.LogOutput, c.EnableCompression = "node-0", m, io.Discard, false
 	c.ProbeInterval, c.GossipInterval, c.PushPullInterval = 0, 0, 0
@@ -179,6 +180,7 @@ func newMute(others int) (m *mute, table []byte, stop func()) {
 	if err != nil {
 		panic(err) // the settings are good
 	}
+	m.list = list
 	f := swim.Frame{Kind: swim.FrameOpen}
 	for i := range others {
 		f.Rows = append(f.Rows, repair.Row{Claim: claim(i + 1)})

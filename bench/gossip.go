@@ -41,8 +41,9 @@ func runVictim(setting string) error {
 
 type gossipFigures struct {
 	usage
-	delays   []float64
-	detected [2]float64 // a killed and a frozen process
+	unchanged usage // once the records are no longer rewritten
+	delays    []float64
+	detected  [2]float64 // a killed and a frozen process
 }
 
 func (b *bench) gossipRows() {
@@ -59,6 +60,9 @@ func (b *bench) gossipRows() {
 	b.figure(what+"packets per node and second", plain, func(i int) float64 { return f[i].packets })
 	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return f[i].dials })
 	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return f[i].cpu })
+	const unchanged = "Package `gossip`, 12 unchanged records of 2 kB: "
+	b.figure(unchanged+"bytes per node and second", bytes, func(i int) float64 { return f[i].unchanged.bytes })
+	b.figure(unchanged+"CPU time per node and second", duration, func(i int) float64 { return f[i].unchanged.cpu })
 }
 
 func (b *bench) measureGossipers(isStandIn bool) (f gossipFigures) {
@@ -77,6 +81,8 @@ func (b *bench) measureGossipers(isStandIn bool) (f gossipFigures) {
 		all = append(all, g)
 	}
 	f.usage, f.delays = b.rewriteRecords(all, load)
+	time.Sleep(5 * load.period) // until the last changes have arrived
+	f.unchanged = b.usageDuring(load.span)
 
 	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
 	time.Sleep(3 * c.Intervals.ProbeInterval) // until they are no longer new
@@ -99,9 +105,7 @@ func (b *bench) rewriteRecords(all []gossiper, load churn) (usage, []float64) {
 	stop := f.keepPublishing(func(i int, value string) { all[i].publish(value) })
 	defer stop()
 	time.Sleep(warmUp)
-	before := b.loopbackUsage()
-	time.Sleep(load.span)
-	u := b.loopbackUsage().minus(before, load.span.Seconds()*gossipers)
+	u := b.usageDuring(load.span)
 
 	var watchers []func(of, value string)
 	for range all {
@@ -150,6 +154,13 @@ func (b *bench) freeAddrs(count int) (addrs []netip.AddrPort) {
 		b.Fatal("too few ports are free")
 	}
 	return addrs
+}
+
+// usageDuring waits for a span, and returns the usage in it, per node and second.
+func (b *bench) usageDuring(span time.Duration) usage {
+	before := b.loopbackUsage()
+	time.Sleep(span)
+	return b.loopbackUsage().minus(before, span.Seconds()*gossipers)
 }
 
 // loopbackUsage returns the traffic of all processes on loopback so far, with all headers, and the CPU time of this one.

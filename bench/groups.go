@@ -71,6 +71,7 @@ type need int
 const (
 	idleMachine need = iota // the group measures real time or CPU time
 	oneCore                 // its figures do not depend on the machine's load
+	ownNetwork              // it needs an idle machine, and a loopback interface that carries only its traffic, with an MTU of 1,500
 )
 
 // groups lists the longest of those that need one core first, so that the cores finish together.
@@ -89,13 +90,14 @@ func groups() []group {
 		{"memory", oneCore, (*bench).memoryRows},
 		{"broadcast", oneCore, (*bench).broadcastRows},
 		{"rewrites", oneCore, (*bench).rewriteRows},
+		{"batches", oneCore, (*bench).batchRows},
 		{"change", oneCore, (*bench).changeRows},
 		{"leases", oneCore, (*bench).leaseRows},
 		{"binaries", oneCore, (*bench).binaryRows},
 		{"values", idleMachine, func(b *bench) { b.valueRows("{members}", b.size.members, b.size.load) }},
 		{"large", idleMachine, func(b *bench) { b.valueRows("{large}", b.size.large, b.size.load/10) }},
 		{"drop-in", idleMachine, (*bench).dropInRows},
-		{"gossip", idleMachine, (*bench).gossipRows},
+		{"gossip", ownNetwork, (*bench).gossipRows},
 		{"growth", idleMachine, (*bench).growthRows},
 		{"packed", idleMachine, (*bench).packedRows},
 		{"processes", idleMachine, (*bench).processRows},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -19,6 +20,7 @@ type peer interface {
 	known() int             // living members, itself included
 	lists(name string) bool // as living
 	publish(value string)
+	publishTags(values []string) // replaces the published value
 	reads(of string) string
 	watch(changed func(of, value string)) // calls changed with the new values of other members
 	broadcast(body []byte) (accepted bool)
@@ -69,6 +71,13 @@ func (o ours) failures() int        { return int(o.Stats().Failed) }
 func (o ours) leave()               { o.stop() }
 func (o ours) publish(value string) { _ = o.Set("key", value) } // it is within the limits
 func (o ours) stop()                { _ = o.Close() }
+
+func (o ours) publishTags(values []string) {
+	o.publish(values[0])
+	for i, value := range values[1:] {
+		_ = o.Set(fmt.Sprint("tag", i), value) // it is within the limits
+	}
+}
 
 func (o ours) reads(of string) string {
 	m, _ := o.Member(of)
@@ -157,6 +166,15 @@ func (m *theirs) publish(value string) {
 	m.own = value
 	m.mu.Unlock()
 	go func() { _ = m.UpdateNode(time.Minute) }() // it waits until the news is sent
+}
+
+// publishTags puts the same keys and values into one string.
+func (m *theirs) publishTags(values []string) {
+	meta := "key=" + values[0]
+	for i, value := range values[1:] {
+		meta += fmt.Sprintf(",tag%d=%s", i, value)
+	}
+	m.publish(meta)
 }
 
 func (m *theirs) reads(of string) string {

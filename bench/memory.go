@@ -7,7 +7,7 @@ import (
 )
 
 // A nodeHeap is the live heap of a whole cluster divided by its size, in bytes.
-type nodeHeap struct{ bare, withValues float64 }
+type nodeHeap struct{ bare, withValues, withTags float64 }
 
 func liveHeap() float64 {
 	runtime.GC()
@@ -33,7 +33,7 @@ func (c *cluster) settledHeap() float64 {
 	return liveHeap()
 }
 
-// measureHeap measures complete nodes that follow their events, before and after each publishes a value.
+// measureHeap measures complete nodes that follow their events, without metadata, with one value each, and with ten.
 func measureHeap(t *testing.T, start kind, members int) (h nodeHeap) {
 	before := liveHeap()
 	c := newCluster(t, start, members)
@@ -46,6 +46,15 @@ func measureHeap(t *testing.T, start kind, members int) (h nodeHeap) {
 		m.publish(numberedValue(0, valueSize))
 	}
 	h.withValues = (c.settledHeap() - before) / float64(members)
+	for _, m := range c.all {
+		var values []string
+		for i := range 10 {
+			values = append(values, numberedValue(i, valueSize))
+		}
+		m.publishTags(values)
+	}
+	time.Sleep(30 * time.Second) // memberlist needs longer to gossip these
+	h.withTags = (c.settledHeap() - before) / float64(members)
 	return h
 }
 
@@ -61,6 +70,8 @@ func (b *bench) memoryRows() {
 	added := float64(more - few)
 	bare := func(i int) float64 { return (large[i].bare - small[i].bare) / added }
 	withValues := func(i int) float64 { return (large[i].withValues - small[i].withValues) / added }
+	withTags := func(i int) float64 { return (large[i].withTags - small[i].withTags) / added }
 	b.figure("Heap per further member, up to {3*members}", bytes, bare)
 	b.figure("Heap per further member, with a value of 20 bytes", bytes, withValues)
+	b.figure("Heap per further member, with ten tags of 20 bytes", bytes, withTags)
 }

@@ -50,7 +50,7 @@ func measureAll(ctx context.Context, o options, groups []group) ([]result, error
 	}
 	_ = running.Wait() // the errors are in failures
 	for i, g := range groups {
-		if g.needs == idleMachine {
+		if g.needs != oneCore {
 			measure(i)
 		}
 	}
@@ -66,7 +66,11 @@ func measureInChild(ctx context.Context, o options, g group) (results []result, 
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, o.limit, fmt.Errorf("it takes longer than -limit %v", o.limit))
 	defer cancel()
-	child := exec.CommandContext(ctx, self, "-group", g.name, fmt.Sprint("-quick=", o.quick), "-sizes="+o.growth)
+	command := []string{self, "-group", g.name, fmt.Sprint("-quick=", o.quick), "-sizes=" + o.growth}
+	if g.needs == ownNetwork && runtime.GOOS == "linux" {
+		command = inOwnNetwork(command)
+	}
+	child := exec.CommandContext(ctx, command[0], command[1:]...)
 	child.Stderr, child.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
 	output, err := child.StdoutPipe()
 	if err != nil {
@@ -86,4 +90,10 @@ func measureInChild(ctx context.Context, o options, g group) (results []result, 
 		err = nil
 	}
 	return results, errors.Join(err, child.Wait(), context.Cause(ctx))
+}
+
+// inOwnNetwork wraps a command in a network namespace. Segmentation offload is off there, so that the interface counts each TCP segment.
+func inOwnNetwork(command []string) []string {
+	const script = `ip link set lo up mtu 1500 gso_max_segs 1 && exec "$@"`
+	return append([]string{"unshare", "--map-root-user", "--net", "sh", "-c", script, "sh"}, command...)
 }
