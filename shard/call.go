@@ -19,8 +19,8 @@ import (
 // A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there. Never return it
 // once the request has had an effect.
 //
-// An inner operation's refusal is not that of the request. If f passes on one of a nested Do or of Node.Ask, Do wraps it, so that Route
-// does not repeat the request. The result matches all that the inner error does, except ErrNotRunning.
+// The refusal of an inner operation does not mean that the request was refused. If f returns the refusal of a nested Do or of Node.Ask, Do
+// wraps it, so that Route does not repeat the request. The result matches all that the inner error does, except ErrNotRunning.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
 	if f == nil {
 		return fmt.Errorf("shard: key %.200q: %w: the function is nil", key, ErrConfig)
@@ -72,19 +72,19 @@ type call struct {
 	cancelRequestsAfter time.Duration // see Config
 
 	mu          sync.Mutex  // guards what follows
-	requests    int         // in progress
-	stopCause   error       // why it accepts no more requests, or nil
+	requests    int         // the number of requests in progress
+	stopCause   error       // why the call accepts no more requests, or nil
 	overdue     *time.Timer // cancels the requests that hold back the stop, or nil
-	hasReturned bool        // the function has
-	failure     error       // what the function has returned before it was canceled
+	hasReturned bool        // the function has returned
+	failure     error       // the error that the function returned before it was canceled, if any
 }
 
 // A phase is a step in the life of a call.
 type phase int
 
 const (
-	serving  phase = iota // it accepts requests, even if the function has returned nil
-	stopping              // it waits for its requests, and then for the function
+	serving  phase = iota // the call accepts requests, even if the function has returned nil
+	stopping              // the call waits for its requests, and then for the function
 	ended
 )
 

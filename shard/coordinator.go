@@ -84,7 +84,7 @@ func (g *Group) campaign(ctx context.Context, latest *atomic.Pointer[verdict]) {
 			g.coordinate(ctx, latest)
 			return nil
 		})
-		pause(ctx, ttl/4) // after resigning, it gives the others a turn
+		pause(ctx, ttl/4) // after resigning, this voter gives the others a turn
 	}
 }
 
@@ -97,10 +97,11 @@ func (g *Group) newJudge() *judge {
 	return j
 }
 
-// coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try. An agent that should yield
-// to a voter of 0.4 coordinates for one TTL at a time, so it stands in only while that voter does not keep the lease.
+// coordinate issues rosters until ctx ends, or until that has failed for so long that another voter should try. If this node should yield
+// to a voter of release 0.4 (see judge.shouldYield), it coordinates for one TTL at a time, and so stands in only while that voter does not
+// keep the lease.
 func (g *Group) coordinate(ctx context.Context, latest *atomic.Pointer[verdict]) {
-	var issued time.Time // when its latest roster was
+	var issued time.Time // when this coordinator last issued a roster
 	began := time.Now()
 	for worked := began; pause(ctx, tick); {
 		var err error
@@ -173,7 +174,7 @@ func (v *view) admissible() map[uint64]uint64 {
 	return tenures
 }
 
-// policies returns those of the members, for the next roster.
+// policies returns the policies of the members for the next roster, without the zero ones.
 func (v *view) policies(members []Member) map[string]policy {
 	policies := map[string]policy{}
 	for _, m := range members {
@@ -203,7 +204,7 @@ func (g *Group) isOutdated(ctx context.Context, v *view, verdict *verdict) (bool
 		id := l.Term.Session
 		listed[id] = l.Term.Tenure
 		if _, isAdmissible := wanted[id]; !isAdmissible {
-			wanted[id] = 0 // it stays listed, without admission
+			wanted[id] = 0 // the session stays listed, but is not admitted
 		}
 	}
 	live := g.registry.live(time.Now())
@@ -278,8 +279,9 @@ func (g *Group) takeCensus(ctx context.Context) (map[uint64]string, error) {
 	return liveSessions(entries, took), nil
 }
 
-// mayStillArrive reports whether this voter has known of a roster that it lacks for less than a TTL. The next roster should follow from
-// the latest, but one that only its issuer has must not hold up all others. Safety does not depend on it.
+// mayStillArrive reports whether a roster that this voter lacks is still worth waiting for, which it is for one TTL after the voter has
+// learned of it. The next roster should follow from the latest, but a roster that only its issuer has must not hold up all later ones.
+// Safety does not depend on this.
 func (g *Group) mayStillArrive(number int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

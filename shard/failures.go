@@ -14,20 +14,22 @@ import (
 
 const (
 	minBackoff = time.Second
-	maxBackoff = 30 * time.Second // a call that has run for so long starts the backoff anew
+	maxBackoff = 30 * time.Second // a call that has run this long resets the backoff
 
 	// newTokenEvery limits the rosters that are issued only for failing keys, because every member has to acknowledge each.
 	newTokenEvery = maxBackoff
 
-	// errorsPerMinute limits the log. Keys share its slots by hash, so that one that always fails does not hide the errors of all others.
+	// errorsPerMinute limits the errors that are logged. Keys are hashed onto that many slots, so that a key that always fails does not hide
+	// the errors of all others.
 	errorsPerMinute = 8
 	maxLoggedError  = 1000 // bytes
 
-	// maxAttempt is how long a call may take to fail, as by a timeout. One that has run for longer has done its work, and ends a series.
+	// maxAttempt is how long a call may take to fail, for example by a timeout. A call that has run for longer has done its work, and ends a
+	// series of errors.
 	maxAttempt = 45 * time.Second
 	// seriesGap is the longest time between two errors of a series.
 	seriesGap = maxBackoff + maxAttempt
-	// minSeries is the number of errors from which a key can be overdue.
+	// minSeries is the number of errors in a series from which a key counts as failing, and can be reported as overdue.
 	minSeries = 3
 )
 
@@ -36,7 +38,7 @@ type failure struct {
 	first, last time.Time
 	count       int
 	ran         time.Duration // how long the latest call took to fail
-	text        string        // of its error
+	text        string        // the text of the latest error
 
 	backoff time.Duration
 	retry   time.Time // when the key may start again
@@ -91,7 +93,8 @@ func (l *failureLog) isBackingOff(key string, now time.Time) bool {
 	return now.Before(l.byKey[key].retry)
 }
 
-// endBackoff lets a key that is new to a session start at once. Its series goes on, or a loop around Run would hide it.
+// endBackoff lets a key that is new to a session start at once. The key's series of errors continues, or an application that calls Run in a
+// loop would hide it.
 func (l *failureLog) endBackoff(key string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,6 +1,6 @@
 package shard
 
-// This file says whose Grace counts.
+// This file decides which Grace applies to a member: its own, or that of a voter.
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ import (
 // unknownGrace stands for the Grace of a voter of 0.4, which does not publish it. No outage lasts that long.
 const unknownGrace = beyondAnyGrace
 
-// applyPolicy works out how long a member may be down. No member fails fast until the judge has watched for a TTL, because until then
-// the members may still be finding this voter.
+// applyPolicy works out how long a member may be down. No member loses its keys at once (failsFast) until the judge has watched for a TTL,
+// because until then the members may still be finding this voter.
 func (j *judge) applyPolicy(r *record) {
 	switch {
 	case r.policy.Serves:
@@ -28,7 +28,8 @@ func (j *judge) applyPolicy(r *record) {
 // voterGraces has the Config.Grace of each voter, by name. It is immutable.
 type voterGraces map[string]time.Duration
 
-// update returns those of the current voters. A voter that is down keeps its latest, which the roster has if this node never saw it.
+// update returns the Grace of each current voter. A voter that is down keeps its last known Grace, which comes from the roster if this node
+// has never seen that voter.
 func (last voterGraces) update(v *view, voters []string) voterGraces {
 	next := voterGraces{}
 	for _, name := range voters {
@@ -55,14 +56,15 @@ func (g voterGraces) longest() (longest time.Duration) {
 	return longest
 }
 
-// configured leaves out the voters that have none.
+// configured returns a copy without the voters that have set no Grace.
 func (g voterGraces) configured() voterGraces {
 	g = maps.Clone(g)
 	maps.DeleteFunc(g, func(_ string, grace time.Duration) bool { return grace == 0 })
 	return g
 }
 
-// shouldYield reports whether another voter should coordinate, because only that one knows when a member's Grace ends.
+// shouldYield reports whether a live voter of release 0.4 should coordinate instead, because only that voter knows when a member's Grace
+// ends.
 func (j *judge) shouldYield(v *view) bool {
 	for name, grace := range j.voterGraces {
 		if _, isUp := v.peers[name]; isUp && grace == unknownGrace {

@@ -36,11 +36,19 @@ var (
 )
 
 const (
-	ttl          = 5 * time.Second        // of check-ins and of the group's leases
-	tick         = 250 * time.Millisecond // how often a voter judges the members
-	stallAfter   = 3 * ttl                // how long an operation fails before that is logged; longer than the voters' quiet period
+	// ttl is the TTL of check-ins and of the group's leases.
+	ttl = 5 * time.Second
+
+	// tick is the interval at which a voter judges the members.
+	tick = 250 * time.Millisecond
+
+	// stallAfter is how long an operation must fail before that is logged. It is longer than the voters' quiet period.
+	stallAfter = 3 * ttl
+
 	defaultGrace = 30 * time.Second
-	maxGroupName = 200 // bytes, so that it fits a topic, a metadata key and a lease's name
+
+	// maxGroupName limits a group's name, in bytes, so that it fits in a topic, a metadata key and a lease's name.
+	maxGroupName = 200
 )
 
 // A Config configures a node's part in a group. The zero value is usable.
@@ -65,11 +73,11 @@ type Config struct {
 
 // Stats describes a group as one node sees it.
 type Stats struct {
-	Name     string            // of the group
-	Members  int               // in the placement
+	Name     string            // the name of the group
+	Members  int               // the number of members in the placement
 	Excluded map[string]string // the members that have lost their keys through a fault, each with the reason
 	Owned    int               // the keys of this node's list that the placement gives to it
-	Running  int               // those of them that have been started
+	Running  int               // the owned keys that have been started
 	Moves    uint64            // keys that changes of the placement have given to this node, or taken from it
 	Failures uint64            // calls of Serve that have returned an error
 }
@@ -88,14 +96,14 @@ type Group struct {
 	unhandle func() // removes this group's handler, and never that of a later one
 	registry *registry
 	view     atomic.Pointer[view]
-	runner   atomic.Pointer[runner] // of the current Serve or Run, or nil; it changes under mu
+	runner   atomic.Pointer[runner] // the runner of the current Serve or Run, or nil; it changes under mu
 
 	failures  failureLog
-	failedRun atomic.Pointer[failedRun] // until the next Serve or Run begins
+	failedRun atomic.Pointer[failedRun] // kept until the next Serve or Run begins
 
-	hasCalledServe, hasCheckedIn atomic.Bool // at any time
+	hasCalledServe, hasCheckedIn atomic.Bool // once set, these stay set
 
-	isAutomatic bool // Vote has joined the group, and not the application
+	isAutomatic bool // the group was joined by Vote, not by the application
 
 	mu      sync.Mutex // guards what follows, and orders changes of view and of the metadata
 	own     status
@@ -103,9 +111,9 @@ type Group struct {
 	keys    *keyList // from SetKeys, or nil
 	isEnded bool     // no further session may begin
 
-	peers        map[string]peer // for the next view
-	peersChanged chan struct{}   // capacity 1
-	missing      int64           // the highest roster that a census has reported before it arrived
+	peers        map[string]peer // the members' latest statuses, for the next view
+	peersChanged chan struct{}   // signals a change of peers; capacity 1
+	missing      int64           // the highest roster number that a census has reported before the roster arrived
 	missingSince time.Time
 }
 

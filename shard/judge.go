@@ -19,22 +19,24 @@ type verdict struct {
 	members  []Member
 	excluded map[string]string
 
-	voterGraces voterGraces // those that are configured
+	voterGraces voterGraces // the Grace of the voters that have set one
 	shouldYield bool        // see judge.shouldYield
 }
 
 // A judge decides which members own keys, by the table of [ownsKeys]. It does no I/O, and counts time in ticks, so a pause of the voter
 // is not held against any member. Safety does not depend on it.
 type judge struct {
-	runGrace        time.Duration // for the members in Run; zero on an agent, which has none of its own
-	isSingleProcess bool          // no other member can come
+	// runGrace is the Grace for members in Run. It is zero on a voter that calls Vote, which has no Grace of its own.
+	runGrace time.Duration
+
+	isSingleProcess bool // no other member can join
 
 	records     map[string]*record
 	voterGraces voterGraces
 	basis       int64
-	watched     time.Duration // since the judge began, or was last suspended
-	sharedFor   time.Duration // for how long a member's keys have outlasted a shared failure
-	allFailing  time.Duration // for how long the keys of every placed member have failed
+	watched     time.Duration // the time since the judge began, or was last suspended
+	sharedFor   time.Duration // how long a shared failure has lasted while some member's keys worked
+	allFailing  time.Duration // how long the keys of every placed member have been failing
 	settling
 }
 
@@ -160,7 +162,7 @@ func (j *judge) situation() situation {
 	return group
 }
 
-// decide applies the table to every member. Those that have lost their keys through a fault are the excluded ones.
+// decide applies the table of ownsKeys to every member. Members that have lost their keys through a fault are the excluded ones.
 func (j *judge) decide(v *view) *verdict {
 	next := &verdict{basis: v.Number, excluded: map[string]string{}}
 	group := j.situation()

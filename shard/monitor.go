@@ -16,8 +16,8 @@ import (
 const (
 	// sampleEvery is how often a monitor looks at the keys.
 	sampleEvery = time.Second
-	// serveExpected is how long after Join a node may be about to call Serve. A probe can overtake the goroutine that does, and one answer is
-	// enough for a rollout to go on.
+	// serveExpected is how long after Join a node is assumed to be about to call Serve. A readiness probe can overtake the goroutine that
+	// calls it, and a single positive answer is enough for a rollout to go on.
 	serveExpected = time.Second
 )
 
@@ -35,7 +35,7 @@ type monitor struct {
 	latest *sample
 }
 
-// startMonitor lists the group's monitor, and runs it until the group ends.
+// startMonitor registers the group's monitor with the node, and runs it until the group ends.
 func (g *Group) startMonitor() {
 	m := &monitor{group: g, began: time.Now(), latest: &sample{view: &view{}}}
 	list := attach.Groups(g.node.AttachPoint())
@@ -73,7 +73,8 @@ func (m *monitor) run() {
 	}
 }
 
-// followFailures updates timeToFail. Only a call that outlasts that time resets it, because a member that is excluded has no key to fail.
+// followFailures updates timeToFail. The value is reset only by a call that has run for longer than it, and not by a lack of failures,
+// because an excluded member has no key that could fail.
 func (m *monitor) followFailures(s *sample, hasWorked bool) {
 	within := cmp.Or(s.timeToFail(), time.Duration(m.timeToFail.Load()))
 	if hasWorked || s.hasCallOf(within) {

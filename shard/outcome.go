@@ -1,7 +1,8 @@
 package shard
 
-// This file takes the keys from a member on which they all fail, as with a broken disk or a bad version. The fault may instead be that of
-// a key, or of something that all members use. So it takes two failing keys, and another member whose keys work.
+// This file takes the keys away from a member on which they all fail, as with a broken disk or a bad version. The fault may instead lie
+// with one key, or with something that all members use. So an exclusion requires at least two failing keys, and another member whose keys
+// work.
 
 import (
 	"time"
@@ -10,23 +11,29 @@ import (
 )
 
 const (
-	// minFailing is how long all keys of a member must fail. One whose keys have worked has its Grace, if that is longer, because a shared
-	// fault may reach the others later.
+	// minFailing is how long all keys of a member must fail before it is excluded. A member whose keys have worked gets its Grace instead, if
+	// that is longer, because a shared fault may reach the other members later.
 	minFailing = 2 * ttl
-	// maxDoublings limits the probation. Only giving a member keys shows whether they work, so each further attempt comes twice as late.
+	// maxDoublings limits how often the probation doubles. Only giving a member keys shows whether they work, so after each further exclusion
+	// the next attempt comes twice as late.
 	maxDoublings = 3
 
 	// keysFail is the reason for such an exclusion. Voters recognize it in a roster, so it is the same in all releases.
 	keysFail = "all its keys fail, while those of another member work"
 )
 
-// An outcome is how a member's calls fare. Members publish the number.
+// An outcome says whether a member's calls work or fail. Members publish the numeric value.
 type outcome int
 
 const (
 	undecided outcome = iota
-	working           // a call has run for maxAttempt, and most keys have not failed for seriesGap, which outlasts the others' backoff
-	failing           // it calls Serve, has several keys, and each has a series of errors
+
+	// working means that a call has run for maxAttempt, and that most keys have not failed for seriesGap, which outlasts the backoff of a
+	// failing key.
+	working
+
+	// failing means that the member calls Serve, has several keys, and each of them has a series of errors.
+	failing
 )
 
 func (s *sample) outcome() outcome {
@@ -58,7 +65,8 @@ func (s *sample) hasCallOf(age time.Duration) bool {
 	return s.runner != nil && s.runner.hasCallSince(s.at.Add(-age))
 }
 
-// timeToFail returns within which time the calls of Serve fail, if every key of this member has failed recently, and otherwise zero.
+// timeToFail returns the longest time that a call of Serve is expected to run before it fails again. It is zero unless every key of this
+// member has failed recently.
 func (s *sample) timeToFail() (longest time.Duration) {
 	if s.runner == nil || !s.runner.serves {
 		return 0
@@ -89,11 +97,20 @@ func (r *runner) hasCallSince(t time.Time) bool {
 
 // A keyHistory is the part of a member's record that follows its outcome.
 type keyHistory struct {
-	hasWorked  bool          // since it was last placed
-	failing    time.Duration // rises while its keys fail and those of another member work, and falls otherwise
-	excluded   time.Duration // for how long the roster has excluded it for that
-	exclusions int           // since its keys last worked
-	cause      cause         // of their failure, likewise
+	// hasWorked says that the member's keys have worked since it was last placed.
+	hasWorked bool
+
+	// failing rises while the member's keys fail and those of another member work, and falls otherwise.
+	failing time.Duration
+
+	// excluded is how long the roster has excluded the member because its keys fail.
+	excluded time.Duration
+
+	// exclusions counts such exclusions since the member's keys last worked.
+	exclusions int
+
+	// cause is what their failure is attributed to. It is reset when they work.
+	cause cause
 }
 
 func (j *judge) followOutcomes(v *view) {
@@ -125,7 +142,8 @@ func (r *record) noteOutcome(o outcome, isAnyWorking bool) {
 	}
 }
 
-// noteExclusion counts by the roster, so that a voter which has just started agrees with the others.
+// noteExclusion advances the time and the count of exclusions. It goes by the roster, so that a voter which has just started agrees with
+// the others.
 func (h *keyHistory) noteExclusion(isExcluded bool) {
 	if !isExcluded {
 		h.excluded = 0

@@ -38,8 +38,11 @@ func (m Member) validate() error {
 type Placement struct {
 	members []Member // sorted by name
 	zones   []int    // for each member, the index of the first member in its zone
-	hashes  []uint64 // one for each unit of weight, since a formula with floating point could differ between platforms
-	holders []int    // for each hash, the index of its member
+
+	// hashes has one hash for each unit of each member's weight. A formula with floating point could differ between platforms.
+	hashes []uint64
+
+	holders []int // for each hash, the index of its member
 }
 
 // NewPlacement returns the placement for a list of members, in any order. It needs no node. If all weights are 1, a key has the same

@@ -3,8 +3,12 @@ package shard
 import "time"
 
 const (
-	probation  = 2 * time.Minute // how long a member must be well for its downtime to be forgotten
-	maxOutages = 6               // an outage costs at least Grace/maxOutages, so that a loop of quick restarts adds up too
+	// probation is how long a member must be well for its downtime to be forgotten.
+	probation = 2 * time.Minute
+
+	// An outage counts as at least Grace/maxOutages of downtime, so that a loop of quick restarts adds up too.
+	maxOutages = 6
+
 	// minLossy is how long a member's health score must be high to count as a fault. Probes of failed members raise the scores of
 	// healthy ones too, until the failures have been detected.
 	minLossy = 3 * ttl
@@ -15,34 +19,42 @@ const (
 // A record is a member's recent history, as one voter has seen it.
 type record struct {
 	Member
-	policy    policy        // that of its latest session
-	grace     time.Duration // how much downtime costs it the keys
-	failsFast bool          // any outage uses up its grace
+	policy    policy        // the policy of the member's latest session
+	grace     time.Duration // the downtime at which the member loses its keys
+	failsFast bool          // any outage uses up the whole grace
 
-	isPlaced   bool   // the roster has it among its members
-	isDraining bool   // it has called Drain, or is leaving
-	isLeaving  bool   // its Serve is ending
-	wasHealthy bool   // it has been without a fault, or placed, since it last drained
-	session    uint64 // the latest that could run keys
-	admitted   term   // its latest tenure that a roster has admitted
-	fault      string // what is wrong with it now, or empty
-	reason     string // the fault that has cost it the keys, or empty
+	isPlaced   bool   // the member is in the roster's placement
+	isDraining bool   // the member has called Drain, or is leaving
+	isLeaving  bool   // the member's Serve is ending
+	wasHealthy bool   // the member has been without a fault, or placed, since it last drained
+	session    uint64 // the latest session that could run keys
+	admitted   term   // the latest tenure that a roster has admitted
+	fault      string // the member's current fault, or empty
+	reason     string // the fault that has cost the member its keys, or empty
 
-	present time.Duration // for how long it has been able to run keys
-	absent  time.Duration // for how long it has been unable to
-	lossy   time.Duration // rises while its health score is high, and falls otherwise
+	present time.Duration // how long the member has been able to run keys
+	absent  time.Duration // how long the member has been unable to run keys
+	lossy   time.Duration // rises while the member's health score is high, and falls otherwise
 
-	isStopped bool          // its latest session ends, or has ended, as planned
-	outage    time.Duration // what its current absence will add to the downtime, unless that turns out to be planned
-	downtime  time.Duration // the sum of its faults since it was last well for the probation
-	well      time.Duration
+	// isStopped says that the member's latest session is ending, or has ended, as planned.
+	isStopped bool
+
+	// outage is what the current absence will add to downtime, unless the absence turns out to be planned.
+	outage time.Duration
+
+	// downtime is the total duration of the member's faults since it last completed a probation.
+	downtime time.Duration
+
+	// well is how long the member has gone without a fault that counts against it.
+	well time.Duration
 
 	keys keyHistory
 }
 
 func (r *record) isOnProbation() bool { return r.downtime >= r.grace || r.isBroken() }
 
-// isOver reports whether the record can go. That of a member which has left stays if it has faults, or a restart would erase them.
+// isOver reports whether the record can be deleted. The record of a member that has left is kept if it has faults, or a restart would erase
+// them.
 func (r *record) isOver() bool {
 	isClean := r.downtime == 0 && r.keys == keyHistory{}
 	return !r.isPlaced && (r.isDraining && isClean || r.absent >= forgetAfter)
@@ -113,7 +125,7 @@ func (r *record) examine(v *view, seen checkIns) {
 	switch {
 	case r.isPlaced:
 		r.wasHealthy = true
-	case r.isDraining: // its next process may be of another version
+	case r.isDraining: // the member's next process may be of another version
 		r.wasHealthy = false
 	case r.absent == 0 && r.fault == "":
 		r.wasHealthy = true
@@ -129,7 +141,7 @@ func (r *record) canRunKeys(v *view, seen checkIns) bool {
 		return true
 	case t.Tenure == 0:
 		return false
-	case t == r.admitted: // a census has missed it since
+	case t == r.admitted: // a census has missed the tenure since it was admitted
 		return false
 	}
 	return r.isPlaced || seen.live[t.Session] != ""
@@ -185,7 +197,8 @@ func (r *record) charge(isCommon bool) {
 	r.well = 0
 	hasJustFailed := r.absent == tick
 	switch {
-	case r.failsFast && hasJustFailed: // even without keys, or a crash loop would get some in the next handover
+	// This counts even for a member without keys, or one in a crash loop would get keys in the next handover.
+	case r.failsFast && hasJustFailed:
 		r.outage = r.grace
 	case !r.isPlaced:
 	case r.absent > 0:

@@ -16,7 +16,7 @@ type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }
 
-// refuse returns the error of Do for a key that does not run. Route recognizes its text, so that is the same in all releases.
+// refuse returns the error of Do for a key that does not run. Route recognizes its text, so the text is the same in all releases.
 func refuse(key string) error {
 	return &refusal{fmt.Errorf("shard: key %.200q: %w", key, ErrNotRunning)}
 }
@@ -41,7 +41,8 @@ func (r *nestedRefusal) As(target any) bool {
 	return !seeksRefusal && errors.As(r.inner, target)
 }
 
-// markRefusal returns the error of a request's function in a form that neither Route nor an outer Do mistakes.
+// markRefusal wraps the error of a request's function, so that Route and an outer Do can tell a refusal of this request from that of a
+// nested one.
 func (g *Group) markRefusal(err error, key string) error {
 	switch {
 	case err == nil:
@@ -50,7 +51,7 @@ func (g *Group) markRefusal(err error, key string) error {
 		return &nestedRefusal{err}
 	case errors.Is(err, ErrNotRunning): // the function itself says that the request has had no effect
 		return &refusal{err}
-	case g.isUnhandled(err, key), isRefusalText(err.Error(), key): // that is true only of a request which the function has sent
+	case g.isUnhandled(err, key), isRefusalText(err.Error(), key): // the error is about a request that the function has sent
 		return &nestedRefusal{err}
 	}
 	return err
@@ -62,7 +63,7 @@ func (g *Group) isUnhandled(err error, key string) bool {
 	switch {
 	case err == nil:
 		return false
-	case errors.As(err, new(*nestedRefusal)): // it has run, so only an ErrNotRunning that send has added on purpose counts
+	case errors.As(err, new(*nestedRefusal)): // the request has run, so only an ErrNotRunning that send has added counts
 		return errors.Is(err, ErrNotRunning) && !errors.As(err, new(*refusal))
 	case errors.Is(err, ErrNotRunning), errors.Is(err, nekton.ErrNoHandler):
 		return true

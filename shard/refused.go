@@ -25,7 +25,7 @@ func (r *refusedGroup) Describe(report.Question) report.ShardView {
 	return report.ShardView{Group: r.name, Waits: []report.Wait{wait}}
 }
 
-// Overdue is part of [attach.Group]. It goes by what the members say, because the other voters may be a quorum.
+// Overdue is part of [attach.Group]. It relies on the members' own status, because the other voters may form a quorum without this one.
 func (r *refusedGroup) Overdue() (string, time.Duration) {
 	for _, m := range r.node.Members() {
 		if s, err := nekton.Get[status](m, Config{Name: r.name}.key("status")); err == nil && s.Overdue {

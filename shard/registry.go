@@ -23,14 +23,14 @@ type request struct {
 	Voters  []string // the sender's voter list
 
 	IsStopping bool `json:",omitempty"` // the session is ending as planned. Release 0.4 does not send it
-	IsBusy     bool `json:",omitempty"` // some of its calls are stopping. Releases 0.4 and 0.5 do not send it
+	IsBusy     bool `json:",omitempty"` // some of the session's calls are stopping. Releases 0.4 and 0.5 do not send it
 }
 
 const checkIn, checkOut, census = "in", "out", "census" // the kinds of requests
 
 // A reply answers a census.
 type reply struct {
-	Roster   int64 // the highest number that the voter has seen
+	Roster   int64 // the highest roster number that the voter has seen
 	Sessions []entry
 }
 
@@ -38,7 +38,7 @@ type reply struct {
 type entry struct {
 	Name    string
 	Session uint64
-	Age     time.Duration // since its latest check-in, at the time of the reply
+	Age     time.Duration // the time since the session's latest check-in, as of the reply
 	IsOut   bool          `json:",omitempty"`
 
 	at         time.Time
@@ -47,13 +47,16 @@ type entry struct {
 
 // A registry is a voter's record of the sessions that have checked in. docs/internals/shard-safety.md rests on its rules V1 to V4.
 type registry struct {
-	isSingleProcess bool // it only knows sessions of its own process, so a restart forgets none
+	isSingleProcess bool // the voter knows only sessions of its own process, so a restart forgets none
 
-	mu        sync.Mutex // guards what follows
-	began     time.Time
-	entries   map[uint64]entry
-	due, next int64     // the roster that members must have acknowledged, and the one that will be due next
-	rotated   time.Time // when next was the latest roster
+	mu      sync.Mutex // guards what follows
+	began   time.Time
+	entries map[uint64]entry
+
+	// due is the number of the roster that members must have acknowledged. next replaces it at the next rotation.
+	due, next int64
+
+	rotated time.Time // the time of the last rotation, when next was the latest roster
 }
 
 func newRegistry(now time.Time) *registry { return &registry{began: now, entries: map[uint64]entry{}} }
@@ -116,12 +119,13 @@ var errOutOfDate = errors.New("the sender's metadata is out of date there: gossi
 func (x *registry) checkInLocked(now time.Time, v *view, from string, r request) error {
 	sender := v.peers[from]
 	e, isKnown := x.entries[r.Session]
-	isNew := !isKnown && sender.Term.Tenure == 0 && len(sender.Busy) == 0 // earlier releases show only there that calls are stopping
+	// Releases 0.4 and 0.5 do not send IsBusy, so only their status shows that calls are stopping.
+	isNew := !isKnown && sender.Term.Tenure == 0 && len(sender.Busy) == 0
 	switch {
 	case r.Session == 0 || sender.Term.Session != r.Session:
 		return errOutOfDate
 	case r.IsBusy: // V4
-	case sender.Seen < x.due: // V3: it would delay every start in the group
+	case sender.Seen < x.due: // V3: the session would delay every start in the group
 		return errOutOfDate
 	case v.isStalled && isNew: // V3
 		return errors.New("it accepts no new session until those that have crashed have expired")
@@ -178,7 +182,8 @@ func (x *registry) checkIns(now time.Time) checkIns {
 	return seen
 }
 
-// liveSessions returns the members' names by session, for the entries of a census that took so long.
+// liveSessions returns the members' names by session, for the live sessions among the entries of a census. took is how long the census
+// took.
 func liveSessions(entries []entry, took time.Duration) map[uint64]string {
 	live := map[uint64]string{}
 	for _, e := range entries {

@@ -15,23 +15,24 @@ type roster struct {
 	Sessions []listing
 	Excluded map[string]string // the reason, by member
 
-	// Policies has those of the members that are not the zero policy, for a voter that starts while a member is down. Release 0.4 lacks it.
+	// Policies holds the members' policies other than the zero one, for a voter that starts while a member is down. Release 0.4 lacks it.
 	Policies map[string]policy `msgpack:",omitempty"`
-	// VoterGraces is for an agent that starts while a voter that has called Join is down. Releases 0.4 and 0.5 lack it.
+	// VoterGraces holds the Grace of each voter that has set one. An agent needs it if it starts while such a voter is down. Releases 0.4 and
+	// 0.5 lack it.
 	VoterGraces voterGraces `msgpack:",omitempty"`
 }
 
 // A policy is what a member asks the voters to do when it is down.
 type policy struct {
-	Serves bool          `msgpack:",omitempty"` // it calls Serve, and not Run
-	Grace  time.Duration `msgpack:",omitempty"` // of its Config
+	Serves bool          `msgpack:",omitempty"` // the member calls Serve, not Run
+	Grace  time.Duration `msgpack:",omitempty"` // the member's Config.Grace
 }
 
 // A listing is a session in a roster.
 type listing struct {
 	Name string
-	Term term  // its Tenure is zero unless the roster admits it
-	From int64 // the number of the roster since which all have admitted that tenure
+	Term term  // Tenure is zero unless the roster admits the session
+	From int64 // the number of the roster since which every roster has admitted this tenure
 }
 
 // A term identifies one tenure of one session.
@@ -42,23 +43,23 @@ type status struct {
 	Zone     string
 	Weight   int
 	Term     term // Session is zero outside Serve and Run, and Tenure is zero while the member can run no keys
-	Lossy    bool // its health score is high
+	Lossy    bool // the member's health score is high
 	Draining bool
-	Seen     int64    // the roster that it acknowledges
+	Seen     int64    // the number of the roster that the member acknowledges
 	Busy     []uint32 // the hashes of the keys whose calls are stopping, sorted
 
 	// Release 0.4 neither sends nor reads what follows.
 	Serves    bool          `msgpack:",omitempty"` // see policy
-	Grace     time.Duration `msgpack:",omitempty"` // likewise
-	Leaving   bool          `msgpack:",omitempty"` // it is draining because Serve ends, and can keep its keys until there is a successor
-	Automatic bool          `msgpack:",omitempty"` // it has joined through Vote, so it does not keep the group in use
-	List      uint64        `msgpack:",omitempty"` // the hash of its list of keys, for diagnosis only
-	Overdue   bool          `msgpack:",omitempty"` // it has an overdue wait, likewise
+	Grace     time.Duration `msgpack:",omitempty"` // see policy
+	Leaving   bool          `msgpack:",omitempty"` // the member drains because Serve ends, and can keep its keys until there is a successor
+	Automatic bool          `msgpack:",omitempty"` // the member has joined through Vote, so it does not keep the group in use
+	List      uint64        `msgpack:",omitempty"` // the hash of the member's list of keys, for diagnosis only
+	Overdue   bool          `msgpack:",omitempty"` // the member has an overdue wait, for diagnosis only
 
 	// Release 0.5 neither sends nor reads what follows.
-	ShowsGrace  bool    `msgpack:",omitempty"` // a Grace of zero is that of its Config
+	ShowsGrace  bool    `msgpack:",omitempty"` // Grace is published, so zero means that the member has set none
 	FailedToken int64   `msgpack:",omitempty"` // the highest token with which a call has returned an error
-	OwnsList    bool    `msgpack:",omitempty"` // it owns every key of its list, for diagnosis only
+	OwnsList    bool    `msgpack:",omitempty"` // the member owns every key of its list, for diagnosis only
 	Outcome     outcome `msgpack:",omitempty"`
 
 	// Release 0.6 neither sends nor reads what follows.

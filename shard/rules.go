@@ -4,16 +4,35 @@ package shard
 type standing int
 
 const (
-	healthy       standing = iota // it can run keys, has no fault, and is not on probation
-	ailing                        // it is placed and can run keys, but has had a fault for less than Grace
-	unfit                         // it can run keys, but is on probation, or has a fault and is not placed
-	neverHealthy                  // it can run keys, but is not placed, and has had a fault since it was first seen
-	broken                        // it can run keys, but they have all failed while those of another member worked
-	away                          // it is placed, calls Run, and has been unable to run keys for less than Grace
-	awayFromServe                 // the same, but it calls Serve
-	gone                          // it cannot run keys, and is not placed or has used up its Grace
-	leaving                       // it is placed and can run keys, but its Serve is ending
-	draining                      // it has called Drain, or its Serve is ending and runs no keys
+	// A healthy member can run keys, has no fault, and is not on probation.
+	healthy standing = iota
+
+	// An ailing member is placed and can run keys, but has had a fault for less than Grace.
+	ailing
+
+	// An unfit member can run keys, but is on probation, or has a fault and is not placed.
+	unfit
+
+	// A neverHealthy member can run keys, but is not placed, and has had a fault since it was first seen.
+	neverHealthy
+
+	// A broken member can run keys, but they have all failed while those of another member worked.
+	broken
+
+	// An away member is placed, calls Run, and has been unable to run keys for less than Grace.
+	away
+
+	// awayFromServe is away for a member that calls Serve.
+	awayFromServe
+
+	// A gone member cannot run keys, and is not placed or has used up its Grace.
+	gone
+
+	// A leaving member is placed and can run keys, but its Serve is ending.
+	leaving
+
+	// A draining member has called Drain, or its Serve is ending and runs no keys.
+	draining
 )
 
 // A situation is the state of the group as a whole.

@@ -22,11 +22,11 @@ type keyFunc = func(ctx context.Context, key string, token int64) error
 // A runner starts and stops the calls of a session. docs/internals/shard-safety.md rests on its rules M1 and M2.
 type runner struct {
 	*session
-	serves  bool // it belongs to Serve, and not to Run
+	serves  bool // the runner belongs to Serve, not to Run
 	f       keyFunc
 	onError func(key string, err error)
 	stop    func()        // begins to end Serve or Run, because the group is closed
-	done    chan struct{} // closed when that has ended
+	done    chan struct{} // closed when Serve or Run has ended
 
 	wantedKeys atomic.Pointer[keyList]
 	isLeaving  atomic.Bool           // Serve is ending, so no call starts
@@ -36,11 +36,11 @@ type runner struct {
 	calls   map[string]*call // by key, until a call has ended
 
 	// What follows belongs to the loop.
-	keys        *keyList        // the latest that it has applied
-	roster      roster          // likewise
-	term        term            // likewise
-	owned       map[string]bool // by those keys and that roster
-	failedToken int64           // see status
+	keys        *keyList        // the key list that the loop has applied last
+	roster      roster          // the roster that the loop has applied last
+	term        term            // the session's current tenure, as the loop has last seen it
+	owned       map[string]bool // the keys of that list that the roster gives to this node
+	failedToken int64           // see status.FailedToken
 }
 
 func (g *Group) newRunner(f keyFunc, stop func()) *runner {
@@ -81,7 +81,7 @@ func (g *Group) end(r *runner) {
 		own.Busy = nil
 		own.List = 0
 		own.FailedToken = 0
-		if own.Leaving { // unlike a Drain, that ends with the session
+		if own.Leaving { // unlike a Drain, leaving ends with the session
 			own.Leaving = false
 			own.Draining = false
 		}
@@ -221,7 +221,8 @@ func (r *runner) maybeStop(key string, c *call, l listing, isAdmitted bool) {
 		c.abort(context.Cause(c.tenure.ctx))
 	case !isAdmitted:
 		c.abort(ErrLost)
-	case c.token < l.From: // a roster has left the tenure out, which a process with frozen clocks does not notice otherwise
+	// A roster has omitted the tenure since the call began. A process with frozen clocks has no other way to notice that.
+	case c.token < l.From:
 		c.abort(ErrLost)
 	case !r.owned[key] && r.keys.has(key):
 		c.stop(ErrMoved)

@@ -15,7 +15,8 @@ const (
 	// listsOverdueAfter is how long lists may differ, so that members can poll them once a minute.
 	listsOverdueAfter = 90 * time.Second
 
-	maxShown = 200 // bytes of a key or an error in a log line or report
+	// maxShown limits the bytes of a key or an error in a log line or report.
+	maxShown = 200
 )
 
 // A sample is the state of a node's keys at one moment. It is immutable once takeSample has returned it.
@@ -25,16 +26,16 @@ type sample struct {
 	at    time.Time
 	view  *view
 	own   status
-	stats Stats // as of own
+	stats Stats // read together with own
 
 	runner    *runner             // nil outside Serve and Run
 	failedRun *failedRun          // nil unless the latest Run has ended with a key's error
-	list      *keyList            // of one of those, or nil
-	shares    map[string][]string // that list by owner
+	list      *keyList            // the keys of runner or of failedRun, or nil
+	shares    map[string][]string // the keys of list, by owner
 	failures  map[string]failure
 	holders   map[uint32]string // the members whose calls are stopping, by the key's hash
 	laggard   string            // a member that has not acknowledged the roster, or empty
-	lastOwner string            // if the placement is empty: a member that has left it last, through a fault
+	lastOwner string            // if the placement is empty: the last member that a fault removed from it
 
 	since, earlier map[condition]time.Time // when the conditions of this sample, and of the previous one, began
 

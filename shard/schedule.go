@@ -6,16 +6,21 @@ import (
 )
 
 const (
-	maxSettle      = 5 * time.Second // how long the wanted members must stay the same before keys move; less with a short Grace
-	handoverSettle = time.Second     // the same while a member is leaving, since its process waits for the move
-	maxDefer       = 3               // a stream of changes defers a move by at most so many settling times
+	// maxSettle is how long the wanted members must stay the same before keys move. A short Grace shortens it.
+	maxSettle = 5 * time.Second
+
+	// handoverSettle replaces maxSettle while a member is leaving, since its process waits for the move.
+	handoverSettle = time.Second
+
+	// maxDefer is the number of settling times by which a stream of changes can defer a move at most.
+	maxDefer = 3
 )
 
 // settling is the part of a judge that decides when the wanted members replace the current ones.
 type settling struct {
 	current, wanted []Member
-	stable          time.Duration // for how long wanted has been the same
-	deferred        time.Duration // for how long wanted has differed from the same current members
+	stable          time.Duration // how long wanted has been the same
+	deferred        time.Duration // how long wanted has differed from the same current members
 }
 
 // schedule returns the part of the wanted verdict that is due.
@@ -28,7 +33,7 @@ func (j *judge) schedule(v *view, wanted *verdict) *verdict {
 	settle := j.settlingTime(v)
 	isSettled := j.advance(v.Members, wanted.members, settle)
 	if isSettled && !j.shouldAwaitExpiry(v) {
-		// A crash loop under ever new names always has a member that has just started.
+		// New members must have settled individually too, because a crash loop under ever new names always has a member that has just started.
 		members := j.without(wanted.members, func(r *record) bool { return !r.isPlaced && r.present < settle })
 		if len(members) > 0 || j.count(leaving) == 0 {
 			return &verdict{basis: v.Number, members: members, excluded: wanted.excluded}
@@ -37,7 +42,8 @@ func (j *judge) schedule(v *view, wanted *verdict) *verdict {
 	return j.failOver(v, wanted)
 }
 
-// failOver returns the current members. If one in Serve has failed, it leaves out all that have.
+// failOver returns a verdict with the current members. If a member in Serve has failed, the verdict leaves out all members that have
+// failed.
 func (j *judge) failOver(v *view, wanted *verdict) *verdict {
 	hasFailed := func(r *record) bool {
 		_, isWanted := slices.BinarySearchFunc(wanted.members, r.Member, byName)

@@ -12,15 +12,21 @@ import (
 )
 
 const (
-	usable     = ttl - ttl/10          // how long a member relies on a check-in; the rest covers clock drift, and the time to stop
-	firstPause = 25 * time.Millisecond // between the first check-ins, which can overtake the member's status; it doubles up to ttl/4
-	lossyScore = 3                     // the health score from which a member counts as losing most packets
+	// usable is how long a member relies on a check-in. The rest of the TTL covers clock drift, and the time that calls need to stop.
+	usable = ttl - ttl/10
+
+	// firstPause is the initial pause between check-ins, which doubles up to ttl/4. It is short because the first check-ins can overtake the
+	// member's status, and are then refused.
+	firstPause = 25 * time.Millisecond
+
+	// lossyScore is the health score from which a member counts as losing most packets.
+	lossyScore = 3
 )
 
 // A tenure is a period in which a quorum of voters knows without interruption that a session may be running keys.
 type tenure struct {
 	number uint64
-	ctx    context.Context // the parent of its calls
+	ctx    context.Context // the parent context of the tenure's calls
 	cancel context.CancelCauseFunc
 	since  atomic.Pointer[time.Time] // when the latest check-in that a quorum accepted was sent
 }
@@ -42,7 +48,7 @@ func (t *tenure) check() bool {
 type session struct {
 	*Group
 	id      uint64
-	tenure  atomic.Pointer[tenure] // the latest; nil before the first
+	tenure  atomic.Pointer[tenure] // the latest tenure; nil before the first
 	changed chan struct{}          // see wake; capacity 1
 
 	failingSince atomic.Pointer[time.Time] // nil while check-ins succeed
@@ -86,7 +92,7 @@ func (s *session) keep(ctx, parent context.Context) {
 	tasks.Wait()
 	last, cancel := context.WithTimeout(context.Background(), ttl/10)
 	defer cancel()
-	_, _ = s.askVoters(last, &tasks, s.request(parent, checkOut)) // without it, the session expires
+	_, _ = s.askVoters(last, &tasks, s.request(parent, checkOut)) // if the checkout fails, the session expires
 	tasks.Wait()
 }
 
@@ -110,7 +116,8 @@ func (s *session) checkIn(ctx, running context.Context, tasks *sync.WaitGroup) e
 	return err
 }
 
-// noteFailedCheckIn logs failures that last. They count from now, since the check-in may have been sent before a pause of the process.
+// noteFailedCheckIn logs a warning once check-ins have failed for stallAfter. The time counts from when the first failure is seen, since
+// that check-in may have been sent before a pause of the process.
 func (s *session) noteFailedCheckIn(ctx context.Context, err error) {
 	now := time.Now()
 	since := s.failingSince.Load()

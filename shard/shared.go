@@ -14,7 +14,7 @@ type cause int
 const (
 	unknownCause cause = iota
 	sharedCause        // the keys have failed on most members
-	ownCause           // the failure has outlasted the time in which it was shared, or maxShared of an exclusion
+	ownCause           // the failure has outlasted the time in which it counted as shared, or an exclusion has lasted maxShared
 )
 
 // excuseSharedFailure keeps a failure of most members from counting against them, and ends the exclusions that it has caused. The other
@@ -43,8 +43,8 @@ func (j *judge) excuseSharedFailure(v *view) {
 	}
 }
 
-// limitSharedFailure attributes a shared failure to its members after maxShared. They have one clock, which runs until their keys work
-// again, so a failure gains no time by spreading slowly. A member that earns an exclusion in between is not excused again, or keys
+// limitSharedFailure attributes a shared failure to its members after maxShared. All of them share one timer, which runs until their keys
+// work again, so a failure gains no time by spreading slowly. A member that earns an exclusion in between is not excused again, or keys
 // would flap while a failure is shared only now and then.
 func (j *judge) limitSharedFailure(isAnyWorking bool) {
 	if isAnyWorking {

@@ -18,15 +18,19 @@ import (
 // A view is what a node knows about its group at one moment. It is immutable.
 type view struct {
 	roster
-	placement *Placement      // of the roster, with Member.Down
+	placement *Placement      // the roster's placement, with Member.Down filled in
 	peers     map[string]peer // the live members that have joined the group, this node included
 	replaced  chan struct{}   // closed when there is a later view
 
-	blockedSince time.Time // since when no roster has had the acknowledgments of all its sessions; zero if this one has
-	isStalled    bool      // that had lasted for a TTL when a roster arrived, so one crash does not explain it
+	// blockedSince is the time since which no roster has been acknowledged by all its sessions, so that no key could start. It is zero if
+	// this roster has been.
+	blockedSince time.Time
+
+	// isStalled says that starts had already been blocked for a TTL when a roster arrived, which a single crash does not explain.
+	isStalled bool
 }
 
-// batchTime is how long changes of the members' status are collected for the next view, for each member. Every member acknowledges
+// Status changes are collected for the next view for batchTime, multiplied by the number of members. Every member acknowledges
 // every roster, and a view for each acknowledgment would cost every node time in proportion to the square of the members.
 const batchTime = 200 * time.Microsecond
 
@@ -59,9 +63,9 @@ func (v *view) noteBlockage(old *view) {
 
 type peer struct {
 	status
-	problem      string // of its Check
+	problem      string // the error of the member's Check, or empty
 	isSuspect    bool
-	isGraceKnown bool // some status of its process has shown that it publishes its Grace
+	isGraceKnown bool // an earlier or the current status has shown that the process publishes its Grace
 }
 
 // views yields the current view and then each later one, until ctx or the group ends. A slow loop skips some.
@@ -160,7 +164,8 @@ func (g *Group) readRoster(e nekton.Event) error {
 
 func (g *Group) isVoter(name string) bool { return slices.Contains(g.node.VoterList().Names, name) }
 
-// adopt makes a roster the current one, unless that has a higher number. Every voter publishes it, so that it outlasts its issuer.
+// adopt makes a roster the current one, unless the current one has the same or a higher number. Every voter publishes it, so that it
+// outlasts its issuer.
 func (g *Group) adopt(r roster) error {
 	p, err := r.placement()
 	if err != nil {
@@ -177,7 +182,7 @@ func (g *Group) adopt(r roster) error {
 	}
 	g.replaceLocked(r, p)
 	for _, name := range slices.Sorted(maps.Keys(r.Excluded)) {
-		isHistory := old.Number == 0 && name != g.node.Name() // it happened before this member joined
+		isHistory := old.Number == 0 && name != g.node.Name() // the exclusion happened before this member joined
 		if old.Excluded[name] == "" && !isHistory {
 			g.log.Warn("nekton: shard member excluded", "member", name, "reason", r.Excluded[name])
 		}

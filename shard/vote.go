@@ -65,7 +65,7 @@ type voter struct {
 	leases  *lease.Leases
 	pace    logs.Pace
 	seats   map[string]*seat         // by group
-	refused map[string]*refusedGroup // likewise; at most MaxGroups of them, which bounds the node's reports
+	refused map[string]*refusedGroup // by group; at most MaxGroups, which bounds the node's reports
 	changed chan struct{}            // a member has joined or left a group; capacity 1
 
 	mu      sync.Mutex                 // guards what follows
@@ -79,14 +79,14 @@ type seat struct {
 	unusedSince time.Time // zero while the group has members
 }
 
-// A heardRoster is the latest that a node has seen while it was no voter. If it replaces the voters, its first roster has to follow from
-// theirs, or it would admit every tenure anew, and all calls would end.
+// A heardRoster is the latest roster that a node has seen while it was not a voter. If the node replaces the voters, its first roster has
+// to follow from theirs, or it would admit every tenure anew, and all calls would end.
 type heardRoster struct {
 	roster
 	at time.Time
 }
 
-// note follows the metadata of package shard. It decodes no other.
+// note handles an event of a member. It decodes only the metadata of package shard.
 func (v *voter) note(e nekton.Event) {
 	if e.Kind == nekton.Gone {
 		v.forgetMember(e.Member.Name)
@@ -168,7 +168,8 @@ func (v *voter) untilDue() time.Duration {
 	return wait
 }
 
-// groupsInUse returns the names in order, so that voters with too many groups choose the same ones. It forgets old rosters of the others.
+// groupsInUse returns the names of the groups that have members. They are sorted, so that voters with too many groups choose the same ones.
+// It also forgets the old rosters of unused groups.
 func (v *voter) groupsInUse() []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -236,7 +237,7 @@ func (v *voter) join(name string) error {
 	}
 	v.seats[name] = &seat{group: g}
 	if r, ok := v.takeRoster(name); ok {
-		_ = g.adopt(r) // if it is invalid, the group logs that when it reads the voter's metadata
+		_ = g.adopt(r) // if the roster is invalid, the group logs that when it reads the voter's metadata
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package shard
 
-// This file says why keys do not run. A node judges its own keys one by one, and those of another member by whether that is available.
+// This file finds out why keys do not run. A node examines its own keys one by one. For the keys of another member, it checks only whether
+// that member is available.
 
 import (
 	"fmt"
@@ -13,7 +14,7 @@ import (
 
 func keyWaits(key string) condition { return condition{kind: "key", name: key} }
 
-// ownerIsMissing has an empty name if there is no owner at all.
+// ownerIsMissing returns the condition that an owner is unavailable. The name is empty if there is no owner at all.
 func ownerIsMissing(name string) condition { return condition{kind: "owner", name: name} }
 
 func (s *sample) newWait(c condition, cause, name, detail string) *report.Wait {
@@ -183,7 +184,7 @@ func (s *sample) checkFailedRuns() {
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.failures)) {
 		owner := s.view.placement.owner(key)
-		isChecked := owner.Name == s.self && !owner.Down // by checkOwnKeys
+		isChecked := owner.Name == s.self && !owner.Down // checkOwnKeys has covered the key
 		f := s.failures[key]
 		w := f.wait(s.self, f.last)
 		if w.Overdue && !isChecked && s.list.has(key) {
@@ -192,9 +193,9 @@ func (s *sample) checkFailedRuns() {
 	}
 }
 
-// checkLists reports this node's list if another is at least as common among the placed members. The time counts anew whenever the list
-// changes or a placed member is replaced, because lists differ throughout a rollout, and may always differ if they change often.
-// Nothing is wrong if each member lists only keys that it owns.
+// checkLists reports a wait if a key list other than this node's is at least as common among the placed members. The time counts anew
+// whenever the list changes or a placed member is replaced, because lists differ throughout a rollout, and may always differ if they change
+// often. Nothing is wrong if each member lists only keys that it owns.
 func (s *sample) checkLists() {
 	if s.own.List == 0 || !s.view.placement.has(s.self) {
 		return

@@ -27,7 +27,7 @@ var shardMutants = []mutant{
 	{"rule M3: a call that has failed ends while a request runs", "shard.TestTheRequestsOfAFailedCall", "shard/call.go",
 		"c.requests > 0 || !c.hasReturned", "c.requests > 0 && c.failure == nil || !c.hasReturned"},
 	{"rule S1: a member uses the whole TTL", "shard.TestAMemberThatIsCutOff", "shard/session.go",
-		"ttl - ttl/10 ", "ttl + ttl/20 "},
+		"= ttl - ttl/10", "= ttl + ttl/20"},
 	{"rule M1: a call outlives a roster that left it out", "shard.TestCallsRestart", "shard/runner.go",
 		"c.token < l.From:", "l.From < 0:"},
 	{"rule S1: a check-in counts from its response", "shard.TestMembersAreSafe", "shard/session.go",
