@@ -107,13 +107,13 @@ func manyNodes() (names []string) {
 	return append(names, "x1")
 }
 
-// traffic returns the packets per second of the average node and of the busiest, and the average bytes per second over UDP and TCP.
+// traffic returns the packets per second of the average node and of the busiest, and the average bytes per second over TCP.
 func (s *sites) traffic() (mean, most, bytes float64) {
 	const window = 30 * time.Second
 	type counters struct{ packets, bytes uint64 }
 	read := func(name string) counters {
 		stats := s.nodes[name].Stats()
-		return counters{stats.PacketsSent, stats.BytesSent + stats.TCPBytesSent}
+		return counters{stats.PacketsSent, stats.TCPBytesSent}
 	}
 	before := map[string]counters{}
 	for name := range s.nodes {
@@ -155,11 +155,14 @@ func TestOnlyAMissingNodeCostsPackets(t *testing.T) {
 				step.happens(s)
 				time.Sleep(70 * time.Second)
 				mean, most, bytes := s.traffic()
-				t.Logf("%d nodes, %v, %s: %.2f packets/s, at most %.2f, %.0f B/s", len(names), provider, step.name, mean, most, bytes)
+				t.Logf("%d nodes, %v, %s: %.2f packets/s, at most %.2f, %.0f B/s over TCP", len(names), provider, step.name, mean, most, bytes)
 				if provider != exclusive {
 					usual = append(usual, most)
 				} else if most > 1.2*usual[i]+step.extra {
 					t.Errorf("%s: a node sends %.2f packets a second, against %.2f", step.name, most, usual[i])
+				}
+				if bytes > 100 {
+					t.Errorf("%s: a node sends %.0f bytes a second over TCP", step.name, bytes)
 				}
 			}
 		})

@@ -22,8 +22,8 @@
 //
 //  3. A call works wherever a probe does: it uses both protocols, is bound to no process, and gets a reply from a node that does not
 //     list the caller. It carries a roll in both directions. Calls go to all members, not to a sample, so a roll crosses each of the four
-//     links within one sweep of its caller. The time for all four is the span. A relay sweeps once its caller does. B
-//     sweeps too: either it misses a peer, or it pings A directly, and gets the want with the ack.
+//     links within one sweep of its caller. The time for all four is the span. A relay sweeps once its caller does. B sweeps too: either it
+//     misses a peer, or it pings A directly, and gets the want with the ack.
 //
 //  4. If A has a direct link to B, B is alive at A, or the late ack of a failed probe counts as a statement. Otherwise A misses B from
 //     its first probe on, whether that fails or needs a relay. The want reaches B within a span, and from then on B's statements reach A,

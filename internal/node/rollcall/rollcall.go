@@ -32,12 +32,15 @@ type Part struct {
 	peers map[uint64]*peer // the known ones, by the hash of the name
 
 	// These two include nodes that are not known here, since this node may be the only link to them. See limit.
-	wants      map[uint32]time.Duration // until when
+	wants      map[uint32]interval
 	statements map[uint64]statement
 
 	sweep sweep
 	out   Outcome
 }
+
+// An interval is the time for which this node holds a want.
+type interval struct{ since, until time.Duration }
 
 // A Report is the state of a known peer, for package quorum.
 type Report struct {
@@ -74,7 +77,7 @@ var errTooMany = errors.New("a roll call names far more nodes than are known her
 func New(cfg Config) *Part {
 	return &Part{
 		cfg: cfg, self: member.Hash(cfg.View.Self().Name),
-		peers: map[uint64]*peer{}, wants: map[uint32]time.Duration{}, statements: map[uint64]statement{},
+		peers: map[uint64]*peer{}, wants: map[uint32]interval{}, statements: map[uint64]statement{},
 	}
 }
 
@@ -106,7 +109,7 @@ func (p *Part) Ready(now time.Duration) Outcome {
 
 // expire drops the wants and statements whose time is over.
 func (p *Part) expire(now time.Duration) {
-	maps.DeleteFunc(p.wants, func(_ uint32, until time.Duration) bool { return until <= now })
+	maps.DeleteFunc(p.wants, func(_ uint32, held interval) bool { return held.until <= now })
 	for _, author := range slices.Sorted(maps.Keys(p.statements)) {
 		if now < p.statements[author].made+p.lifetime() {
 			continue
@@ -129,9 +132,19 @@ func (p *Part) issueWants(now time.Duration) {
 		}
 		peer.missedSince = min(peer.missedSince, now)
 		lasts := min(firstWant+wantGrowth*(now-peer.missedSince), p.span())
-		p.wants[uint32(id)] = max(p.wants[uint32(id)], now+lasts)
+		p.holdWant(now, uint32(id), now+lasts)
 		p.noteTraffic(peer)
 	}
+}
+
+// holdWant begins or prolongs a want.
+func (p *Part) holdWant(now time.Duration, of uint32, until time.Duration) {
+	held, isHeld := p.wants[of]
+	if !isHeld {
+		held.since = now
+	}
+	held.until = max(held.until, until)
+	p.wants[of] = held
 }
 
 // beginRoll returns a roll with a new statement of this node.
@@ -146,12 +159,12 @@ func (p *Part) beginRoll(now time.Duration, to string) roll {
 // through to that node, and it makes none while it misses no peer itself.
 func (p *Part) summons(now time.Duration, name string) []byte {
 	of := uint32(member.Hash(name))
-	if p.wants[of] <= now || p.hasLeft() {
+	if p.wants[of].until <= now || p.hasLeft() {
 		return nil
 	}
 	r := p.beginRoll(now, name)
 	r.isReply = true
-	r.wants = []want{{of, p.wants[of]}}
+	r.wants = []want{{of, p.wants[of].until}}
 	return r.encode(now)
 }
 
@@ -163,13 +176,14 @@ func (p *Part) rollFor(now time.Duration, name string, call *roll) []byte {
 	r := p.beginRoll(now, name)
 	r.isReply = call != nil
 	for _, of := range slices.Sorted(maps.Keys(p.wants)) {
-		if until := p.wants[of]; until > now {
+		if until := p.wants[of].until; until > now {
 			r.wants = append(r.wants, want{of, until})
 		}
 	}
 	for _, author := range slices.Sorted(maps.Keys(p.statements)) {
 		s := p.statements[author]
-		isWanted := p.wants[uint32(author)] > now
+		wanted := p.wants[uint32(author)]
+		isWanted := now < wanted.until && s.made >= wanted.since // the last statements of a lost site would only fill the packet
 		hasOtherMap := call != nil && len(s.inactive) > 0 && !slices.Equal(s.inactive, call.statements[0].inactive)
 		if isWanted || hasOtherMap {
 			r.statements = append(r.statements, s)
@@ -182,13 +196,13 @@ func (p *Part) rollFor(now time.Duration, name string, call *roll) []byte {
 func (p *Part) merge(now time.Duration, r *roll) (err error) {
 	p.noteSender(now, r)
 	for _, w := range r.wants {
-		until, isHeld := p.wants[w.of]
+		_, isHeld := p.wants[w.of]
 		switch {
 		case w.until <= now:
 		case !isHeld && len(p.wants) >= p.limit():
 			err = errTooMany
 		default:
-			p.wants[w.of] = max(until, min(w.until, now+p.span()))
+			p.holdWant(now, w.of, min(w.until, now+p.span()))
 			p.sweep.wake(now)
 		}
 	}

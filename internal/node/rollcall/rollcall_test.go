@@ -166,6 +166,21 @@ func TestOnlyAStatementFromAfterTheMissCounts(t *testing.T) {
 	}
 }
 
+func TestTheLastStatementsOfALostSiteAreNotPassedOn(t *testing.T) {
+	w := newWorld(6)
+	w.nodes[0].misses["5"] = true
+	w.run(t, 10*time.Second)
+	for i := 2; i < 6; i++ {
+		w.nodes[i].isStopped = true
+		w.nodes[0].misses[nameOf(i)] = true
+	}
+	delete(w.nodes[0].misses, "5")
+	w.run(t, 30*time.Second)
+	if r, err := parseRoll(w.now, w.nodes[0].lastPacket.Pieces[0]); err != nil || len(r.wants) != 3 || len(r.statements) != 1 {
+		t.Errorf("the roll is %+v, with the error %v", r, err)
+	}
+}
+
 func TestARollCallEndsWithItsCause(t *testing.T) {
 	w := newWorld(11)
 	sent := func(d time.Duration) (n int) {

@@ -93,7 +93,7 @@ func (p *Part) isCalled(now time.Duration, m *member.Member) bool {
 	if id == p.self || p.hasLeft() || !p.cfg.Answers(m.Name) {
 		return false
 	}
-	_, isHeardOf := p.statements[id]
+	isHeardOf := p.statements[id].made > m.Since
 	mayRun := m.State == member.Dead && (isHeardOf || now < max(m.Since, m.Heard)+minLifetime)
 	return m.State.Live() || mayRun
 }

@@ -22,7 +22,7 @@ var exclusiveMutants = []mutant{
 	{"rollcall: a repeated call has no padding", "internal/node/rollcall.TestACallReachesAProcessThatHasRestartedUnnoticed",
 		"internal/node/rollcall/sweep.go", "append(call, padding...)", "append(call, padding[:0]...)"},
 	{"rollcall: an ack summons no node", "internal/node/rollcall.TestANodeThatNoCallReachesLearnsFromAnAckThatItIsWanted",
-		"internal/node/rollcall/rollcall.go", "p.wants[of] <= now ||", "true ||"},
+		"internal/node/rollcall/rollcall.go", "p.wants[of].until <= now ||", "true ||"},
 	{"rollcall: no map is passed on", "internal/node/rollcall.TestTheMapOfAVoterArrivesThroughARelayAndExpires",
 		"internal/node/rollcall/rollcall.go", "len(s.inactive) > 0 &&", "false &&"},
 }
