@@ -59,3 +59,21 @@ func TestAHostThatReturnsUnderAnotherNameIsNoNetworkFault(t *testing.T) {
 		})
 	}
 }
+
+func TestInPackageGossipOnlyAKnownNodeIsRetiredWithUpdateCluster(t *testing.T) {
+	now := time.Now()
+	for _, known := range [][]string{{"a", "b"}, {"a"}} {
+		cluster := report.Cluster{Nodes: []report.Reply{
+			{Answer: report.Answer{
+				Name: "a", Time: now, Joined: true, Alive: 1, Settings: map[string]string{"GossipVersion": "v2"},
+				Provider: "QUORUM_PROVIDER_DEFAULT", Domains: []report.Domain{{Active: true, Nodes: known}},
+				Members: []report.Member{{Name: "a", State: report.Alive}, {Name: "b", State: report.Failed, Since: now.Add(-time.Minute)}},
+			}},
+			{Answer: report.Answer{Name: "b"}, Err: report.ErrEnded},
+		}}
+		found := cluster.Findings(nil)
+		if len(found) != 1 || strings.Contains(found[0].Do, "forget") || strings.Contains(found[0].Do, "UpdateCluster") != (len(known) == 2) {
+			t.Errorf("with the known nodes %v, got %+v", known, found)
+		}
+	}
+}
