@@ -100,7 +100,7 @@ type Config struct {
 	PushPullInterval time.Duration
 	PushPullNodes    int
 
-	// GossipToTheDeadTime has no effect. Nodes try to reconnect to failed members for a day, and let them rejoin.
+	// GossipToTheDeadTime has no effect. Nodes let failed members rejoin, and by default try to reconnect to them for a day.
 	GossipToTheDeadTime time.Duration
 	// DeadNodeReclaimTime has no effect. A node at another address takes over a failed member's name once it
 	// acknowledges a ping.
@@ -238,9 +238,13 @@ func (c *Config) complete() error {
 	return errors.Join(errs...)
 }
 
-// isEnabled reads a boolean environment variable, which is false by default.
-func isEnabled(variable string) (bool, error) {
-	value := cmp.Or(os.Getenv(variable), "0")
+// reconnect is the environment variable that can turn the search for failed members off. serf searches by itself, and skips the members
+// that an operator has removed with force-leave. A node never learns of those, so its own search would bring them back.
+const reconnect = "NEKTON_RECONNECT"
+
+// isEnabled reads a boolean environment variable.
+func isEnabled(variable string, byDefault bool) (bool, error) {
+	value := cmp.Or(os.Getenv(variable), strconv.FormatBool(byDefault))
 	on, err := strconv.ParseBool(value)
 	if err != nil {
 		return false, fmt.Errorf("environment variable %s is %q, want 1 or 0", variable, value)

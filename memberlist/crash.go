@@ -7,7 +7,7 @@ const fastCrashDetection = "NEKTON_FAST_CRASH_DETECTION"
 // detectsCrashes reports whether the node uses fast crash detection, which relies on direct TCP connections to every member. A custom
 // Transport may close a connection, or refuse one, while the member is alive.
 func (m *Memberlist) detectsCrashes() (bool, error) {
-	on, err := isEnabled(fastCrashDetection)
+	on, err := isEnabled(fastCrashDetection, false)
 	if !on {
 		return false, err
 	}

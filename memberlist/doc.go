@@ -13,6 +13,11 @@
 // by default, because a quick restart then appears as a failure and a join. It stays off if the Config sets Transport,
 // DisableTcpPings or DisableTcpPingsForNode.
 //
+// # Reconnects
+//
+// Nodes try to reconnect to failed members for a day, so that partitions heal. Set NEKTON_RECONNECT=0 for serf, and for
+// applications that embed it. serf reconnects by itself, and a node's own attempts would undo its force-leave.
+//
 // # Delegates
 //
 // A single goroutine delivers membership events, name conflicts, ping results and user messages to the delegates, in

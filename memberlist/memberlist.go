@@ -56,8 +56,8 @@ type Memberlist struct {
 }
 
 // Create starts a node as a cluster of one. Peers can join it immediately; call [Memberlist.Join] to join an existing
-// cluster. Create reads the environment variables NEKTON_MEMBERLIST_CALLS and NEKTON_FAST_CRASH_DETECTION, and fails
-// if one is set to anything but a boolean: see the package documentation.
+// cluster. Create reads the environment variables NEKTON_MEMBERLIST_CALLS, NEKTON_RECONNECT and
+// NEKTON_FAST_CRASH_DETECTION, and fails if one is set to anything but a boolean: see the package documentation.
 func Create(conf *Config) (*Memberlist, error) { return create(conf, openSockets) }
 
 // An opener opens the default transport, and returns it with the advertised address.
@@ -114,7 +114,11 @@ func (m *Memberlist) start(open opener) error {
 	if err != nil {
 		return err
 	}
-	m.usesMemberlistCalls, err = isEnabled(memberlistCalls)
+	m.usesMemberlistCalls, err = isEnabled(memberlistCalls, false)
+	if err != nil {
+		return err
+	}
+	reconnects, err := isEnabled(reconnect, true)
 	if err != nil {
 		return err
 	}
@@ -122,7 +126,9 @@ func (m *Memberlist) start(open opener) error {
 	if protocol.DetectCrashes, err = m.detectsCrashes(); err != nil {
 		return err
 	}
-	n, err := node.New(node.Config{Name: c.Name, Release: inspect.Release(), Protocol: protocol, Meta: meta, Versions: c.versions()})
+	n, err := node.New(node.Config{
+		Name: c.Name, Release: inspect.Release(), Protocol: protocol, Meta: meta, Versions: c.versions(), NoReconnects: !reconnects,
+	})
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,8 @@ import (
 // An agent is one of serf's, with its settings for a LAN.
 type agent struct {
 	*serf.Serf
+	firewall *firewall // nil without firewallEnv
+
 	mu     sync.Mutex
 	failed []string // members that were declared dead
 	heard  []string // user events
@@ -37,6 +39,11 @@ func startAgent(name string) (*agent, error) {
 	m := c.MemberlistConfig
 	m.BindAddr, m.BindPort, m.AdvertisePort, m.LogOutput, m.SecretKey = "127.0.0.1", 0, 0, a, firstKey
 	var err error
+	if os.Getenv(firewallEnv) != "" {
+		if a.firewall, err = addFirewall(c); err != nil {
+			return nil, err
+		}
+	}
 	if a.Serf, err = serf.Create(c); err == nil {
 		go a.follow(events)
 	}
@@ -120,6 +127,15 @@ func (g *group) do(words []string) (answer string, err error) {
 	case "alive": // waits until all know so many
 		n, _ := strconv.Atoi(what)
 		return "", g.until(func(a *agent) bool { return a.living() == n })
+	case "members": // in any state
+		return strconv.Itoa(first.NumNodes()), nil
+	case "listed": // waits until all have so many, in any state
+		n, _ := strconv.Atoi(what)
+		return "", g.until(func(a *agent) bool { return a.NumNodes() == n })
+	case "block": // these addresses, and no others
+		return "", g.each(func(a *agent) error { a.firewall.block(words[1:]); return nil })
+	case "force-leave":
+		return "", first.RemoveFailedNodePrune(what)
 	case "event":
 		return "", first.UserEvent(what, nil, false)
 	case "heard": // waits until all have heard an event

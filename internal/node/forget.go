@@ -61,12 +61,18 @@ func (n *Node) IsForgotten(name string) bool {
 	return hasFailed && n.forgotten.has(d)
 }
 
-// dropForgottenDials removes the attempts to reconnect to forgotten members, except at seeds.
-func (n *Node) dropForgottenDials(r *swim.Ready) {
-	if len(n.forgotten) == 0 {
+// dropUnwantedReconnects removes the attempts to reconnect to forgotten members, or with NoReconnects to any failed one, except at seeds.
+func (n *Node) dropUnwantedReconnects(r *swim.Ready) {
+	if len(n.forgotten) == 0 && !n.cfg.NoReconnects {
 		return
 	}
+	view := n.core.View()
 	r.Dials = slices.DeleteFunc(r.Dials, func(d swim.Dial) bool {
-		return d.First.Kind == swim.FrameOpen && n.IsForgotten(n.core.View().Whose(d.To)) && !n.core.Repairs().IsSeed(d.To)
+		if d.First.Kind != swim.FrameOpen || n.core.Repairs().IsSeed(d.To) {
+			return false
+		}
+		name := view.Whose(d.To)
+		isGone := name != "" && !view.Get(name).State.Live()
+		return n.IsForgotten(name) || n.cfg.NoReconnects && isGone
 	})
 }

@@ -60,6 +60,7 @@ type Config struct {
 	Protocol swim.Config // Open sets Self, Rand and Wire
 
 	NoIdleStreams bool // keep no idle connections with the neighbors on the ring
+	NoReconnects  bool // leave it to the application to reconnect to failed members
 	Parts         Part // features of the owner, which the node announces with its own
 
 	// On memberlist's wire protocol:
@@ -262,7 +263,7 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	n.followCore(now)
 	batches := n.continueBatches(now) // first, because it may leave changes to gossip
 	n.core.Ready(now, n.wantsRounds(now), r)
-	n.dropForgottenDials(r)
+	n.dropUnwantedReconnects(r)
 	r.Next = min(r.Next, batches.Next, n.endArrivals(now))
 	n.continueLeaves(now, r)
 	calls, next := n.Voting.Continue(now, n.core.View(), n.announced.appendOwn)
