@@ -9,9 +9,9 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// An account is what a member says about itself: the payload of an ack over UDP, or an entry over TCP. Most acks have only the
-// features and the zone. It is full over TCP, and in the ack to a ping that names a life, as each member's first ping does. In an ack
-// that a relay forwards, parts are the relay's, and the rest is about the probed member.
+// An account is a member's description of itself: the payload of an ack over UDP, or an entry over TCP. Most acks carry only the features
+// and the zone. The full account is sent over TCP, and in the ack to a ping that names an instance, as each member's first ping does. In an
+// ack that a relay forwards, parts holds the relay's features, and the rest describes the probed member.
 //
 //	parts │ count │ address │ address … │ kind │ field │ kind │ field …
 type account struct {
@@ -19,8 +19,8 @@ type account struct {
 	addrs    []netip.AddrPort // the member's additional addresses
 	release  string
 	zone     string
-	isFull   bool   // life and voters are set
-	life     uint32 // see swim.Mark
+	isFull   bool   // the fields life and voters are set
+	life     uint32 // the sender's swim.Mark
 	voters   voters.Version
 	pingSeq  uint32      // if not 0, the ack also carries a ping with this number
 	pingLife member.Life // the process that the ping is for
@@ -38,8 +38,8 @@ type target struct {
 // isForwarded reports whether an account has come with a relay's ack. Released relays announce only some of their features there.
 func (a *account) isForwarded() bool { return !a.isFull && (len(a.addrs) > 0 || a.target.name != "") }
 
-// Kinds of fields. Each field has its length before it, so readers skip kinds that they do not know. The release is
-// shorter than maxField.
+// These are the kinds of fields. Each field is length-prefixed, so readers skip kinds that they do not know. The release is shorter than
+// maxField.
 const (
 	releaseField = 1
 	votersField  = 2 // life 4 │ number 4 │ hash 8
@@ -83,7 +83,7 @@ func (a *account) append(b []byte) []byte {
 	return b
 }
 
-// parseAccount reads an account, as far as it is well formed. Link-local addresses get the IPv6 zone in which they came.
+// parseAccount reads an account, as far as it is well formed. Link-local addresses get the IPv6 zone of the sender's address.
 func parseAccount(b []byte, ipZone string) (a account) {
 	r := fields.Reader{B: b}
 	a.parts = Part(r.Number())

@@ -8,7 +8,7 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// holdEvents holds back the events of a member until it has arrived or departed: see package values.
+// holdEvents holds back the events of a member until package values reports that the wait for its metadata is over.
 func (n *Node) holdEvents(name string) {
 	if n.heldEvents == nil {
 		n.heldEvents = map[string][]Event{}
@@ -28,7 +28,7 @@ func (n *Node) endArrivals(now time.Duration) (next time.Duration) {
 	return next
 }
 
-// releaseEvents emits the held events of a member. left is their field Left.
+// releaseEvents emits the held events of a member. It sets Event.Left in each of them to left.
 func (n *Node) releaseEvents(now time.Duration, name string, left bool) {
 	events := n.heldEvents[name]
 	delete(n.heldEvents, name)
@@ -57,12 +57,12 @@ func (n *Node) noteGoodbye(now time.Duration, c *member.Claim) {
 		return
 	}
 	if c.Stamp.Life.Compare(n.core.View().Get(c.Name).Stamp.Life) >= 0 {
-		return // it is no predecessor
+		return // the claim is not about an earlier process
 	}
 	n.goodbyes[c.Name] = goodbye{*c, now}
 	isNew := n.values.PredecessorLeft(c.Name)
 	if isNew {
-		n.core.Repeat(c.Name) // we have gossiped the new process without the goodbye
+		n.core.Repeat(c.Name) // this node has gossiped the new process without the goodbye
 	}
 }
 

@@ -46,10 +46,16 @@ type Core interface {
 }
 
 const (
-	MaxMembers   = swim.MaxRows / 2 // live members; the table also keeps up to as many that are gone
-	healInterval = 6 * time.Second  // between two attempts of the whole cluster to reconnect to failed members
-	tombstoneTTL = 24 * time.Hour   // how long failed members are remembered
-	maxPacket    = 1400             // bytes, which fit one Ethernet frame with the headers of a tunnel
+	// MaxMembers limits the live members. The table also keeps up to as many that have failed or left.
+	MaxMembers = swim.MaxRows / 2
+
+	// healInterval is the time between two attempts of the whole cluster to reconnect to failed members.
+	healInterval = 6 * time.Second
+
+	tombstoneTTL = 24 * time.Hour // how long failed members are remembered
+
+	// maxPacket is the maximum size of a packet in bytes. It fits one Ethernet frame together with the headers of a tunnel.
+	maxPacket = 1400
 )
 
 // MaxInterval caps an application's durations. The core multiplies them, and a [time.Duration] overflows after about 290 years.

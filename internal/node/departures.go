@@ -38,24 +38,37 @@ const (
 	departureRequest  = 0
 	departureResponse = 1
 
-	maxDepartures = 1 << 12 // in one request or response; failures come first, the latest first
-	departureAsks = 5       // how many requests are made for an unmet process: a peer that has just joined cannot tell
+	// maxDepartures limits the departures in one request or response. A response lists failures before leaves, and the latest first.
+	maxDepartures = 1 << 12
+
+	// departureAsks is how many requests are made for an unmet process. One is not enough, because a peer that has just joined cannot know
+	// its fate.
+	departureAsks = 5
 )
 
-// departures is the state of that exchange. Its methods return the members whose entry in missed has changed.
+// departures is the state of the exchange of departures. Its methods return the members whose entry in missed has changed.
 type departures struct {
 	self      string
 	view      member.View
 	announced *announcements
 	forgotten forgotten
-	askDelay  time.Duration          // between two requests
-	missed    map[string]Departure   // at most MaxMembers, for TombstoneTTL; each is newer than the member's row, if there is one
-	unmet     map[string]member.Life // mentioned by peers, and perhaps neither met nor in missed; at most MaxMembers
-	asks      int                    // requests left for those
-	horizon   uint64                 // the boot of the oldest process whose departures we have, first-hand or not
-	askNext   time.Duration          // no request is made before
-	askPeer   string                 // the member to which the next Ready sends a request, if any
-	request   []byte
+	askDelay  time.Duration // the minimum time between two requests
+
+	// missed holds the departures that peers have reported: at most MaxMembers, each for TombstoneTTL. Each is newer than the member's row,
+	// if there is one.
+	missed map[string]Departure
+
+	// unmet holds up to MaxMembers processes that peers have mentioned, and that this node may neither have met nor have in missed.
+	unmet map[string]member.Life
+
+	asks int // how many more requests may be made for unmet
+
+	// horizon is the boot time of the oldest process whose knowledge of departures this node has, directly or through other peers.
+	horizon uint64
+
+	askNext time.Duration // the earliest time for the next request
+	askPeer string        // the member to which the next Ready sends a request, if any
+	request []byte
 }
 
 // Missed returns the latest departure of a member, if this node knows it only from a peer.
@@ -71,7 +84,7 @@ func (n *Node) emitMissed(names []string) {
 	}
 }
 
-// knowsLife reports whether we have met a process or know how it ended, or the same of a later one.
+// knowsLife reports whether this node has met a process or a later one of that name, or knows how one of them ended.
 func (ds *departures) knowsLife(name string, life member.Life) bool {
 	if d, missed := ds.missed[name]; missed && life.Compare(d.Life) <= 0 {
 		return true
@@ -82,7 +95,7 @@ func (ds *departures) knowsLife(name string, life member.Life) bool {
 	return name == ds.self
 }
 
-// noteUnmet notes a process that a peer knows, and reports whether we do not. It may fail before it answers us.
+// noteUnmet records a process that a peer has mentioned, and reports whether it is unknown here. It may fail before it answers this node.
 func (ds *departures) noteUnmet(c *member.Claim) bool {
 	if c.State == member.Left || ds.knowsLife(c.Name, c.Stamp.Life) {
 		return false
@@ -100,7 +113,7 @@ func (ds *departures) noteUnmet(c *member.Claim) bool {
 
 // watch looks at a packet for signs that its sender knows of departures that we have missed.
 func (ds *departures) watch(now time.Duration, p *swim.Packet) {
-	knowsMore := p.Print == ds.view.Fingerprint() // it lists no process that we have not met
+	knowsMore := p.Print == ds.view.Fingerprint() // the sender lists no process that this node has not met
 	for i := range p.Claims {
 		if c := &p.Claims[i]; c.State != member.Alive {
 			unmet := ds.noteUnmet(c)
@@ -127,7 +140,7 @@ func (ds *departures) maybeAsk(now time.Duration, name string) {
 	if ds.asks == 0 || len(ds.unmet) == 0 {
 		ds.unmet = nil
 	}
-	var names []string // none asks for all
+	var names []string // a request without names asks for all departures
 	if !broadcast.StartedBefore(peer.Stamp.Boot, ds.horizon) {
 		if ds.unmet == nil {
 			return
@@ -185,7 +198,7 @@ func (ds *departures) all() []Departure {
 		if _, superseded := ds.missed[m.Name]; superseded || m.Name == ds.self {
 			continue
 		}
-		_, answered := ds.announced.lookUp(m.Name) // the table also keeps the goodbyes of processes that never answered
+		_, answered := ds.announced.lookUp(m.Name) // the table also keeps the leaves of processes that never answered
 		if m.State == member.Dead || m.State == member.Left && answered {
 			list = append(list, Departure{m.Name, m.Addr, m.Stamp.Life, m.State, m.Since})
 		}
@@ -219,7 +232,7 @@ func (ds *departures) learn(now time.Duration, open, answer *swim.Frame) (names 
 		ds.noteUnmet(&answer.Rows[i].Claim)
 	}
 	if len(ds.unmet) > before {
-		ds.askNext = now + ds.askDelay // most are about to answer our first ping
+		ds.askNext = now + ds.askDelay // most of these processes are about to answer this node's first ping
 	}
 	return names
 }
@@ -232,7 +245,7 @@ func parseDeparture(r *fields.Reader, now time.Duration) (d Departure, ok bool) 
 	switch {
 	case r.Bad, d.State != member.Dead && d.State != member.Left:
 		return d, false
-	case age >= uint64(tombstoneTTL.Milliseconds()): // it has expired, and Since may have overflowed
+	case age >= uint64(tombstoneTTL.Milliseconds()): // the departure has expired, and Since may have overflowed
 		return d, false
 	}
 	return d, d.Name != "" && len(d.Name) <= member.MaxName && member.Printable(d.Name)
@@ -247,7 +260,7 @@ func (ds *departures) record(names []string, d Departure) []string {
 	return names
 }
 
-// follow takes a change of the table. It may supersede a missed departure: the member is back, or has said goodbye.
+// follow applies a change of the table. The change may supersede a missed departure, if the member is back or has left.
 func (ds *departures) follow(now time.Duration, m *member.Member) (names []string) {
 	switch d, ok := ds.missed[m.Name]; {
 	case ok && m.State.Live():

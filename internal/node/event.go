@@ -44,7 +44,8 @@ type Event struct {
 	Err    error
 	By     netip.AddrPort // the client or peer that has asked; not valid for the application
 
-	overtakesLeave bool // the member is back before its leave was a Changed event
+	// overtakesLeave says that the member has rejoined before its leave was reported as a Changed event.
+	overtakesLeave bool
 }
 
 // followCore applies the membership changes of the last input to the other parts. Call it before merging that input's metadata.
@@ -67,12 +68,12 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 		n.rollCall.Follow(now, &c)
 	}
 	if c.Was == member.Unknown && !m.State.Live() {
-		return // it left before we met it, or never existed
+		return // the member left before this node met it, or never existed
 	}
 	if !m.State.Live() {
 		n.Voting.Gone(m.Name)
 		if n.memberlist {
-			delete(n.announced.known, m.Name) // there is no instance ID that would tell its successor from it
+			delete(n.announced.known, m.Name) // memberlist's protocol has no instance ID to tell a successor from this process
 		}
 	}
 	if m.State == member.Left && c.Was.Live() && !self {
@@ -86,7 +87,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 		n.Voting.Joined(now, m.Name, c.Was != member.Unknown)
 	}
 	if overtakesLeave {
-		c.Was = member.Alive // as the owner has last seen it
+		c.Was = member.Alive // the state that the owner saw last
 	}
 	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c, overtakesLeave: overtakesLeave})
 	if begins {
@@ -98,8 +99,8 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	}
 }
 
-// beginsProcess reports whether a change lists a process whose metadata has yet to begin. Open has begun that of this node, which
-// begins again only with a new instance ID.
+// beginsProcess reports whether a change lists a process whose metadata needs a call of Replicator.Begin. Open has made that call for this
+// node, which needs another only with a new instance ID.
 func (n *Node) beginsProcess(c *member.Change) bool {
 	switch {
 	case n.memberlist || !c.Member.State.Live():
@@ -110,7 +111,7 @@ func (n *Node) beginsProcess(c *member.Change) bool {
 	return c.Restarted || !c.Was.Live()
 }
 
-// emit reports an event to the owner, and joins and departures to the quorum machine. Those of an arriving or departing member are
+// emit reports an event to the owner, and joins and departures to the quorum machine. The events of an arriving or departing member are
 // held back.
 func (n *Node) emit(now time.Duration, e Event) {
 	if e.Kind == Changed {

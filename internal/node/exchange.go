@@ -29,7 +29,7 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	if !accepted {
 		return answer, false
 	}
-	if n.memberlist { // its frames carry the application's state, which the engine exchanges
+	if n.memberlist { // memberlist's frames carry the application's state, which the engine exchanges
 		n.negotiateIdle(now, dial, f, &answer)
 		return answer, false
 	}
@@ -106,7 +106,7 @@ func (n *Node) handleAck(now time.Duration, dial *swim.Dial, f, answer *swim.Fra
 	n.serveRoll(now, f, answer)
 }
 
-// finishAnswer adds what describes this node and the rows, once no part changes those any more.
+// finishAnswer adds this node's account and the digests of the rows. Call it when no part changes the rows any more.
 func (n *Node) finishAnswer(answer *swim.Frame) {
 	if answer.Kind == 0 {
 		return
@@ -121,7 +121,7 @@ func (n *Node) finishAnswer(answer *swim.Frame) {
 // scheduleRepair tells anti-entropy whether a push-pull has helped, which decides how soon the next one follows.
 func (n *Node) scheduleRepair(now time.Duration, f *swim.Frame, learned, requested bool) {
 	isResponse := f.Kind == swim.FrameAnswer || f.Kind == swim.FrameState
-	if isResponse && (learned || !requested) { // otherwise the requested metadata decides
+	if isResponse && (learned || !requested) { // otherwise the frame with the requested metadata decides
 		source := n.core.PreferOwnZone(n.values.NextSource(now, n.core.View()))
 		n.core.Repairs().Compared(now, learned, source)
 	}

@@ -44,7 +44,7 @@ func (n *Node) Forget(name string, life member.Life) bool {
 	if !hasFailed || d.Life != life || n.IsForgotten(name) {
 		return false
 	}
-	maps.DeleteFunc(n.forgotten, func(name string, _ member.Life) bool { return !n.IsForgotten(name) }) // their tombstones have expired
+	maps.DeleteFunc(n.forgotten, func(name string, _ member.Life) bool { return !n.IsForgotten(name) }) // drops expired entries
 	n.forgotten[name] = life
 	return true
 }

@@ -20,9 +20,11 @@ import (
 // member, and a node that was away, or declares the failure late, catches up with its next probe. A leave would be simpler, but would
 // remove a process that still runs from the members that reach it.
 type forgetting struct {
-	processes  []forgottenProcess // from old to new
-	turn       int                // the index of the process that the next probe names first
-	roundsTill time.Duration      // rounds of gossip name the newest ones until then
+	processes []forgottenProcess // oldest first
+	turn      int                // the index of the process that the next probe names first
+
+	// Until roundsTill, gossip rounds name the most recently forgotten processes.
+	roundsTill time.Duration
 
 	// failed has the members whose failure is not forgotten, by mark. It is nil when it is out of date.
 	failed map[uint32]string
@@ -34,11 +36,15 @@ type forgottenProcess struct {
 }
 
 const (
-	forgottenPiece = 5 // the first byte
+	forgottenPiece = 5 // the first byte of the piece
 	markSize       = 4
 
-	maxMarksInProbe = 4    // Probes go on for a day, so they take turns. They mostly reach members that have nothing left to forget.
-	maxMarksInFrame = 1024 // the newest ones
+	// maxMarksInProbe limits the marks in one probe. Probes carry them for a day, and mostly reach members that have nothing left to forget,
+	// so the processes take turns.
+	maxMarksInProbe = 4
+
+	// maxMarksInFrame limits a frame to the most recently forgotten processes.
+	maxMarksInFrame = 1024
 
 	// forgetRounds is for how many gossip intervals a node runs rounds after it has forgotten a process.
 	forgetRounds = 3

@@ -22,7 +22,7 @@ import (
 type idleStream struct {
 	name string
 	life member.Life
-	seq  uint32 // of its ping
+	seq  uint32 // the sequence number of the ping that began the connection
 	open bool   // the other side has agreed
 }
 
@@ -31,7 +31,7 @@ type idleRing struct {
 	view      member.View
 	announced *announcements
 	rng       *rand.Rand
-	interval  time.Duration      // between two checks of the successors
+	interval  time.Duration      // the time between two checks of the successors
 	sender    []byte             // entries that identify this node in a request, on memberlist's wire protocol
 	slots     map[int]idleStream // by slot
 	due       time.Duration      // when to check whether the successors have changed
@@ -39,9 +39,12 @@ type idleRing struct {
 
 // An idleOutcome is what the core has to learn after an input of the ring.
 type idleOutcome struct {
-	released []idleStream // each peer is told that the end of its connection does not mean that this node has crashed
-	kept     string       // a connection with this member stays open from now on
-	closed   string       // this member may have crashed
+	// released holds the connections that have lost their slot. Each peer is told that the end of its connection does not mean that this node
+	// has crashed.
+	released []idleStream
+
+	kept   string // the member with which a connection stays open from now on
+	closed string // the member that has closed its connection, and so may have crashed
 }
 
 // farthest is how many places away we look for members that keep idle connections. Not all do.
@@ -95,7 +98,7 @@ func (r *idleRing) dial(now time.Duration) (dials []swim.Dial, out idleOutcome) 
 			continue
 		}
 		if place > swim.IdleStreams && !r.announced.has(m.Name, farStreams) {
-			continue // it would decline
+			continue // the member would decline
 		}
 		dial := entries.Ping(r.view, &m, r.rng.Uint32(), append(appendPlace(nil, place), r.sender...))
 		dial.First.Idle = slot
@@ -106,8 +109,8 @@ func (r *idleRing) dial(now time.Duration) (dials []swim.Dial, out idleOutcome) 
 	return dials, out
 }
 
-// slotFor returns the slot for a connection with one of some neighbors: the one that it has, or else the first that no other of them
-// has. step is as in neighbors.
+// slotFor returns the slot for a connection with one of the neighbors in near: the slot that this neighbor already has, or else the first
+// that no other of them has. step is as in neighbors.
 func (r *idleRing) slotFor(name string, step int, near []member.Member) (slot int) {
 	for i := swim.MaxIdleStreams; i > 0; i-- {
 		holder := r.slots[i*step].name
@@ -141,8 +144,8 @@ func (r *idleRing) accept(ping, ack *swim.Frame) (out idleOutcome) {
 	return out
 }
 
-// settle takes the state of the ack to a ping of ours, or nil if there was none. If the peer has agreed to keep the connection open, the
-// answer gets the slot. If not, our member lists may still differ, and dial tries again.
+// settle handles the state of the ack to this node's ping, which is nil if there was no ack. If the peer has agreed to keep the connection
+// open, the answer gets the slot. If not, the two member lists may still differ, and dial tries again.
 func (r *idleRing) settle(ping *swim.Frame, state []byte, answer *swim.Frame) (out idleOutcome) {
 	switch s := r.slots[ping.Idle]; {
 	case ping.Idle == 0 || s.seq != ping.Seq:
@@ -157,7 +160,7 @@ func (r *idleRing) settle(ping *swim.Frame, state []byte, answer *swim.Frame) (o
 	return out
 }
 
-// end frees the slot of the open connection that began with the ping of a number. byFIN says that the peer has closed it.
+// end frees the slot of the open connection that began with ping number seq. byFIN says that the peer has closed it.
 func (r *idleRing) end(seq uint32, byFIN bool) (out idleOutcome) {
 	for slot := -swim.MaxIdleStreams; slot <= swim.MaxIdleStreams; slot++ {
 		if s := r.slots[slot]; s.open && s.seq == seq {
@@ -204,7 +207,7 @@ func (n *Node) openIdle(now time.Duration, r *swim.Ready) {
 	}
 }
 
-// StreamEnded says that the idle connection that began with the ping of a number has ended. byFIN says that the peer has closed it, and so
+// StreamEnded says that the idle connection that began with ping number seq has ended. byFIN says that the peer has closed it, and so
 // may have crashed. No process exit explains a reset or a timeout.
 func (n *Node) StreamEnded(now time.Duration, seq uint32, byFIN bool) {
 	if n.open {

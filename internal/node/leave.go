@@ -23,7 +23,8 @@ func (n *Node) Departed() (heard, missed int, done bool) {
 // IsHandedOver reports whether this node, which has left, no longer waits for a member to take its metadata.
 func (n *Node) IsHandedOver() bool { return n.memberlist || n.values.IsHandedOver(n.core.View()) }
 
-// continueLeaves reports the leaves whose metadata is here, fetches that of the others, and hands over this node's own.
+// continueLeaves reports the leaves of members whose final metadata has arrived, fetches the final metadata of the other departing members,
+// and hands over this node's own.
 func (n *Node) continueLeaves(now time.Duration, r *swim.Ready) {
 	departed, fetches, next := n.values.EndDepartures(now, n.core.View())
 	for _, name := range departed {
@@ -40,7 +41,7 @@ func (n *Node) continueLeaves(now time.Duration, r *swim.Ready) {
 }
 
 // holdLeave holds back the events of a member that has left, until its final metadata is here. Its vote and its place among the live
-// members end at once. Nothing is to do if the owner has yet to hear of the member.
+// members end at once. There is nothing to do if the owner has yet to hear of the member.
 func (n *Node) holdLeave(now time.Duration, name string) {
 	if _, isArriving := n.heldEvents[name]; isArriving || n.memberlist {
 		return

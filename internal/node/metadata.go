@@ -11,9 +11,9 @@ import (
 // Publish spreads the changes that the caller has made to this node's map in Values.
 func (n *Node) Publish() {
 	if n.open && !n.memberlist {
-		n.applyValues(0, n.spreadOwn()) // only what peers have sent needs the time
+		n.applyValues(0, n.spreadOwn()) // the time is needed only for metadata from peers
 		if n.HasLeft() {
-			n.values.GiveUpHandover() // members take no change that follows the leave
+			n.values.GiveUpHandover() // members accept no change that follows the leave
 		}
 	}
 	n.events = append(n.events, Event{Kind: Published, Name: n.cfg.Name})
@@ -70,7 +70,8 @@ func (n *Node) continueBatches(now time.Duration) batch.Outcome {
 		n.core.News()
 	}
 	if out.Lost {
-		n.core.Repairs().MembersChanged() // as then, changes in flight no longer explain a difference
+		// A lost batch is a real divergence, so lift the rate limit of anti-entropy, as a change of the membership does.
+		n.core.Repairs().MembersChanged()
 	}
 	return out
 }

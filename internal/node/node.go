@@ -46,14 +46,14 @@ type Wire interface {
 	AppendPacket(b []byte, p *swim.Packet) []byte
 	ParsePacket(b []byte, p *swim.Packet) error // after an error, p has what could be read
 	AppendFrame(b []byte, f *swim.Frame) []byte
-	SplitFrame(f *swim.Frame) (head, state []byte) // the same, but the State, which is last, is not copied
+	SplitFrame(f *swim.Frame) (head, state []byte) // like AppendFrame, but does not copy the State, which is last
 	ParseFrame(b []byte, f *swim.Frame) error
 }
 
 // Config has the settings of a node.
 type Config struct {
 	Name     string
-	Domain   string // its failure domain, for quorum
+	Domain   string // the node's failure domain, for quorum
 	Zone     string // the zone that it announces, for routing; only on wire protocol v2
 	Release  string // the version of nekton that it announces
 	Store    store.Config
@@ -64,7 +64,7 @@ type Config struct {
 	Parts         Part // features of the owner, which the node announces with its own
 
 	// On memberlist's wire protocol:
-	Suffix   string  // follows the application's ID in the names of members
+	Suffix   string  // is appended to the application's ID to form a member's name
 	Meta     []byte  // this node's metadata
 	Versions [6]byte // lowest, highest and current version of memberlist's protocol and of the application's; zero: memberlist's default
 }
@@ -100,17 +100,17 @@ type Node struct {
 	Voting *voters.Voting // an event of kind Published follows each change of Voting.IsOutranked
 
 	cfg       Config
-	beside    *Node         // this process on the other wire protocol, or nil
+	beside    *Node         // this process's node on the other wire protocol, or nil
 	recountAt time.Duration // when to count the votes again
 	wasApart  bool          // at the last count, some members did not list this node
-	waiting   bool          // see Waiting
+	waiting   bool          // the owner has messages to send: see Waiting
 	events    []Event
 	run
 }
 
 // A run is the state of one membership, which Open replaces as a whole.
 type run struct {
-	open bool // until Close
+	open bool // true from Open until Close
 	core *swim.Core
 	coreInputs
 	values     *values.Replicator
@@ -123,7 +123,7 @@ type run struct {
 	announced  announcements
 	idle       idleRing
 	goodbyes   map[string]goodbye
-	heldEvents map[string][]Event // of the members that are arriving or departing
+	heldEvents map[string][]Event // the held events of the members that are arriving or departing
 	sweepAt    time.Duration
 
 	wire        Wire
@@ -185,10 +185,10 @@ func (n *Node) SetRelease(release string) { n.cfg.Release = release }
 // IsOpen reports whether the node is a member.
 func (n *Node) IsOpen() bool { return n.open }
 
-// Core shows the protocol core. It may be used after the first Open, also after Close.
+// Core returns a read-only view of the protocol core. It may be used after the first Open, also after Close.
 func (n *Node) Core() Core { return n.core }
 
-// Join gives the addresses of the seeds.
+// Join passes the addresses of the seeds to the core.
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	if n.open {
 		addrs = slices.Clone(addrs)
@@ -220,7 +220,7 @@ func (n *Node) sweep(now time.Duration) {
 		n.events = append(n.events, Event{Kind: Published, Name: string(id)})
 	}
 	maps.DeleteFunc(n.goodbyes, func(_ string, g goodbye) bool { return now-g.since >= sweepInterval })
-	if known := n.announced.known; len(known) >= view.Len() { // otherwise few of them are forgotten members, or none
+	if known := n.announced.known; len(known) >= view.Len() { // otherwise few entries, or none, belong to unlisted members
 		n.announced.forgetUnlisted()
 		n.Voting.Forget(view)
 	}
@@ -229,7 +229,8 @@ func (n *Node) sweep(now time.Duration) {
 	n.expireForgetting()
 }
 
-// Waiting says whether the owner has messages of the application, which it adds to packets itself.
+// Waiting sets whether the owner has application messages to send. The owner adds them to packets itself, so while it has any, the node
+// runs gossip rounds and keeps their packets even if they are empty.
 func (n *Node) Waiting(so bool) { n.waiting = so }
 
 // Ready moves what the owner has to do into r, and returns the events since the last call. It reuses the memory of events.
@@ -258,10 +259,10 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 		n.core.News()
 	}
 	if n.core.View().Others() == 0 || n.isStale(now) {
-		n.broadcasts.DropRumors() // they are not for members that join later
+		n.broadcasts.DropRumors() // rumors are not meant for members that join later
 	}
 	n.followCore(now)
-	batches := n.continueBatches(now) // first, because it may leave changes to gossip
+	batches := n.continueBatches(now) // this comes first, because the batcher may hand changes to gossip
 	n.core.Ready(now, n.wantsRounds(now), r)
 	n.dropUnwantedReconnects(r)
 	r.Next = min(r.Next, batches.Next, n.endArrivals(now))

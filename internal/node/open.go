@@ -99,7 +99,8 @@ func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 		rng:       cfg.Rand,
 		interval:  cfg.ProbeInterval,
 		slots:     map[int]idleStream{},
-		due:       now + cfg.ProbeInterval, // so that peers first hear of this node together with its metadata
+		// The first dial waits for one period, so that peers first hear of this node together with its metadata.
+		due: now + cfg.ProbeInterval,
 	}
 	n.goodbyes = map[string]goodbye{}
 	n.Voting.Open(cfg.Rand)

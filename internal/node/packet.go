@@ -13,7 +13,7 @@ import (
 
 // Receive handles a UDP packet.
 func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
-	if p.Probe.Kind == probe.Ping { // with the number of an idle connection, it says that its sender has outlived that connection
+	if p.Probe.Kind == probe.Ping { // a ping with the number of an idle connection says that its sender has outlived that connection
 		n.StreamEnded(now, p.Probe.Seq, false)
 		n.broadcasts.Contacted(now)
 	}
@@ -21,7 +21,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.receiveMemberlist(now, from, p)
 		return
 	}
-	n.receiveRoll(now, from, p) // first, because the core drops the pieces that are not bound to this process
+	n.receiveRoll(now, from, p) // this comes first, because the core drops the pieces that are not bound to this process
 	told := n.announced.unpack(&p.Probe, from.Addr().Zone())
 	n.core.Receive(now, from, p)
 	n.followCore(now)
@@ -78,7 +78,7 @@ func (n *Node) fillPackets(now time.Duration, r *swim.Ready) {
 	}
 }
 
-// addValues adds changes of metadata. added says for each packet whose it has already.
+// addValues adds changes of metadata to the packets. added lists, for each packet, the members whose metadata it already carries.
 func (n *Node) addValues(now time.Duration, r *swim.Ready, added [][]string) {
 	fresh, leftOver := n.values.FillRound(now, n.core.View(), r.Packets)
 	if leftOver {

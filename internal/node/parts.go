@@ -17,28 +17,29 @@ import (
 // the ack that it forwards. Anything that an older version would reject is sent only to members that have announced the feature.
 type Part uint64
 
-// Each feature is a bit, which is never reused.
+// Each feature is a bit, which is never reused. The comments say what a member that announces the feature does. The owner of the Node
+// announces the exported ones, through Config.Parts.
 const (
-	idleStreams        Part = 1 << 0  // it keeps idle connections with its neighbors on the ring: see idle.go
-	repairsOverTCP     Part = 1 << 1  // it serves requests for broadcasts over TCP, and answers polls about the sequences of others
-	tellsVoters        Part = 1 << 2  // it announces its voter list, and follows changes: see package voters
-	KeptRequests       Part = 1 << 3  // it serves many requests on one connection. The owner announces it: see Config.Parts
-	broadcastSequences Part = 1 << 4  // it relays and repairs numbered broadcasts: see package broadcast
-	farStreams         Part = 1 << 5  // it accepts idle connections from more than the two preceding members
-	HidesLeaseHints    Part = 1 << 6  // it hides the metadata of package lease from the application. The owner announces it
-	Batches            Part = 1 << 7  // it collects, relays and reads batches of metadata: see package batch. The owner announces it
-	rollCalls          Part = 1 << 8  // it takes part in roll calls, as its quorum provider requires: see package rollcall
-	largeBatches       Part = 1 << 9  // with Batches, it also takes large changes, and more batches per interval
-	Forgets            Part = 1 << 10 // it forgets the failed processes that peers name: see forget_spread.go. The owner announces it
+	idleStreams        Part = 1 << 0  // keeps idle connections with its neighbors on the ring: see idle.go
+	repairsOverTCP     Part = 1 << 1  // serves requests for broadcasts over TCP, and answers polls about the sequences of others
+	tellsVoters        Part = 1 << 2  // announces its voter list, and follows changes: see package voters
+	KeptRequests       Part = 1 << 3  // serves many requests on one connection
+	broadcastSequences Part = 1 << 4  // relays and repairs numbered broadcasts: see package broadcast
+	farStreams         Part = 1 << 5  // accepts idle connections from more than the two preceding members
+	HidesLeaseHints    Part = 1 << 6  // hides the metadata of package lease from the application
+	Batches            Part = 1 << 7  // collects, relays and reads batches of metadata: see package batch
+	rollCalls          Part = 1 << 8  // takes part in roll calls, as its quorum provider requires: see package rollcall
+	largeBatches       Part = 1 << 9  // with Batches: also accepts large changes, and more batches per interval
+	Forgets            Part = 1 << 10 // forgets the failed processes that peers name: see forget_spread.go
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.
 const (
-	tellsDepartures  = broadcastSequences // it answers requests for departures: see departures.go
-	detectsConflicts = broadcastSequences // it gives up its quorum for a rival voter list
+	tellsDepartures  = broadcastSequences // answers requests for departures: see departures.go
+	detectsConflicts = broadcastSequences // gives up its quorum for a rival voter list
 )
 
-// ours has the features of this package.
+// ours is the set of features that this package implements for every node.
 const ours = idleStreams | repairsOverTCP | tellsVoters | broadcastSequences | farStreams
 
 // announcements has what this node says about itself in its acks, and what the other members have said in theirs: see account.
@@ -48,13 +49,19 @@ type announcements struct {
 	release string
 	zone    string
 
-	brief        []byte    // the payload of most acks
-	capabilities []byte    // the same as an entry, if this node keeps idle connections: see memberlist.go
-	firstPings   []uint32  // numbers of the pings since the last Ready whose acks get the full account
-	unlisted     []account // the accounts since the last Ready of processes that this node does not list
+	brief []byte // the payload of most acks
+
+	// capabilities is brief encoded as an entry. It is nil unless this node keeps idle connections: see memberlist.go.
+	capabilities []byte
+
+	// firstPings holds the numbers of the pings since the last Ready whose acks get the full account.
+	firstPings []uint32
+
+	// unlisted holds the accounts that have arrived since the last Ready from processes that this node does not list.
+	unlisted []account
 
 	known         map[string]knowledge // by member
-	settled       map[string]knowledge // for those that known lacks: see Settle
+	settled       map[string]knowledge // the fallback for members that are not in known: see Settle
 	common        Part                 // the features of all other live members
 	commonIsValid bool
 }
@@ -66,7 +73,8 @@ type knowledge struct {
 	release string
 	zone    string
 
-	isFresh bool // a relay has passed it on since the last sweep, so the process may be about to be admitted
+	// isFresh says that a relay has passed this knowledge on since the last sweep, so the process may be about to be admitted.
+	isFresh bool
 }
 
 func newAnnouncements(view member.View, parts Part, release, zone string) announcements {
@@ -152,7 +160,7 @@ func (a *announcements) of(name string) knowledge {
 
 func (a *announcements) has(name string, part Part) bool { return part&^a.of(name).parts == 0 }
 
-// having is has for one feature, for the parts that depend on it.
+// having returns a function that reports whether a member has announced a feature.
 func (a *announcements) having(part Part) func(name string) bool {
 	return func(name string) bool { return a.has(name, part) }
 }
@@ -208,8 +216,8 @@ func (a *announcements) learnFromRelay(t target, solicited bool) (isNew bool) {
 	return true
 }
 
-// forgetUnlisted drops the knowledge of members that are not in the list. A candidate's outlasts one call: after a relay's ack, its probe
-// may still wait for a direct path.
+// forgetUnlisted drops the knowledge of members that are not in the list. The knowledge of a candidate survives one call, because after a
+// relay's ack, its probe may still wait for a direct path.
 func (a *announcements) forgetUnlisted() {
 	for name, k := range a.known {
 		if k.isFresh {

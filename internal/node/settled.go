@@ -23,7 +23,7 @@ func Settle(now time.Duration, nodes []*Node) {
 		known[self.Name] = knowledge{life: self.Stamp.Life, parts: n.announced.parts, release: n.announced.release}
 		claims = append(claims, self)
 	}
-	list.Leave(now) // it is no node's own list
+	list.Leave(now) // the member that owns the shared list is only a placeholder
 	peers := voters.Settle(claims)
 	for _, n := range nodes {
 		n.core.Settle(now, list)
@@ -33,7 +33,7 @@ func Settle(now time.Duration, nodes []*Node) {
 	}
 }
 
-// lookUp returns what the latest process of a member that has answered has announced.
+// lookUp returns the announcement of a member's latest process that has answered, even if that process is no longer listed.
 func (a *announcements) lookUp(name string) (k knowledge, ok bool) {
 	if k, ok = a.known[name]; ok {
 		return k, true

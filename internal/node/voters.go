@@ -46,7 +46,7 @@ func (n *Node) PollOtherVoters(now time.Duration) map[string][]string {
 	return n.Voting.PollOtherLists(now, n.peers())
 }
 
-// peers shows the members. A node that is not open has none.
+// peers returns a view of the members. For a node that is not open, the view has only the node itself.
 func (n *Node) peers() member.View {
 	if !n.open {
 		return member.New(member.Config{}, member.Claim{Name: n.cfg.Name, State: member.Alive}).View()
@@ -116,8 +116,9 @@ func (n *Node) countVotes(now time.Duration) {
 	n.followVoting(now)
 }
 
-// reachableUntil returns until when a listed peer can be counted on, on either wire protocol. One that does not list us cannot. A
-// suspect can for the minimum suspicion timeout: after that, if a partition is the cause, it may have declared us failed.
+// reachableUntil returns until when a listed peer counts for quorum, on either wire protocol. A peer that does not list this node does not
+// count. A suspect counts for the minimum suspicion timeout: after that, if a partition is the cause, it may have declared this node
+// failed.
 func (n *Node) reachableUntil(now time.Duration, id types.NodeId) time.Duration {
 	until := member.Never
 	for _, on := range []*Node{n, n.beside} {
@@ -144,7 +145,7 @@ func (n *Node) pingSibling(now time.Duration, id types.NodeId) bool {
 // handleVerdict takes the result of a ping that the quorum machine or the application has asked for.
 func (n *Node) handleVerdict(now time.Duration, v probe.Verdict) {
 	m := n.core.View().Get(v.Member.Name)
-	moved := m.State.Live() && m.Addr != v.Member.Addr // since the ping was sent
+	moved := m.State.Live() && m.Addr != v.Member.Addr // the member has changed its address since the ping was sent
 	n.Quorum.HandleSiblingAnswer(now, n.ID(v.Member.Name), v.Alive || moved)
 	n.events = append(n.events, Event{Kind: Pinged, Name: v.Member.Name, Ping: &v})
 }

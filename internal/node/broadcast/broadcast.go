@@ -15,14 +15,20 @@ import (
 
 // A Broadcaster is the state of one run of a node. It is not safe for concurrent use.
 type Broadcaster struct {
-	cfg        Config
-	self       string
-	rng        *rand.Rand
-	contacted  time.Duration // see Contacted; member.Never until then
-	clock      hybridClock
-	sequences  map[uint64]*sequence
-	replaced   map[uint64]time.Duration // when processes that started with or after this one were replaced, by sequenceID
-	serial     uint64                   // of the latest entry
+	cfg  Config
+	self string
+	rng  *rand.Rand
+
+	// contacted is the time of the first call of Contacted, and member.Never until then.
+	contacted time.Duration
+
+	clock     hybridClock
+	sequences map[uint64]*sequence
+
+	// replaced records, by sequenceID, when a restart replaced a process that had started with or after this one.
+	replaced map[uint64]time.Duration
+
+	serial     uint64 // the serial number of the latest entry
 	sender     sender
 	retention  retention
 	heads      heads
@@ -30,22 +36,25 @@ type Broadcaster struct {
 	handover   handover
 	rumors     rumors
 	order      order
-	packets    []swim.Packet // for the next Ready
-	replies    int           // the pieces in them that answer the latest packet
+	packets    []swim.Packet // the output for the next Ready
+	replies    int           // how many pieces in packets answer the latest received packet
 	due        []Message
 	freshRumor bool
 }
 
 // Config has the settings of a Broadcaster.
 type Config struct {
-	Protocol     swim.Config                     // of the node, with Self and Rand
-	MaxPiece     int                             // bytes of the largest piece that fits into a packet of the core
-	HasSequences func(name string) bool          // reports whether a member has announced that it supports sequences
-	TakesCalls   func(name string) bool          // the same for repair over TCP, and for polls about the sequences of others
-	RoundTrip    func(name string) time.Duration // 0 if it is not known
+	Protocol     swim.Config            // the node's settings, including Self and Rand
+	MaxPiece     int                    // the size in bytes of the largest piece that fits into a packet of the core
+	HasSequences func(name string) bool // reports whether a member has announced that it supports sequences
+
+	// TakesCalls reports whether a member supports repair over TCP, and polls about the sequences of other members.
+	TakesCalls func(name string) bool
+
+	RoundTrip func(name string) time.Duration // returns 0 if the round-trip time is unknown
 }
 
-// A Message is a broadcast to deliver, or the report of some that are not delivered.
+// A Message is a broadcast to deliver, or a report of broadcasts that were skipped or rejected.
 type Message struct {
 	From    string // may be empty if Skipped is set
 	Text    []byte
@@ -119,7 +128,7 @@ func (b *Broadcaster) Receive(now time.Duration, view member.View, from string, 
 // that has gaps in many sequences.
 const maxReplies = 4 * maxRequested
 
-// receivePiece handles a piece about a sequence, and adds to r what answers it.
+// receivePiece handles a piece about a sequence, and adds to r the pieces that answer it.
 func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from string, raw []byte, r *response) {
 	p, ok := parsePiece(raw)
 	if !ok || len(p.sender)+len(p.text) > b.cfg.MaxPiece+len(b.self)-rumorHead { // no member can send more
@@ -155,7 +164,7 @@ func (b *Broadcaster) receivePiece(now time.Duration, view member.View, from str
 	}
 }
 
-// TakeFreshRumor reports whether a rumor has been queued since the last call. It needs a round of gossip at once.
+// TakeFreshRumor reports whether a rumor has been queued since the last call. Such a rumor needs a round of gossip at once.
 func (b *Broadcaster) TakeFreshRumor() (fresh bool) {
 	fresh = b.freshRumor
 	b.freshRumor = false
@@ -193,7 +202,7 @@ func (b *Broadcaster) post(to member.Member, piece []byte) {
 	if to.State == member.Unknown {
 		return
 	}
-	const recent = 2 * multicast.FanOut // packets in which to look for room
+	const recent = 2 * multicast.FanOut // how many of the latest packets are searched for room
 	size := len(piece) + entries.PieceOverhead
 	for i := len(b.packets) - 1; i >= max(0, len(b.packets)-recent); i-- {
 		if p := &b.packets[i]; p.To.Name == to.Name && p.Room >= size {
@@ -205,7 +214,7 @@ func (b *Broadcaster) post(to member.Member, piece []byte) {
 	}
 	p := swim.Packet{To: probe.Peer{Name: to.Name, Addr: to.Addr}, From: b.self, For: swim.Mark(to.Name, to.Stamp.Life),
 		Room: b.cfg.MaxPiece + entries.PieceOverhead + unusedHeader}
-	if size > p.Room { // this node's name is longer than the sender's; the receiver can tell it by the address
+	if size > p.Room { // this node's name is longer than the original sender's; the receiver identifies it by its address
 		p.From = ""
 	}
 	entries.AddPiece(&p, piece)

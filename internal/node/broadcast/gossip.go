@@ -26,11 +26,14 @@ const (
 	rumorKind = 1         // no delta of the store begins with this byte
 	rumorHead = 1 + 8 + 1 // bytes before the sender's name
 
-	maxRumors = 1 << 12 // of this node under way at a time, and of others that it forwards
-	maxSeen   = 1 << 18 // rumors accepted within seenTTL: some thousands a second, more than gossip can carry
+	// maxRumors limits this node's own rumors in flight, and separately the rumors of other members that it forwards.
+	maxRumors = 1 << 12
+
+	// maxSeen limits the rumors accepted within seenTTL. That allows some thousands a second, which is more than gossip can carry.
+	maxSeen = 1 << 18
 
 	rumorTTL = 10 * time.Second // how long after its first copy a rumor is still repeated, at least
-	seenTTL  = time.Minute      // how long its number is remembered
+	seenTTL  = time.Minute      // how long a rumor's number is remembered
 
 	// minAudience is the least cluster size for which copies are counted. With the eight copies of smaller clusters, one rumor in
 	// some thousands would miss a member by chance.
@@ -40,7 +43,7 @@ const (
 // rumors is the state of the gossip mechanism.
 type rumors struct {
 	queue *gossip.Queue[*rumor]
-	own   []*rumor // ours in the queue, from the oldest on
+	own   []*rumor // this node's own rumors in the queue, oldest first
 	seen  map[uint64]time.Duration
 }
 
@@ -146,7 +149,7 @@ func (b *Broadcaster) addRumors(now time.Duration, view member.View, p *swim.Pac
 	for len(g.own) > 0 && !g.queue.Has(g.own[0]) {
 		g.own[0], g.own = nil, g.own[1:]
 	}
-	return leftOver, hurry || len(g.own) > 0 && view.Self().State == member.Left // the leave waits for them
+	return leftOver, hurry || len(g.own) > 0 && view.Self().State == member.Left // a leave waits for this node's own rumors
 }
 
 // DropRumors stops repeating all rumors.

@@ -13,14 +13,21 @@ import (
 // the leave count, so responsibility always passes to a member that leaves later, and ends with one that stays.
 type handover struct {
 	hasBegun bool
-	received []*sequence // of other processes, which no such member has confirmed yet
-	rounds   int
-	pollAt   time.Duration
+
+	// received holds the sequences of other processes that no remaining member has confirmed yet.
+	received []*sequence
+
+	rounds int
+	pollAt time.Duration
 }
 
 const (
-	maxPolled = 64 // members in one round. Their number doubles from multicast.FanOut, because most of them may have left too
-	udpRounds = 4  // after so many, one member in each round is also polled over TCP
+	// maxPolled limits the members that are polled in one round. Their number starts at multicast.FanOut and doubles each round, because most
+	// of them may have left too.
+	maxPolled = 64
+
+	// After udpRounds rounds, one member in each round is also polled over TCP.
+	udpRounds = 4
 )
 
 // IsFlushed reports whether no message depends on this node any more.

@@ -14,7 +14,7 @@ import (
 // retentionTime. After that, broadcasts cause no traffic, with two exceptions: the sender has no sign that any member knows of its last
 // message, or a member has just been listed.
 type heads struct {
-	active     []*sequence // whose heads are sent
+	active     []*sequence // the sequences whose heads are sent
 	turn       int         // the index in active of the next head to send
 	freshUntil time.Duration
 	recent     map[string]recentMember
@@ -26,14 +26,20 @@ type heads struct {
 // A member may be listed again long before it can request anything. So after that time, a sender polls a member that is back until it
 // reports the sender's head.
 type recentMember struct {
-	until   time.Duration
-	serial  uint64 // of the latest entry when a new process was listed: see joinMargin
-	mayLack bool   // it is back, and has not reported the head of this node's own sequence since
+	until time.Duration
+
+	// serial is the serial number of the latest entry at the time when the member's new process was listed: see joinMargin.
+	serial uint64
+
+	// mayLack says that the member has returned from a failure, and has not reported the head of this node's own sequence since.
+	mayLack bool
 }
 
 const (
-	freshRounds = 5  // gossip intervals for which the head of a changed sequence is sent in rounds
-	maxHeads    = 32 // in one packet
+	// The head of a changed sequence is sent in gossip rounds for freshRounds gossip intervals.
+	freshRounds = 5
+
+	maxHeads    = 32 // heads per packet
 	maxHeadSize = 17 // bytes
 )
 

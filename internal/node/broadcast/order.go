@@ -15,9 +15,13 @@ const (
 	countBits = 20
 	countMask = 1<<countBits - 1
 
-	gapTimeout   = time.Second            // how long a message waits for its predecessors
-	firstTimeout = 250 * time.Millisecond // the same for the first message from a process, after backlogTime: there may be none to come
-	maxHeld      = 1 << 12                // how many messages are held at a time
+	gapTimeout = time.Second // how long a message waits for its predecessors
+
+	// firstTimeout replaces gapTimeout for the first message from a process, once backlogTime has passed. It is shorter, because the
+	// predecessors may have been sent before this node joined, and then never arrive.
+	firstTimeout = 250 * time.Millisecond
+
+	maxHeld = 1 << 12 // how many messages are held at a time
 
 	// backlogTime is how long after joining a node may still receive messages that were sent before: see rumors.expire.
 	backlogTime = 2 * rumorTTL
@@ -49,7 +53,7 @@ func firstNumber(m member.Member) uint64 {
 	return member.Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, countBits) &^ countMask
 }
 
-// steps is how far a number is after another one of the same process. It is negative if it is before that.
+// steps returns the distance from one message number of a process to another. It is negative if to precedes from.
 func steps(from, to uint64) int {
 	n := int((to - from) & countMask)
 	if n > countMask/2 {
@@ -82,8 +86,8 @@ func predates(view member.View, name string) bool {
 	return StartedBefore(view.Get(name).Stamp.Boot, view.Self().Stamp.Boot)
 }
 
-// takeProgress hands the messages of a process over to its sequence, which fetches the held ones again. It returns the progress if
-// messages of it were delivered.
+// takeProgress hands the messages of a process over to its sequence, which fetches the held ones again. It returns nil unless messages of
+// that process have been delivered.
 func (o *order) takeProgress(key uint64) *progress {
 	s := o.senders[key]
 	if s == nil {
@@ -143,8 +147,8 @@ func (o *order) appendDue(due []Message, now time.Duration, view member.View) (_
 	}
 }
 
-// overdue finds the message to continue with when one has waited too long: the earliest of the same process. It returns -1 if all
-// can wait until again.
+// overdue returns the index of the message to continue with when one has waited too long: the earliest of the same process. It returns -1
+// if all messages can wait until the time again.
 func (o *order) overdue(now time.Duration) (first int, again time.Duration) {
 	first = -1
 	again = member.Never

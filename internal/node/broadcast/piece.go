@@ -29,7 +29,7 @@ type piece struct {
 	route    multicast.Route
 	sender   string
 	text     []byte
-	more     []uint64 // the numbers of a request after seq
+	more     []uint64 // the numbers that a request asks for after seq
 	expired  bool     // see floor
 }
 
@@ -48,10 +48,11 @@ const (
 )
 
 const (
-	maxNumber = 1 << 48 // of a seq, an age or a clock, so that no sum overflows
+	// maxNumber limits a seq, an age and a clock, so that no sum overflows.
+	maxNumber = 1 << 48
 
-	// unusedHeader is the part of the header that the core reserves in each packet and that a packet without a probe does not need.
-	// It covers what a data piece has more than a rumor, so both carry the same text. Bytes.
+	// unusedHeader is the number of header bytes that the core reserves in each packet and that a packet without a probe does not need. It
+	// covers the additional fields of a data piece, so a data piece can carry as much text as a rumor.
 	unusedHeader = 32
 )
 

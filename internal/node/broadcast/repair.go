@@ -11,32 +11,48 @@ import (
 // A receiver requests the messages that the tree has not brought, in batches over UDP. It stays with a peer for as long as that supplies
 // the first missing message. If two requests in a row do not, or if the batches would take too long, it also asks over TCP.
 type repair struct {
-	lacking []*sequence // with a gap
+	lacking []*sequence // the sequences that have a gap
 	calls   []*call
 }
 
 // A gap is the state of a sequence in which messages up to its head are missing.
 type gap struct {
-	isOpen    bool
-	since     time.Duration
-	source    string // the member that has last shown a message that this node lacks
-	overdue   uint64 // messages up to this one have had their time to arrive by the tree
-	searched  uint64 // messages up to this one will have been requested for minSearch when the node gives up
+	isOpen bool
+	since  time.Duration
+	source string // the member that last reported a message that this node lacks
+
+	// overdue is the highest message number that has had enough time to arrive by the tree.
+	overdue uint64
+
+	// searched is the highest message number that will have been requested for minSearch when the node gives up.
+	searched uint64
+
 	requestAt time.Duration
 
-	peer     string // the member that is asked
-	first    uint64 // the first number of the latest request
-	batchEnd uint64 // its last number, if it had no room for all; the next request follows its arrival
-	scanned  uint64 // while the first messages do not come, requests go through the rest of the gap, and have got this far
-	failures int    // requests in a row that have not brought their first message
-	lacksUDP bool   // the peer has shown its head over TCP, as a probe does when it gets no ack
+	peer  string // the member that is asked
+	first uint64 // the first number of the latest request
+
+	// batchEnd is the last number of the latest request, if that request was full. When that message arrives, the next request follows.
+	batchEnd uint64
+
+	// While the first missing messages do not arrive, requests scan the rest of the gap. scanned is the number that they have reached.
+	scanned uint64
+
+	failures int // consecutive requests whose first message did not arrive
+
+	// lacksUDP says that the peer has sent its head over TCP, as it does when its probe over UDP gets no ack.
+	lacksUDP bool
 }
 
 const (
-	maxRequested   = 64 // messages at a time over UDP, so that the responses fit the default buffer of a socket
-	maxUDPFailures = 2  // after so many, requests also go over TCP
+	// maxRequested limits the messages that are requested at a time over UDP, so that the responses fit a socket's default buffer.
+	maxRequested = 64
 
-	// minSearch is how long a message is requested at least, before it is skipped with an earlier one. It is about to expire then.
+	// After maxUDPFailures failed requests, requests also go over TCP.
+	maxUDPFailures = 2
+
+	// minSearch is the minimum time for which a message is requested before it is skipped together with an earlier one. By then the message
+	// is about to expire.
 	minSearch = retentionTime - 5*time.Second
 )
 
@@ -109,7 +125,7 @@ func (b *Broadcaster) request(now time.Duration, view member.View, s *sequence, 
 	b.post(to, p.encode())
 	needsTCP := g.lacksUDP || g.failures >= maxUDPFailures || b.isTooLargeForUDP(s, batch, rtt)
 	if needsTCP && b.mayCall(now, to) {
-		if g.failures <= 2*maxUDPFailures { // later, it is likely that no member has them
+		if g.failures <= 2*maxUDPFailures { // after more failures, probably no member has the messages
 			p.more = s.missing(s.done, maxRequestedTCP)[1:]
 		}
 		b.postTCP(now, to, p.encode())
@@ -157,7 +173,7 @@ func (b *Broadcaster) choosePeer(view member.View, g *gap) member.Member {
 	if g.failures == 0 && g.peer != "" && !g.lacksUDP {
 		to = view.Get(g.peer)
 	}
-	mayAnswer := to.State.Live() || to.State == member.Left // a member that is leaving still does
+	mayAnswer := to.State.Live() || to.State == member.Left // a member that is leaving still answers
 	if !mayAnswer || g.failures%2 == 1 && !g.lacksUDP {
 		for _, m := range view.Pick(b.rng, 1, b.canRelay) {
 			to = m

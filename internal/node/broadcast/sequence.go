@@ -20,31 +20,44 @@ type sequence struct {
 	sender string // empty until a piece has named it
 	isOwn  bool
 	floor  floor
-	log    []*entry // retained for other members, by number
+	log    []*entry // the messages retained for other members, sorted by number
 	done   uint64
-	held   map[uint64]*entry // wait for their predecessors
+	held   map[uint64]*entry // the messages that wait for their predecessors
 	head   uint64            // the highest number that is known to exist
 
-	delivered   uint64        // the latest message that was delivered
-	isAnchored  bool          // all messages after done were sent since this process was listed, even if it has delivered none
-	asRumors    *progress     // if not nil, what was delivered before the sender was known to have sequences
+	delivered uint64 // the latest message that was delivered
+
+	// isAnchored says that all messages after done were sent since this process was listed, even if it has delivered none yet.
+	isAnchored bool
+
+	// asRumors records what was delivered as rumors before the sender was known to support sequences. It may be nil.
+	asRumors *progress
+
 	changedAt   time.Duration // when done last increased
 	heardAt     time.Duration
-	isActive    bool   // it is in heads.active
-	acked       uint64 // a live member has reported this head
-	doneAtLeave uint64 // see handover
+	isActive    bool   // the sequence is in heads.active
+	acked       uint64 // the highest head that a live member has reported
+	doneAtLeave uint64 // the value of done when this node left: see handover
 	gap         gap
 
-	backfill *sequence     // if not nil, messages up to floor that this node has fetched for others
-	depth    int           // 0, or for a backfill one more than that of its sequence
-	since    time.Duration // of a backfill: it needs no message from before
+	// backfill holds the messages up to floor that this node has fetched for other members. It may be nil.
+	backfill *sequence
+
+	// depth is 0 for a regular sequence. For a backfill it is one more than the depth of its parent.
+	depth int
+
+	// since is set only in a backfill, which needs no message that was sent before that time.
+	since time.Duration
 }
 
-// A floor is the latest message that this node cannot supply, nor any before it.
+// A floor is the message up to which this node cannot supply a sequence.
 type floor struct {
-	seq     uint64
-	sent    sendTime
-	expired bool // it was retained for the full time, so no other member has it either; otherwise it predates this process
+	seq  uint64
+	sent sendTime
+
+	// expired says that the message was retained for the full time, so no other member has it either. Otherwise the message predates this
+	// process.
+	expired bool
 }
 
 // An entry is a message of a sequence.
@@ -54,12 +67,12 @@ type entry struct {
 	text     []byte
 	sent     sendTime
 	serial   uint64        // counts the messages that this node has sent or received
-	keptAt   time.Duration // when it has entered the log
+	keptAt   time.Duration // when the entry was added to the log
 }
 
 // retention bounds the messages of all sequences together.
 type retention struct {
-	logged      []*entry // in the order in which they have entered their logs
+	logged      []*entry // the entries of all logs, oldest first
 	loggedBytes int
 	heldBytes   int
 }
@@ -67,11 +80,17 @@ type retention struct {
 const (
 	retentionTime = 30 * time.Second
 	maxLogged     = 16 << 20 // bytes
-	maxHeldBytes  = 16 << 20 // beyond it, a message that is out of order is dropped, and requested again later
-	entryOverhead = 100      // bytes that a message counts besides its text, in memory and on the wire
 
-	maxSequences = 1 << 15         // twice the size of the largest cluster
-	sequenceTTL  = 5 * time.Minute // after its sender is gone and its last piece has arrived; no member retains a message that long
+	// maxHeldBytes limits the messages that wait for predecessors. Beyond it, an out-of-order message is dropped, and requested again later.
+	maxHeldBytes = 16 << 20
+
+	// entryOverhead is the number of bytes that a message counts besides its text, in memory and on the wire.
+	entryOverhead = 100
+
+	maxSequences = 1 << 15 // twice the size of the largest cluster
+
+	// A sequence is dropped once its sender is gone and no piece has arrived for sequenceTTL. No member retains a message that long.
+	sequenceTTL = 5 * time.Minute
 )
 
 func (b *Broadcaster) newEntry(s *sequence, seq uint64, text []byte, sent sendTime) *entry {
@@ -104,7 +123,7 @@ func (b *Broadcaster) sequence(now time.Duration, id uint64, sender string) *seq
 
 func (s *sequence) has(seq uint64) bool { return seq <= s.done || s.held[seq] != nil }
 
-// undoFalseSkip takes a skip back if a message that it has covered was sent only afterwards. The skip then rests on a corrupt or forged
+// undoFalseSkip reverts a skip if one of the skipped messages was sent only after the skip. The skip was then caused by a corrupt or forged
 // number, and would silence the sender for good.
 func (s *sequence) undoFalseSkip(seq uint64, sentAt time.Duration) {
 	if s.delivered < seq && seq <= s.done && sentAt > s.changedAt {
@@ -121,7 +140,7 @@ func (s *sequence) undoFalseSkip(seq uint64, sentAt time.Duration) {
 func (b *Broadcaster) accept(now time.Duration, s *sequence, seq uint64, sent sendTime, text []byte) {
 	e := b.newEntry(s, seq, bytes.Clone(text), sent)
 	switch {
-	case b.predatesStart(s, sent): // and so do its predecessors
+	case b.predatesStart(s, sent): // the message's predecessors are then older than this process too
 		b.passOver(now, s, floor{seq: seq, sent: sent})
 	case seq == s.done+1:
 		b.deliver(now, e)
@@ -189,7 +208,7 @@ func (b *Broadcaster) deliver(now time.Duration, e *entry) {
 	case s.isOwn || s.isBackfill():
 	case s.asRumors == nil:
 		b.due = append(b.due, Message{From: s.sender, Text: bytes.Clone(e.text)})
-	case !b.rumors.hasSeen(s.asRumors.last&^countMask | e.seq&countMask): // its successors were delivered without it
+	case !b.rumors.hasSeen(s.asRumors.last&^countMask | e.seq&countMask): // later messages were delivered as rumors, but this one was not
 		b.due = append(b.due, Message{From: s.sender, Skipped: 1})
 	}
 	e.keptAt = now

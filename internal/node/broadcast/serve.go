@@ -30,11 +30,11 @@ func (b *Broadcaster) serve(now time.Duration, s *sequence, request *piece, r *r
 	}
 	send := func(e *entry) {
 		p := e.piece(now)
-		p.age, p.route.Limit = age(e), r.to.Place+1 // an empty range
+		p.age, p.route.Limit = age(e), r.to.Place+1 // the arc is empty, so the requester does not forward the message
 		r.pieces, r.room = append(r.pieces, p.encode()), r.room-e.size()
 	}
 	first := request.seq
-	if request.age > 0 { // the latest message from before the requester's time lets it pass over all of them
+	if request.age > 0 { // the latest message from before the requester's start lets the requester pass over all earlier ones
 		i := sort.Search(len(s.log), func(i int) bool { return age(s.log[i]) <= request.age })
 		if i > 0 && s.log[i-1].seq >= first {
 			send(s.log[i-1])

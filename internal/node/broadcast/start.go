@@ -9,8 +9,8 @@ import (
 // A sendTime says when a message was sent, so that a process can pass over the messages from before its start. It has two measures.
 // Neither can make a message seem older than a process that its sender had listed, and each covers the case that the other misses.
 type sendTime struct {
-	// at is on this node's clock, by the age that the message has arrived with. It needs no synchronized clocks, but is late by the time
-	// in transit, which includes the time in the socket of a paused relay.
+	// at is the send time on this node's clock, computed from the age with which the message arrived. It needs no synchronized clocks, but is
+	// late by the time in transit, which includes the time in the socket of a paused relay.
 	at time.Duration
 
 	// clock is the sender's hybridClock, or 0 if the message has arrived as a rumor. Delays do not affect it, but it is late if a wall
@@ -33,8 +33,8 @@ func (b *Broadcaster) owedSince(s *sequence) time.Duration {
 	return b.contacted
 }
 
-// passOver stops waiting for the messages up to one that predates this process. If that is recent, members whose only relay was this
-// node's predecessor may lack it.
+// passOver stops waiting for the messages up to one that predates this process. If that message is recent, the head is gossiped, because
+// members whose only relay was this node's predecessor may lack it.
 func (b *Broadcaster) passOver(now time.Duration, s *sequence, f floor) {
 	b.advance(now, s, f.seq, false)
 	s.floor = f
@@ -61,9 +61,9 @@ func (b *Broadcaster) Contacted(now time.Duration) { b.contacted = min(b.contact
 // A hybridClock is the wall clock in Unix milliseconds, but never before the start of a process that this node has listed. A sender
 // whose wall clock is behind therefore still dates its messages after the start of every receiver that it knows.
 type hybridClock struct {
-	start     uint64 // of this process
+	start     uint64 // the start of this process
 	startedAt time.Duration
-	latest    uint64 // start of any process that was listed
+	latest    uint64 // the latest start of any process that was listed
 }
 
 func (c *hybridClock) read(now time.Duration) uint64 {

@@ -16,19 +16,24 @@ type call struct {
 	to    member.Member
 	seq   uint32
 	state []byte        // nil once the call has been made
-	until time.Duration // no other call goes to this process before
+	until time.Duration // the earliest time for another call to this process
 }
 
 const (
-	maxCalls        = 8                // in progress, so that they leave connections to the probes
-	maxCallState    = 32 << 10         // bytes in the ping of a call
-	maxCallResponse = 1 << 20          // bytes in its ack, by entry.size: half a second at maxRate
+	// maxCalls limits the calls in progress, so that they leave connections for the probes.
+	maxCalls = 8
+
+	maxCallState = 32 << 10 // bytes in the ping of a call
+
+	// maxCallResponse limits the bytes in the ack of a call, counted by entry.size. They take half a second at maxRate.
+	maxCallResponse = 1 << 20
+
 	maxRequestedTCP = 1 << 13          // messages of one sequence in a call
-	maxHeadsTCP     = 1 << 10          // in a ping or an ack
-	callTimeout     = 10 * time.Second // that of a connection
+	maxHeadsTCP     = 1 << 10          // heads in one ping or ack
+	callTimeout     = 10 * time.Second // the same as the timeout of a connection
 )
 
-// mayCall reports whether postTCP has a call for a member.
+// mayCall reports whether postTCP may add a piece for a member, to a pending call or to a new one.
 func (b *Broadcaster) mayCall(now time.Duration, to member.Member) bool {
 	r := &b.repair
 	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return now >= c.until })

@@ -8,25 +8,36 @@ import (
 )
 
 const (
-	maxRate   = 2 << 20               // bytes per second, by entry.size, that all senders share
-	maxBurst  = 20 * time.Millisecond // at that rate, which fits the default buffer of a socket
-	maxDebt   = time.Second           // for which the messages of others count against the rate
-	maxQueued = 1 << 12               // messages that wait for their turn
+	// maxRate is the rate that all senders share, in bytes per second, counted by entry.size.
+	maxRate = 2 << 20
+
+	// maxBurst limits a burst to this much time at maxRate, which fits a socket's default buffer.
+	maxBurst = 20 * time.Millisecond
+
+	// maxDebt is the longest time for which the messages of other senders count against the rate.
+	maxDebt = time.Second
+
+	// maxQueued limits this node's messages that wait to be sent.
+	maxQueued = 1 << 12
 )
 
 // sender is the state of this node's own sequence.
 type sender struct {
 	sequence *sequence
-	last     uint64        // the number of the latest message
-	queue    []*entry      // not sent yet
-	freeAt   time.Duration // when the messages of all senders so far have used up their time at maxRate
-	shareAt  time.Duration // when this node may send regardless, by its equal share of the rate
+	last     uint64   // the number of the latest message
+	queue    []*entry // not sent yet
+
+	// freeAt is when the messages of all senders so far will have used up their time at maxRate.
+	freeAt time.Duration
+
+	// shareAt is when this node may send regardless of freeAt, because each sender is entitled to an equal share of the rate.
+	shareAt time.Duration
 }
 
 // enqueue adds a message to this node's sequence, and returns its number.
 func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) (seq uint64) {
 	o := &b.sender
-	if id := sequenceID(self); o.sequence == nil || o.sequence.id != id { // the node has begun another life
+	if id := sequenceID(self); o.sequence == nil || o.sequence.id != id { // this node has a new instance ID
 		o.sequence = &sequence{id: id, sender: self.Name, isOwn: true}
 		o.last = 0
 		b.sequences[id] = o.sequence
@@ -43,7 +54,7 @@ func (o *sender) charge(now time.Duration, size int) (cost time.Duration) {
 	return cost
 }
 
-// transmit sends the queued messages whose turn has come. It returns when the next one's does.
+// transmit sends the queued messages whose turn has come. It returns when the next message is due.
 func (b *Broadcaster) transmit(now time.Duration, view member.View) (next time.Duration) {
 	o := &b.sender
 	for len(o.queue) > 0 {

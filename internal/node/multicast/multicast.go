@@ -20,7 +20,7 @@ const FanOut = 4
 // A Route says which members the receiver of a packet forwards it to.
 type Route struct {
 	Scope Scope
-	Limit uint64 // the place at which its arc ends
+	Limit uint64 // the ring position at which the receiver's arc ends
 }
 
 // A Scope is the ring of a Route. With zones the tree has two levels, so that a packet enters each zone once: the zones form a ring that
@@ -32,16 +32,19 @@ type Scope uint8
 // The scopes, with their numbers on the wire.
 const (
 	AllMembers  Scope = 0 // the members up to the limit
-	WithinZone  Scope = 1 // the members of its own zone up to the limit
-	AcrossZones Scope = 2 // all members of its own zone, and of the zones up to the limit
+	WithinZone  Scope = 1 // the members of the receiver's zone up to the limit
+	AcrossZones Scope = 2 // all members of the receiver's zone, and of the zones up to the limit
 )
 
 // A Relay is this node's position in the tree of one packet.
 type Relay struct {
-	View     member.View
-	Place    uint64 // after which its arcs begin. That is the node's own place, but the root may choose any
+	View member.View
+
+	// Place is the ring position after which the relay's arcs begin. It is the node's own position, but the root may choose any.
+	Place uint64
+
 	FanOut   int
-	CanRelay func(member.Member) bool // the tree passes over all other members
+	CanRelay func(member.Member) bool // the tree skips members for which this returns false
 	Send     func(to member.Member, route Route)
 
 	// Omitted is the place of a member that is in none of these trees, or 0. It has no position in them, because its successor would
@@ -127,7 +130,7 @@ func (r Relay) split(self, limit uint64, n int, placeAt func(int) uint64) iter.S
 	}
 }
 
-// sendToFirstRelay sends the packet to the first that can relay it, of count members from an index on.
+// sendToFirstRelay sends the packet to the first member that can relay it, among count members from the index start on.
 func (r Relay) sendToFirstRelay(ring member.Ring, start, count int, route Route) (sent bool) {
 	for i := range count {
 		if m := ring.At(start + i); r.CanRelay(m) {

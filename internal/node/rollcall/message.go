@@ -30,11 +30,14 @@ type want struct {
 
 // A statement is what a running node has said about itself.
 type statement struct {
-	author   uint64 // the hash of its name
-	life     member.Life
-	number   uint64
-	made     time.Duration // on this node's clock; too late by the time that it has spent on the network
-	inactive []string      // the domains of quorum members that the author has deactivated, sorted
+	author uint64 // the hash of its name
+	life   member.Life
+	number uint64
+
+	// made is when the statement was made, on this node's clock. It is too late by the time that the statement has spent on the network.
+	made time.Duration
+
+	inactive []string // the domains of quorum members that the author has deactivated, sorted
 }
 
 func (s *statement) isNewerThan(other *statement) bool {
@@ -58,7 +61,8 @@ const (
 
 var errMalformed = errors.New("malformed roll call")
 
-// encode rounds the time of a want down, so that passing it back and forth uses it up.
+// encode returns the wire form of a roll. It rounds the remaining time of a want down, so that a want that is passed back and forth
+// expires.
 func (r *roll) encode(now time.Duration) []byte {
 	var flags byte
 	if r.isReply {

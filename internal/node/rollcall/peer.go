@@ -9,11 +9,16 @@ import (
 // A peer is what this node has concluded about a known node.
 type peer struct {
 	Report
-	missedSince time.Duration // Never while it is not missed
-	isRelayed   bool          // a probe of it has needed a relay, and it has not replied to a call since
-	listsUntil  time.Duration // it has said that it lists this node
+	missedSince time.Duration // member.Never while this node does not miss the peer
 
-	// These identify its latest statement. They outlast that, so that a replay cannot bring it back.
+	// isRelayed says that a probe of the peer has needed a relay, and that the peer has not replied to a call since.
+	isRelayed bool
+
+	// listsUntil is when the peer's claim that it lists this node expires.
+	listsUntil time.Duration
+
+	// life and number identify the peer's latest statement. They are kept after the statement has expired, so that a replay cannot bring it
+	// back.
 	life   member.Life
 	number uint64
 }
@@ -42,7 +47,7 @@ func (p *Part) Follow(now time.Duration, c *member.Change) {
 	peer := p.peers[member.Hash(m.Name)]
 	switch {
 	case peer == nil:
-	case m.State == member.Left, m.State == member.Dead && m.Refused: // its process has ended
+	case m.State == member.Left, m.State == member.Dead && m.Refused: // the peer's process has ended
 		peer.missedSince = now
 		peer.RunsUntil = 0
 		p.out.Reports = append(p.out.Reports, peer.Report)
@@ -109,7 +114,8 @@ func (p *Part) noteStatement(s *statement) {
 	p.out.Reports = append(p.out.Reports, peer.Report)
 }
 
-// noteTraffic takes any message from a suspect for a statement. On a link that is too slow for a probe, the late ack is the first.
+// noteTraffic treats any message from a suspect as a statement. On a link that is too slow for a probe, the late ack is the first such
+// message.
 func (p *Part) noteTraffic(peer *peer) {
 	m := p.cfg.View.Get(peer.Name)
 	if until := m.Heard + p.lifetime(); m.State == member.Suspect && m.Heard > peer.missedSince && until > peer.RunsUntil {

@@ -19,8 +19,8 @@ type Config struct {
 
 	Known    func() []string        // the peers that the application has named
 	Inactive func() []string        // the domains of quorum members that this node has deactivated, sorted
-	Misses   func(name string) bool // a known peer is not alive here, or does not seem to list this node
-	Answers  func(name string) bool // a member has announced that it takes part
+	Misses   func(name string) bool // reports whether a known peer is not alive here, or does not seem to list this node
+	Answers  func(name string) bool // reports whether a member has announced that it takes part
 }
 
 // A Part is one node's share in the roll call.
@@ -29,9 +29,9 @@ type Part struct {
 	self   uint64 // the hash of this node's name
 	number uint64 // of this node's latest statement
 
-	peers map[uint64]*peer // the known ones, by the hash of the name
+	peers map[uint64]*peer // the known peers, by the hash of the name
 
-	// These two include nodes that are not known here, since this node may be the only link to them. See limit.
+	// wants and statements include nodes that are not known here, since this node may be the only link to them. See limit.
 	wants      map[uint32]interval
 	statements map[uint64]statement
 
@@ -45,15 +45,15 @@ type interval struct{ since, until time.Duration }
 // A Report is the state of a known peer, for package quorum.
 type Report struct {
 	Name      string
-	RunsUntil time.Duration // it counts as running until then, whatever the failure detector says
-	Inactive  []string      // the domains that it has deactivated
+	RunsUntil time.Duration // the peer counts as running until then, whatever the failure detector says
+	Inactive  []string      // the domains that the peer has deactivated
 }
 
 // An Outcome is what the owner has to do.
 type Outcome struct {
 	Packets []swim.Packet
 	Dials   []swim.Dial
-	Reports []Report // those that may have changed, in order
+	Reports []Report // the reports that may have changed, in order
 	Recount bool     // a result of ListsUntil has changed
 	Next    time.Duration
 }
@@ -122,7 +122,7 @@ func (p *Part) expire(now time.Duration) {
 	}
 }
 
-// issueWants wants the peers that are missed.
+// issueWants issues or extends a want for each peer that this node misses.
 func (p *Part) issueWants(now time.Duration) {
 	for _, id := range slices.Sorted(maps.Keys(p.peers)) {
 		peer := p.peers[id]
@@ -155,8 +155,8 @@ func (p *Part) beginRoll(now time.Duration, to string) roll {
 	return roll{listsReceiver: view.Get(to).State.Live(), statements: []statement{own}}
 }
 
-// summons returns the reply to a ping from a wanted node, which has only the want for it, and nil for any other node. No call may get
-// through to that node, and it makes none while it misses no peer itself.
+// summons returns the reply to a ping from a wanted node: a roll whose only want is for that node. It returns nil for any other node. The
+// reply is needed because calls may not get through to the wanted node, which makes none itself while it misses no peer.
 func (p *Part) summons(now time.Duration, name string) []byte {
 	of := uint32(member.Hash(name))
 	if p.wants[of].until <= now || p.hasLeft() {
@@ -192,7 +192,7 @@ func (p *Part) rollFor(now time.Duration, name string, call *roll) []byte {
 	return r.encode(now)
 }
 
-// merge takes the roll of a peer. After errTooMany, it has taken what there was room for.
+// merge applies the roll of a peer. If it returns errTooMany, it has applied as much as there was room for.
 func (p *Part) merge(now time.Duration, r *roll) (err error) {
 	p.noteSender(now, r)
 	for _, w := range r.wants {

@@ -16,10 +16,10 @@ import (
 // The order is fixed, so that two calls of a member are never more than one sweep apart. It differs between nodes, so that they do not all
 // call the same member at once.
 type sweep struct {
-	due     time.Duration // the next turn
-	last    time.Duration // the previous one
-	rank    uint64        // of the member that was called last
-	awaited string        // that member, until it has replied
+	due     time.Duration // the time of the next turn
+	last    time.Duration // the time of the previous turn
+	rank    uint64        // the rank of the member that was called last
+	awaited string        // the name of that member, until it has replied
 }
 
 const (
@@ -87,7 +87,8 @@ func (p *Part) nextMember(now time.Duration) (next member.Member, ok bool) {
 	return next, ok
 }
 
-// isCalled reports whether the sweep includes a member. A failed one stays in it for a minute, and then while there are signs of it.
+// isCalled reports whether the sweep includes a member. A failed member is included for a minute, and after that while there are signs of
+// life from it.
 func (p *Part) isCalled(now time.Duration, m *member.Member) bool {
 	id := member.Hash(m.Name)
 	if id == p.self || p.hasLeft() || !p.cfg.Answers(m.Name) {

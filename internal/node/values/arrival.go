@@ -18,12 +18,16 @@ type Arrival struct {
 
 type arrival struct {
 	Arrival
-	since    time.Duration
-	replaces bool // the previous process was listed as alive, so its leave message may still be in transit
+	since time.Duration
 
-	overdueAt  time.Duration // when its latest process will have been alive for metadataTimeout
+	// replaces says that the previous process was listed as alive, so its leave message may still be in transit.
+	replaces bool
+
+	// overdueAt is when the member's latest process will have been alive for metadataTimeout.
+	overdueAt time.Duration
+
 	checkedAt  time.Duration
-	wasSuspect bool // at checkedAt
+	wasSuspect bool // the member was suspect at checkedAt
 }
 
 // pauseWhileSuspect extends the wait for metadata by the time in which the member does not answer. If a refutation restarted the wait
@@ -37,8 +41,11 @@ func (a *arrival) pauseWhileSuspect(now time.Duration, state member.State) {
 }
 
 const (
-	metadataTimeout = 5 * time.Second        // after which a member that answers pings arrives without its metadata
-	leaveTimeout    = 250 * time.Millisecond // how long a restarted member waits for the leave message of its previous process
+	// After metadataTimeout, a member that answers pings is reported without its metadata.
+	metadataTimeout = 5 * time.Second
+
+	// leaveTimeout is how long the report of a restarted member waits for the leave message of its previous process.
+	leaveTimeout = 250 * time.Millisecond
 )
 
 func (r *Replicator) beginArrival(now time.Duration, name string, replaces bool) {
@@ -90,7 +97,7 @@ func (r *Replicator) EndArrivals(now, resumed time.Duration, view member.View) (
 func (r *Replicator) arrivalDeadline(resumed time.Duration, a *arrival, m *member.Member) time.Duration {
 	lacks := r.store.Lacks(types.NodeId(m.Name))
 	switch {
-	case lacks && m.State == member.Suspect: // it does not answer now, and no other member may have its metadata
+	case lacks && m.State == member.Suspect: // the member does not answer now, and it may be the only one that has its metadata
 		return member.Never
 	case lacks:
 		end := min(a.overdueAt, r.pull.slowAt())      // on a slow link, membership goes first

@@ -20,13 +20,15 @@ type early struct {
 type earlyPiece struct {
 	piece    []byte
 	isDigest bool
-	from     string // the arguments for Replicator.merge
+	from     string // from and forward are the arguments for Replicator.merge
 	forward  bool
 	since    time.Duration
 }
 
 const (
-	maxEarlyBytes = 16 << 20         // of all pieces together; a push-pull fetches what was not kept
+	// maxEarlyBytes limits all pieces together. A push-pull later fetches what was not kept.
+	maxEarlyBytes = 16 << 20
+
 	earlyOverhead = 100              // bytes that a piece takes besides its own
 	earlyTTL      = 10 * time.Second // how long a piece is kept at least
 )

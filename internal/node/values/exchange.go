@@ -16,12 +16,15 @@ import (
 )
 
 const (
-	maxState     = 2 * store.MaxDelta // bytes of metadata in one frame; the rest comes with the next push-pull, which follows at once
-	maxJoinDelta = 32 << 10           // bytes of its own metadata that a joining node sends in its first frame
+	// maxState limits the bytes of metadata in one frame. The rest comes with the next push-pull, which follows at once.
+	maxState = 2 * store.MaxDelta
+
+	// maxJoinDelta limits the bytes of its own metadata that a joining node sends in its first frame.
+	maxJoinDelta = 32 << 10
 )
 
-// Introduce adds to a frame that this node has metadata, so that the peer learns it together with the name. In the first two frames
-// of a push-pull it adds the metadata itself, if that is small.
+// Introduce adds the digest of this node's metadata to a frame, so that the peer learns of the metadata together with the name. In the
+// first two frames of a push-pull it also adds the metadata itself, if that is small.
 func (r *Replicator) Introduce(f *swim.Frame) {
 	r.addDigest(&f.From)
 	for i := range f.Rows {
@@ -114,7 +117,7 @@ func parseSizes(state []byte) map[string]int {
 func (r *Replicator) PushPullFailed(now time.Duration, view member.View, dial *swim.Dial) {
 	peer := view.Whose(dial.To)
 	r.pull.fail(now, dial, view.Live(), r.rng)
-	r.pull.lastOwner = member.Hash(peer) // other members come first
+	r.pull.lastOwner = member.Hash(peer) // the next pull begins with other members' metadata
 	if !view.Get(peer).State.Live() {
 		return
 	}
@@ -123,8 +126,8 @@ func (r *Replicator) PushPullFailed(now time.Duration, view member.View, dial *s
 	}
 }
 
-// addDigest adds to a row the digest of the member's metadata, unless it has failed, or the one received for a process that is not
-// listed yet.
+// addDigest adds the digest of a member's metadata to its row, unless the member has failed. If that yields no digest, it adds the one that
+// was received for a process that is not listed yet.
 func (r *Replicator) addDigest(row *repair.Row) {
 	if row.State != member.Dead {
 		row.Values = r.store.AppendDigest(nil, types.NodeId(row.Name))
@@ -165,7 +168,7 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 		switch order, err := r.store.Compare(id, row.Values); {
 		case err != nil: // a malformed digest says nothing
 		case order < 0 && row.Name == r.self: // only this node writes its own metadata
-		case order < 0 && r.early.hasDelta(row.Name, row.Stamp.Life): // it is here, and waits for the admission
+		case order < 0 && r.early.hasDelta(row.Name, row.Stamp.Life): // the delta has arrived, and waits for the member's admission
 		case order < 0 && sizes[row.Name] > 0: // large values are fetched a batch at a time
 			offers = append(offers, offer{owner: row.Name, size: sizes[row.Name]})
 		case order < 0: // the peer is ahead
@@ -234,7 +237,7 @@ func (r *Replicator) mergeState(now time.Duration, view member.View, f, answer *
 		case entries.Want:
 			name = e.Body
 		default:
-			continue // it is for another part of the node
+			continue // the entry is for another part of the node
 		}
 		switch {
 		case len(done) == swim.MaxRows:

@@ -17,10 +17,15 @@ import (
 //
 // The metadata that comes with a new member is not fresh. Members disagree on the graph then, and it travels with the news of the join.
 type fresh struct {
-	names      []string       // from old to new. A member that changes again keeps its place, or a backlog would starve it
-	duplicates map[string]int // the copies that have arrived meanwhile, for each of them; nil if there are none
+	// names lists the members with fresh changes, oldest first. A member that changes again keeps its place, or a backlog would starve it.
+	names []string
 
-	fullRounds   int // in a row that have left changes over
+	// duplicates counts, for each member in names, the copies of its change that have arrived meanwhile. It is nil if names is empty.
+	duplicates map[string]int
+
+	// fullRounds counts the consecutive rounds that had no room for all fresh changes.
+	fullRounds int
+
 	isOverloaded bool
 	retryAt      time.Duration
 }
@@ -28,8 +33,11 @@ type fresh struct {
 // If changes come faster than rounds can carry them, they would wait at every hop. It is quicker then to give each target different
 // ones, as the queue does, and to leave the rest to anti-entropy.
 const (
-	maxFullRounds = 100 // five gossip intervals, and about 130 kB
-	overloadTime  = 150 // gossip intervals in which no change is fresh after that
+	// After maxFullRounds full rounds, the node is overloaded. They take five gossip intervals, and carry about 130 kB.
+	maxFullRounds = 100
+
+	// overloadTime is the number of gossip intervals for which an overloaded node treats no change as fresh.
+	overloadTime = 150
 )
 
 func (f *fresh) checkLoad(now, interval time.Duration) {

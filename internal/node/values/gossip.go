@@ -49,7 +49,7 @@ func (r *Replicator) Piggyback(now time.Duration, view member.View, p *swim.Pack
 		return true
 	})
 	for _, name := range offered {
-		if !r.queue.Has(name) { // what has not fitted by now is left to a push-pull, or it would fill the packets of every later change
+		if !r.queue.Has(name) { // a push-pull carries what has not fitted by now, or it would fill the packets of every later change
 			r.store.Retire(types.NodeId(name))
 		}
 	}
@@ -74,7 +74,7 @@ func (r *Replicator) PiggybackOnClaims(p *swim.Packet) (added []string) {
 	}
 	for _, a := range all {
 		piece := a.notice
-		if a.claim.Stamp.Incarnation == 1 { // most members know one that has refuted before
+		if a.claim.Stamp.Incarnation == 1 { // a member that has refuted a suspicion is already known to most members
 			if delta := r.store.AppendNews(nil, types.NodeId(a.claim.Name), math.MaxInt, room+len(piece)); len(delta) > 0 {
 				room -= len(delta) - len(piece)
 				piece, added = delta, append(added, a.claim.Name)

@@ -23,13 +23,13 @@ import (
 //
 // That member may leave a moment later, before the others have fetched from it. It then hands over that metadata too.
 type handover struct {
-	isDone    bool          // for this node's own metadata
+	isDone    bool          // this node's own metadata needs no further handover
 	inherited []string      // the members whose final metadata was offered to this node
 	deadline  time.Duration // when the members stop waiting; zero until the first offer
 	offerAt   time.Duration
-	isSending bool        // the rest is on its way
-	seq       uint32      // of that ping
-	dials     []swim.Dial // still to be returned by HandOver
+	isSending bool        // a ping with the rest is in flight
+	seq       uint32      // the sequence number of that ping
+	dials     []swim.Dial // the pings that HandOver has yet to return
 	exited    []string    // the members that have refused a connection
 }
 
@@ -118,7 +118,7 @@ func (r *Replicator) offer() (state []byte) {
 	return state
 }
 
-// answerOffer says how much of the offered metadata is here, and takes the responsibility for what is complete.
+// answerOffer tells the leaver how much of the offered metadata this node has, and takes over the responsibility for what is complete.
 func (r *Replicator) answerOffer(view member.View, ping, ack *swim.Frame) {
 	h := &r.handover
 	answered := map[string]bool{}
@@ -138,15 +138,16 @@ func (r *Replicator) answerOffer(view member.View, ping, ack *swim.Frame) {
 	}
 }
 
-// checkEcho ends this node's own part if a piece from a member that stays is the notice that this node would send itself.
+// checkEcho ends the handover of this node's own metadata if a live member has sent the same notice that this node would send, which shows
+// that the member has the final version.
 func (r *Replicator) checkEcho(view member.View, from string, piece []byte) {
 	if view.Self().State == member.Left && isAlive(view.Get(from)) && bytes.Equal(piece, r.finalNotice(r.self)) {
 		r.handover.isDone = true
 	}
 }
 
-// continueHandover handles the ack of a ping that has carried final metadata. Whatever the peer does not ask for is done, also if its
-// release takes no metadata of a member that has left.
+// continueHandover handles the ack of a ping that has carried final metadata. Metadata that the peer does not ask for counts as handed
+// over, even if the reason is that the peer's release accepts no metadata of a member that has left.
 func (r *Replicator) continueHandover(view member.View, ack *swim.Frame) {
 	h := &r.handover
 	peer := view.Get(ack.From.Name)

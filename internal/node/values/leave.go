@@ -22,7 +22,7 @@ type departure struct {
 	deadline time.Duration
 	source   string // a member that has announced the missing changes since the latest fetch
 	fetchAt  time.Duration
-	seq      uint32 // of the latest fetch
+	seq      uint32 // the sequence number of the latest fetch
 }
 
 // departureTimeout is how long a leave waits for the final metadata. It allows for the second in which the member hands it over.
@@ -78,7 +78,7 @@ func (r *Replicator) appendFetch(now time.Duration, view member.View, fetches []
 	}
 	d.source = ""
 	d.seq = r.rng.Uint32()
-	d.fetchAt = now + r.cfg.ProbeTimeout // if the source does not respond
+	d.fetchAt = now + r.cfg.ProbeTimeout // the time of the retry if the source does not respond
 	for _, m := range sources {
 		want := entries.AppendWant(nil, name, r.store.AppendDigest(nil, types.NodeId(name)))
 		fetches = append(fetches, entries.Ping(view, &m, d.seq, want))

@@ -16,13 +16,16 @@ import (
 // had transferred. So there is one at a time, for one batch of values. A broken connection then wastes little. The batch doubles after a
 // fast pull, and halves after a broken one.
 type pull struct {
-	dial      *swim.Dial // nil if none is under way
+	dial      *swim.Dial // nil if no pull is under way
 	began     time.Duration
 	next      time.Duration // the earliest time for another pull
 	batch     int           // bytes to request at a time
 	lastOwner uint64        // ring position of the member whose metadata was requested last
 	failures  int           // consecutive pulls that have failed
-	backoffs  []backoff     // from the peers of failed pulls. With only the latest, two peers would be asked by turns, without any pause
+
+	// backoffs has an entry for each peer whose pull has failed. If only the latest were kept, two peers would be asked alternately, without
+	// any pause.
+	backoffs []backoff
 }
 
 // A backoff says when a peer may be asked for large values again.
@@ -40,12 +43,16 @@ type offer struct {
 }
 
 const (
-	largeValue    = 4 << 10          // bytes from which a member's metadata is fetched by a pull
-	minBatch      = 16 << 10         // bytes
-	ownerFanIn    = 8                // how many members ask the owner of a value at a time, on average
-	maxFirstDelay = 16               // limits the first backoff, in multiples of the duration of the failed pull
-	fastPull      = time.Second      // a pull that takes no longer doubles the batch
-	pullTimeout   = 10 * time.Second // after which a pull has failed, even if the connection has not reported it
+	// largeValue is the size in bytes from which a member's metadata is fetched by a pull.
+	largeValue = 4 << 10
+
+	minBatch      = 16 << 10    // bytes
+	ownerFanIn    = 8           // how many members ask the owner of a value at a time, on average
+	maxFirstDelay = 16          // limits the first backoff, in multiples of the duration of the failed pull
+	fastPull      = time.Second // a pull that takes no longer doubles the batch
+
+	// After pullTimeout a pull counts as failed, even if the connection has not reported a failure.
+	pullTimeout = 10 * time.Second
 )
 
 // isBusy reports whether large values are being fetched.
@@ -116,7 +123,7 @@ func (p *pull) fail(now time.Duration, dial *swim.Dial, members int, rng *rand.R
 	p.dial = nil
 	p.batch = max(p.batch/2, minBatch)
 	p.failures++
-	most := (now - p.began) * time.Duration(min(p.failures+min(members/4, maxFirstDelay), members)) // enough for all in turn
+	most := (now - p.began) * time.Duration(min(p.failures+min(members/4, maxFirstDelay), members)) // time for all members to pull in turn
 	p.backoffs = slices.DeleteFunc(p.backoffs, func(b backoff) bool { return b.ends <= now })
 	p.next, p.backoffs = now, append(p.backoffs, backoff{dial.To, now + time.Duration(rng.Int64N(int64(most)+1))})
 }

@@ -2,8 +2,8 @@
 // protocol core: each input takes the time and a view of the members, and returns an [Outcome] for the caller to apply.
 //
 //	gossip.go    changes are piggybacked on UDP packets
-//	fresh.go     their first round carries them to each of its targets
-//	batched.go   while they are frequent, they are left to package batch
+//	fresh.go     the first round of a change carries it to every target of that round
+//	batched.go   frequent changes are left to package batch
 //	exchange.go  a push-pull over TCP repairs what gossip has missed
 //	pull.go      large values are fetched in batches
 //	early.go     metadata that arrives before its member is listed is kept
@@ -36,27 +36,40 @@ type Replicator struct {
 	unsent     int                   // bytes of the peers' changes that were queued since the last round
 	early      early
 	pull       pull
-	arrivals   map[string]*arrival   // nil if there are none, because a map never shrinks
-	departures map[string]*departure // likewise
+	arrivals   map[string]*arrival   // nil when empty, because a map never shrinks
+	departures map[string]*departure // nil when empty
 	handover   handover
-	out        Outcome // of the current input
+	out        Outcome // the outcome of the current input
 }
 
 // An Outcome is what the caller has to do after an input. It is valid until the next input.
 type Outcome struct {
-	Updates   []Update
-	Gossip    bool           // there is a change that no packet has carried yet
-	Churn     bool           // it is ours, or not a new member's first metadata: a mass start needs no extra rounds
-	Fills     bool           // such changes nearly fill a packet, so their round should not wait for more
-	Renew     bool           // a peer holds changes that we never made; only a new life makes it accept ours again
-	Missing   netip.AddrPort // if valid, this member has metadata that only a push-pull can bring
-	PullUntil time.Duration  // if not zero, the current push-pull fetches large values, and no other is needed before
+	Updates []Update
+
+	// Gossip says that there is a change that no packet has carried yet.
+	Gossip bool
+
+	// Churn says that the change is this node's own, or is not the first metadata of a new member. First metadata is left out because a mass
+	// start needs no extra rounds.
+	Churn bool
+
+	// Fills says that the unsent changes nearly fill a packet, so their round should not wait for more.
+	Fills bool
+
+	// Renew says that a peer holds changes that this node never made. Only a new instance ID makes the peer accept real ones again.
+	Renew bool
+
+	// Missing, if valid, is the address of a member that has metadata that only a push-pull can bring.
+	Missing netip.AddrPort
+
+	// PullUntil, if not zero, says that the current push-pull fetches large values, and that no other is needed before this time.
+	PullUntil time.Duration
 }
 
 // An Update is about the metadata of one member.
 type Update struct {
 	Name    string
-	Hash    uint64 // of its metadata, for the fingerprint of the membership table
+	Hash    uint64 // the hash of the member's metadata, for the fingerprint of the membership table
 	Changed bool   // a peer's change was merged
 	Err     error  // a part was rejected; the other fields are unset, except Name
 }
@@ -113,7 +126,7 @@ func (r *Replicator) noteUpdate(u Update, forward bool) {
 	}
 }
 
-// spareChanges is for how many further changes a packet must have room, or else its round hurries. They arrive in bunches.
+// A round is sent early if its packet has room for fewer than spareChanges further changes, because changes arrive in bursts.
 const spareChanges = 6
 
 // merge applies a delta that the member from has sent. forward says that other members may lack it.
@@ -138,7 +151,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 	r.out.Renew = r.out.Renew || merged.Invented
 	switch sender, d := view.Get(from), r.departures[m.Name]; {
 	case !merged.More || !sender.State.Live() || from == r.self: // nothing is missing that the sender could supply
-	case d != nil: // the owner has left, and its Gone event waits for the rest
+	case d != nil: // the owner has left, and the report of its leave waits for the rest
 		d.noteSource(from)
 	case !r.pull.isBusy(now): // the rest was lost, or fits no packet
 		r.out.Missing = sender.Addr

@@ -24,21 +24,21 @@ import (
 // A change may be interrupted at any time. The next one continues from there. It does not wait for non-voters: see late.go.
 type Change struct {
 	Done bool
-	Err  error // why it has ended early
+	Err  error // why the change has ended early
 	// Unanswered names the members that the change was waiting for when [Voting.StopChange] ended it, or is nil.
 	Unanswered error
 
 	ballot
 	round       uint32
 	goal        []string
-	lists       map[string][]string // of the members that have promised, and answered in this round
+	lists       map[string][]string // the lists of the members that have promised, and have answered in this round
 	unsupported []string            // members whose version cannot follow
 	decliner    string              // a member that follows another change
-	highest     uint32              // the highest term of such changes
-	late        []string            // non-voters that the steps go on without
+	highest     uint32              // the highest term that a declining member has reported
+	late        []string            // the non-voters that the steps no longer wait for
 }
 
-// Why a change of the voters ends early.
+// These are the reasons for which a change of the voters ends early.
 var (
 	ErrOldRelease = errors.New("some members run a version that does not support voter changes")
 	ErrTwoChanges = errors.New("another voter change was in progress within the last five seconds")
@@ -58,12 +58,13 @@ func (t ballot) compare(u ballot) int {
 // that earlier changes have set, and those can set no more.
 type promise struct {
 	ballot
-	first, latest uint32 // rounds of that change
-	taken         bool   // we have taken a list from it
+	first, latest uint32 // the first and the latest round of that change that this node has seen
+	taken         bool   // this node has adopted a list from that change
 	until         time.Duration
 }
 
-// promiseTime is how long after a round a member declines later changes, too. That only keeps changes from disturbing each other.
+// promiseTime is how long after a round a member also declines changes with later ballots. This is not needed for safety: it only keeps
+// changes from disturbing each other.
 const promiseTime = 5 * time.Second
 
 // lastTerm is the term that no change can outbid. Only a faulty peer gets there, since each change adds one.
@@ -180,7 +181,7 @@ func (v *Voting) propose(now time.Duration, view member.View, kind byte, names [
 	v.rounds = append(v.rounds, &round{state: p.entry(), pending: v.toCall(view), change: c, reviewAt: now + stepPatience})
 }
 
-// noteAnswer takes the ack of a member. answered is false if it has no proposal.
+// noteAnswer records the ack of a member. answered is false if the ack carries no proposal.
 func (c *Change) noteAnswer(from string, p *proposal, answered bool) {
 	switch {
 	case !answered:
@@ -205,7 +206,7 @@ func (v *Voting) continueChange(now time.Duration, view member.View, ended *roun
 	switch {
 	case len(c.unsupported) > 0:
 		c.Err = fmt.Errorf("%w: %v", ErrOldRelease, c.unsupported)
-	case c.decliner != "" && c.highest >= c.term: // it may be over by now
+	case c.decliner != "" && c.highest >= c.term: // the other change may be over by now
 		v.nextBallot(now, view)
 		return
 	case c.decliner != "":

@@ -15,7 +15,7 @@ import (
 // Length decides between two lists, because both sides judge it alike without a further message. Age would need agreed clocks.
 type conflict struct {
 	rival      []string      // another list that has a quorum of live members; nil if there is none
-	rivalSince time.Duration // since when there has been a rival without interruption
+	rivalSince time.Duration // the start of the current period in which there has always been a rival
 	confirmed  bool          // the rival has outlasted settleTime, so it is not a step of ChangeVoters
 	losers
 

@@ -12,7 +12,7 @@ import (
 type losers struct {
 	loser        []string // one of those lists, or nil
 	losersStopAt time.Duration
-	yielders     map[string]yielder // their voters, by name, while our list has a quorum
+	yielders     map[string]yielder // the voters of those lists, by name, while this node's list has a quorum
 	outranked    []string           // see IsOutranked; sorted
 }
 
@@ -20,8 +20,8 @@ type losers struct {
 type yielder struct {
 	life    member.Life
 	version Version
-	isGone  bool          // it was declared failed, or has left
-	heardAt time.Duration // its latest answer
+	isGone  bool          // the process was declared failed, or has left
+	heardAt time.Duration // the time of its latest answer
 }
 
 func (y yielder) is(p peer) bool { return !y.isGone && y.life == p.life && y.version == p.version }
@@ -35,7 +35,7 @@ const (
 
 // Loser returns a shorter list that has a quorum too, and stops for ours, or nil.
 func (v *Voting) Loser() []string {
-	if len(v.outranked) == 0 { // it is a step of ChangeVoters
+	if len(v.outranked) == 0 { // the shorter list is only a step of ChangeVoters
 		return nil
 	}
 	return v.loser
@@ -53,7 +53,7 @@ func (v *Voting) followLosers(now time.Duration, view member.View, losing []uint
 		v.losersStopAt = min(v.losersStopAt, now)
 	}
 	if len(v.yielders) > 0 && !v.hasQuorum(view, v.version.Hash, v.list) {
-		clear(v.yielders) // they may resume
+		clear(v.yielders) // the losers may resume
 	}
 	var met []string
 	v.loser = nil
@@ -71,7 +71,7 @@ func (v *Voting) followLosers(now time.Duration, view member.View, losing []uint
 	if len(met) == 0 || !v.wasVoter {
 		return false
 	}
-	// They may be unable to open the connection that would fetch our list.
+	// The new yielders get this node's list, because they may be unable to open the connection that would fetch it.
 	v.rounds = append(v.rounds, &round{state: (&proposal{kind: kindQuery, names: v.list}).entry(), announces: true, pending: met})
 	return true
 }
@@ -99,7 +99,7 @@ func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uin
 		return nil
 	}
 	if v.rival != nil || !v.hasQuorum(view, v.version.Hash, v.list) {
-		return nil // only a list that goes on outranks another
+		return nil // only a list that keeps its quorum outranks another
 	}
 	for m := range view.All() {
 		if !m.State.Live() || now < v.DissentsAt(&m) || !v.isListCurrent(&m) {

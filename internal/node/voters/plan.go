@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// nextVoters returns the list that all members are to take next; nil if each has the goal. lists has those of the live members.
+// nextVoters returns the list that all members are to adopt next, or nil if each has the goal. lists holds the list of each live member.
 func nextVoters(lists map[string][]string, goal []string) (next []string, err error) {
 	alive := func(name string) bool { _, is := lists[name]; return is }
 	having := listsWithQuorum(lists)
@@ -70,7 +70,7 @@ func step(from, goal []string, alive func(string) bool) []string {
 	case len(more) > 0:
 		return sorted(append(slices.Clone(from), more[max(i, 0)]))
 	}
-	return goal // some members do not have it yet
+	return goal // some members do not have the goal yet
 }
 
 // without returns a copy of a list that lacks some names.

@@ -13,7 +13,7 @@ import (
 type proposal struct {
 	kind byte
 	ballot
-	round uint32 // of the change
+	round uint32 // the round within the change
 	names []string
 }
 
@@ -21,7 +21,7 @@ const (
 	kindQuery   byte = iota // asks for the list. The names, if any, are the sender's
 	kindPromise             // asks to follow no other change for a while; as an answer, it agrees
 	kindAdopt               // asks to take the list, if the receiver has promised before
-	kindFinish              // the same, and ends the promise
+	kindFinish              // like kindAdopt, and also ends the promise
 	kindDecline             // as an answer: the receiver follows another change
 )
 

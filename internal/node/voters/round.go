@@ -13,9 +13,9 @@ import (
 // A round sends the same request to several members, in pings over TCP, until each has answered or is gone.
 type round struct {
 	state     []byte
-	announces bool    // its pings carry the version of this node's list
-	fetches   bool    // it asks for lists: see askForLists
-	change    *Change // that it belongs to, or nil
+	announces bool    // the pings carry the version of this node's list
+	fetches   bool    // the round asks for lists: see askForLists
+	change    *Change // the change that the round belongs to, or nil
 
 	reviewAt time.Duration // when to call dropLate; zero: never
 	giveUpAt time.Duration // from then on, failed calls are not repeated; zero: never
@@ -37,7 +37,9 @@ type call struct {
 }
 
 const (
-	maxCalls    = 8 // of one round at a time; the engine fails pings if there are many
+	// maxCalls limits the concurrent calls of one round, because the engine fails pings if too many are open.
+	maxCalls = 8
+
 	callTimeout = 3 * time.Second
 	retryDelay  = time.Second
 )
@@ -50,7 +52,7 @@ func (v *Voting) Continue(now time.Duration, view member.View, announce Announce
 		clear(v.calls)
 		return nil, next
 	}
-	for _, seq := range slices.Sorted(maps.Keys(v.calls)) { // the order of the retries
+	for _, seq := range slices.Sorted(maps.Keys(v.calls)) { // sorted, so that the order of the retries is deterministic
 		if c := v.calls[seq]; now < c.deadline {
 			next = min(next, c.deadline)
 		} else {
@@ -76,7 +78,7 @@ func (v *Voting) Continue(now time.Duration, view member.View, announce Announce
 			v.rounds = slices.Delete(v.rounds, i, i+1)
 			i--
 			if r.change != nil {
-				v.continueChange(now, view, r) // it may begin and end other rounds
+				v.continueChange(now, view, r) // this may begin and end other rounds
 				i = -1
 			}
 		}
@@ -140,10 +142,10 @@ func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, stat
 	switch {
 	case answered && c.fetches:
 		v.storeList(p.names)
-	case !answered && c.state != nil && v.peerOf(&m).supports: // it does not list us yet
+	case !answered && c.state != nil && v.peerOf(&m).supports: // the member does not list this node yet
 		c.retry(now)
 	case c.change == nil || c.change != v.change:
-	case answered && c.catchesUp() && p.kind == kindPromise && !slices.Equal(p.names, c.change.goal): // it had to promise first
+	case answered && c.catchesUp() && p.kind == kindPromise && !slices.Equal(p.names, c.change.goal): // the late member had to promise first
 		c.state, c.pending = c.change.lastProposal(), slices.Insert(c.pending, 0, c.to)
 	default:
 		if c.reviewAt != 0 {

@@ -43,37 +43,44 @@ type Voting struct {
 
 // A run is what a node forgets when it is opened again.
 type run struct {
-	rng        *rand.Rand
-	peers      map[string]peer
-	settled    Settled
-	freshUntil time.Duration // until then, a member that joins may have heard of our previous list
-	promise    promise
-	change     *Change // the one that this node coordinates, or nil
-	rounds     []*round
-	calls      map[uint32]call // by the number of the ping
+	rng     *rand.Rand
+	peers   map[string]peer
+	settled Settled
+
+	// Until freshUntil, a member that joins may have heard of this node's previous list.
+	freshUntil time.Duration
+
+	promise promise
+	change  *Change // the change that this node coordinates, or nil
+	rounds  []*round
+	calls   map[uint32]call // by the number of the ping
 	conflict
 }
 
 // A Version identifies a member's list.
 type Version struct {
-	Number uint32 // of lists that the member has had
+	Number uint32 // how many lists the member has had
 	Hash   uint64 // 0 for an empty list
 }
 
 // A peer is what one process of a member has announced.
 type peer struct {
-	life         member.Life
-	version      Version       // zero if it has no list, or does not announce it
-	announcedAt  time.Duration // when it last announced its list
-	differsSince time.Duration // since when its list is not ours; member.Never if it counts for ours
-	supports     bool          // it announces its list, and follows changes
-	asked        bool          // it has announced its list, or was asked for it
-	wasGone      bool          // it was declared failed, or has left, since then
+	life        member.Life
+	version     Version       // zero if the process has no list, or does not announce it
+	announcedAt time.Duration // when the process last announced its list
+
+	// differsSince is when the list of the process began to differ from this node's. It is member.Never if the process counts for this node's
+	// list.
+	differsSince time.Duration
+
+	supports bool // the process announces its list, and follows changes
+	asked    bool // the process has announced its list, or was asked for it
+	wasGone  bool // the process was declared failed, or has left, since it announced this version
 }
 
 // An Outcome is what the caller has to pass on to its count of the quorum.
 type Outcome struct {
-	Lists    [][]string // that this node has taken, in order
+	Lists    [][]string // the lists that this node has adopted, in order
 	Recount  bool       // the result of DissentsAt or CheckConflict may have changed
 	Rejudged []string   // members for which the result of IsOutranked may have changed
 }
@@ -185,7 +192,7 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 		p.wasGone = false
 		v.out.Recount = true
 		v.noteHash(announced.Hash)
-	case !p.asked && supports: // its ack was relayed, without the list
+	case !p.asked && supports: // the member's ack was relayed, and so lacks the list
 		p.asked = true
 		v.rounds = append(v.rounds, &round{pending: []string{m.Name}})
 	}
@@ -194,7 +201,7 @@ func (v *Voting) Learn(now time.Duration, m *member.Member, supports bool, annou
 	}
 	v.noteYielder(now, m.Name, p)
 	if isNew {
-		differs := announced != nil && announced.Hash != v.version.Hash // it may have met us long before we met it
+		differs := announced != nil && announced.Hash != v.version.Hash // the member may have met this node long before this node met it
 		v.Joined(now, m.Name, metBefore || differs)
 	}
 }
@@ -243,7 +250,7 @@ func (p *peer) compare(now time.Duration, previous, ours, theirs uint64) {
 		p.differsSince = member.Never
 	case agreed:
 		p.differsSince = now
-	case p.differsSince == member.Never: // they have never had the same list
+	case p.differsSince == member.Never: // the two nodes have never had the same list
 		p.differsSince = now - settleTime
 	}
 }
