@@ -231,7 +231,7 @@ func (n *Node) sweep(now time.Duration) {
 
 // Waiting sets whether the owner has application messages to send. The owner adds them to packets itself, so while it has any, the node
 // runs gossip rounds and keeps their packets even if they are empty.
-func (n *Node) Waiting(so bool) { n.waiting = so }
+func (n *Node) Waiting(hasMessages bool) { n.waiting = hasMessages }
 
 // Ready moves what the owner has to do into r, and returns the events since the last call. It reuses the memory of events.
 func (n *Node) Ready(now time.Duration, r *swim.Ready, events []Event) []Event {
