@@ -17,9 +17,14 @@ import (
 // A budget is the timing of a request. The layout of frames is frozen, so it travels in two fields that a request does not need otherwise.
 // Releases up to 0.4 leave the fingerprint zero and ignore it, and those up to 0.6 the sequence number.
 type budget struct {
-	remaining time.Duration // until the caller's deadline; the upper half of the fingerprint
-	transit   time.Duration // how much of that the network may take, in both directions together; its lower half
-	waited    time.Duration // for its turn at the caller; the sequence number
+	// remaining is the time until the caller's deadline. It travels in the upper half of the fingerprint.
+	remaining time.Duration
+
+	// transit is how much of that time the network may take, in both directions together. It travels in the lower half of the fingerprint.
+	transit time.Duration
+
+	// waited is how long the request was queued at the caller. It travels in the sequence number.
+	waited time.Duration
 }
 
 // maxRemaining is the budget of a caller that states none. It outlasts every call of Ask, so that the caller times out first.
@@ -52,7 +57,7 @@ type waitKey struct{}
 // WithWait returns the context of a request that has waited for its turn at the caller. Without the wait, the receiver would take it for
 // a request with a short timeout.
 func WithWait(ctx context.Context, wait time.Duration) context.Context {
-	if wait < time.Millisecond { // so no request has the sequence number of a hello
+	if wait < time.Millisecond { // a short wait is omitted, so that no request has the sequence number of a hello
 		return ctx
 	}
 	return context.WithValue(ctx, waitKey{}, wait)

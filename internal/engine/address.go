@@ -20,8 +20,11 @@ type AddressSources struct {
 }
 
 const (
-	minAddressCheck = time.Second      // between checks of the own address, however often peers suspect the node
-	maxAddressCheck = 30 * time.Second // between checks while all is well; also the timeout of a look-up
+	// minAddressCheck is the minimum time between two checks of this node's address, however often peers suspect the node.
+	minAddressCheck = time.Second
+
+	// maxAddressCheck is the time between two checks while all is well, and also the timeout of a look-up.
+	maxAddressCheck = 30 * time.Second
 )
 
 // WatchAddress tracks the node's own address until ctx ends. It checks periodically, and at once when peers suspect the node.

@@ -12,7 +12,7 @@ import (
 // Program.Send may block. While it does (writes.go), gossip stays in the queues of the node and of the application, where it keeps its
 // retransmissions, and newer updates replace older ones. A queue of packets would do neither. Probes go to the transport at once.
 
-// maxSending limits the packets on their way through Program.Send. Further packets are dropped, as on a congested network.
+// maxSending limits the packets that are in flight in Program.Send. Further packets are dropped, as on a congested network.
 const maxSending = 1 << 10
 
 // packetSpacing separates the packets of a gossip round for Program.Send. Some transports have a single writer, and drop what arrives while
@@ -23,7 +23,7 @@ const packetSpacing = time.Millisecond
 type throttledWire struct {
 	node.Wire
 	writes *writes
-	budget int // of a packet, in bytes
+	budget int // the maximum size of a packet, in bytes
 }
 
 func (w throttledWire) PacketSize(p *swim.Packet) int {
@@ -70,7 +70,7 @@ func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, kind probe.Kin
 // beginWrite waits until a write may begin, and returns false if the engine is closed first.
 func (e *Engine) beginWrite(w *write, delay time.Duration) bool {
 	for {
-		time.Sleep(delay) // after each wait too, which ends for the whole round at once
+		time.Sleep(delay) // the delay applies after each wait too, because a wait ends for the whole round at once
 		retry := e.program.writes.begin(w)
 		if retry == nil {
 			return true

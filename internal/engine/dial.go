@@ -87,7 +87,7 @@ func (e *Engine) Reconcile(ctx context.Context, name string) {
 		}
 	})
 	if d.First.Kind != 0 {
-		_ = e.pushPull(ctx, &d) // the caller's next request finds out
+		_ = e.pushPull(ctx, &d) // the caller's next request reveals a failure
 	}
 }
 
@@ -113,7 +113,7 @@ func (e *Engine) endDial(d *swim.Dial, err error) {
 	if errors.Is(err, errStalled) {
 		e.noteStall(d.To)
 	}
-	e.input(func(now time.Duration, n *node.Node) { // also without an error, since a caller of Until may wait for it
+	e.input(func(now time.Duration, n *node.Node) { // this runs even without an error, to wake the callers of Until
 		e.neighbors.note(n.Core().View(), e.cfg.Layer, d, err)
 		if err != nil {
 			n.Broken(now, d, transport.IsRefused(err))

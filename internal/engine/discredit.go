@@ -28,26 +28,29 @@ const responseSlack = 10 * time.Millisecond
 
 // A peer is what the pool knows about an endpoint while it has connections to it.
 type peer struct {
-	conns      []*keptConn // open, or being dialed
-	broken     time.Time   // when one last ended while its response was pending
+	conns      []*keptConn // the connections that are open or being dialed
+	broken     time.Time   // when a connection last ended while its response was pending
 	falseAlarm time.Time   // when a discredited connection last answered a ping
 }
 
 // An exchange is the timing of a connection's latest request.
 type exchange struct {
-	began     time.Time // when its caller began to look for a connection
-	written   time.Time
-	due       time.Time // from then on the response is overdue
-	answered  time.Time // when the latest response arrived, which may be that to the request before
+	began   time.Time // when the request's caller began to look for a connection
+	written time.Time
+	due     time.Time // when the response becomes overdue
+
+	// answered is when the last response arrived. While a request is pending, that was the previous request's.
+	answered time.Time
+
 	isPing    bool
 	isPending bool // the response is outstanding
 
-	roundTrip time.Duration // the fastest exchange on the connection
+	roundTrip time.Duration // the duration of the fastest exchange on the connection
 }
 
 func (x *exchange) responseTimeout() time.Duration { return 2*x.roundTrip + responseSlack }
 
-// trustedAfter returns the time after which a connection must have received a response, or else is discredited.
+// trustedAfter returns the time after which a connection must have received a response in order not to be discredited.
 func (p *peer) trustedAfter(now time.Time) time.Time {
 	after := p.broken
 	for _, c := range p.conns {
@@ -102,7 +105,7 @@ func (p *pool) beginPing(c *keptConn, deadline time.Time) time.Duration {
 	case deadline.IsZero():
 		return c.responseTimeout()
 	}
-	return min(c.responseTimeout(), max(2*c.roundTrip, deadline.Sub(now)/2)) // the rest is for a new connection
+	return min(c.responseTimeout(), max(2*c.roundTrip, deadline.Sub(now)/2)) // the remaining time is left for a new connection
 }
 
 func (p *pool) noteHello(c *keptConn, took time.Duration) {

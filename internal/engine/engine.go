@@ -63,7 +63,7 @@ type Config struct {
 	// Seeds has the lists of addresses through which the owner joins, and in which it records the results of Tried.
 	Seeds []*seeds.Seeds
 
-	// These select the wording of warnings.
+	// The next two fields select the wording of warnings.
 	IsAdvertiseSet   bool // the application has chosen the advertised address
 	ClosesIfReplaced bool // the owner shuts down when a newer process takes the node's name
 
@@ -86,12 +86,12 @@ type Engine struct {
 	accused     chan struct{} // signaled when peers have suspected this node or declared it failed
 	pace        logs.Pace
 	symptoms    symptoms
-	failedOpens atomic.Uint64 // connections that the OS did not open, at the last check
+	failedOpens atomic.Uint64 // how many connections the OS had failed to open, at the last check
 	tcpPings    tcpPings
 	neighbors   neighbors
-	openJoins   sync.Map // has the addresses at which a join is connected
+	openJoins   sync.Map // the set of addresses at which a join is connected
 	program     programState
-	pool        pool // of outbound connections for requests
+	pool        pool // outbound connections for requests
 	keptInbound *semaphore.Weighted
 
 	mu       *sync.Mutex // guards what follows
@@ -102,7 +102,7 @@ type Engine struct {
 	closed   bool
 	refusals map[string]report.Refusal           // rejected traffic, by reason
 	pings    map[probe.Peer][]chan probe.Verdict // callers of Ping, by target; each has capacity 1
-	idle     map[int]net.Conn                    // idle connections, by the peer's slot on the ring
+	idle     map[int]net.Conn                    // idle connections, by slot: see node.Node.Frame
 	changed  chan struct{}                       // nil, or closed after the next input: see Until
 	joining  joining
 }
@@ -142,7 +142,7 @@ func (e *Engine) openNode() {
 	e.idle = map[int]net.Conn{}
 	e.accused = make(chan struct{}, 1)
 	e.mu.Lock()
-	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets it
+	e.timer = time.AfterFunc(time.Hour, e.tick) // collect sets the real deadline
 	e.mu.Unlock()
 	var seed [32]byte
 	_, _ = crand.Read(seed[:]) // it never fails
@@ -208,7 +208,7 @@ func (e *Engine) Close(left bool) error {
 	e.mu.Unlock()
 	var err error
 	if !e.guest {
-		err = e.streams.Close() // and the transport
+		err = e.streams.Close() // this also closes the transport
 	}
 	e.group.Wait()
 	return err

@@ -24,7 +24,7 @@ import (
 //	──▶ challenge 16 │ name │ name …
 //	◀── reason │ reason …              one for each name, and empty if the member is forgotten
 //
-// The challenge is random, so a recording is useless, also where the replay window has forgotten its sender.
+// The challenge is random, so a recorded request cannot be replayed, even after the replay window has forgotten its sender.
 
 const (
 	challengeSize = 16

@@ -48,7 +48,7 @@ func (e *Engine) openStream(ctx context.Context, layer seal.Layer, to probe.Peer
 // A lateConn is a connection that buffers writes until it is open.
 type lateConn struct {
 	net.Conn
-	early net.Buffers // written before it was open
+	early net.Buffers // the bytes that were written before the connection was open
 }
 
 func (c *lateConn) Write(b []byte) (int, error) {

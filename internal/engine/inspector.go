@@ -56,7 +56,7 @@ func (e *Engine) Sibling() *Engine {
 	return e.cfg.Other(false)
 }
 
-// SendPacket sends a packet of which the node knows nothing.
+// SendPacket sends a packet without involving the node.
 func (e *Engine) SendPacket(p *swim.Packet) {
 	out := e.output()
 	defer e.outputs.Put(out)

@@ -13,15 +13,18 @@ import (
 // joining tracks whether the node has caught up with a cluster. It depends on what the node knows, and not on how a connection ended:
 // a push-pull may break after it has brought everything, and then no further one is due. The engine's lock guards it.
 type joining struct {
-	synced bool // the node has merged a peer's membership list, or found that its own is equal to one
-	done   bool // synced, and every member on that list has answered and sent its values, or failed to
+	// synced says that the node has merged a peer's membership list, or has found its own equal to one.
+	synced bool
+
+	// done says that the node is synced, and that every member on that list has answered and sent its metadata, or has failed to.
+	done bool
 
 	// peers counts the live members that events have reported. A new member is reported once its metadata has arrived.
 	peers int
 }
 
-// noteFrame is called after the node has taken a frame. Three kinds complete the peer's list: its answer to our push-pull, the
-// remainder of its own, and the opening of a peer that knows only itself.
+// noteFrame marks the node as synced if a frame that it has accepted completes the peer's list. Three kinds of frames do: the peer's answer
+// to this node's push-pull, the remainder of the peer's own push-pull, and the opening of a peer that knows only itself.
 func (e *Engine) noteFrame(f *swim.Frame) {
 	if f.Kind == swim.FrameAnswer || f.Kind == swim.FrameRest || f.Kind == swim.FrameOpen && f.Join {
 		e.joining.synced = true
@@ -29,14 +32,15 @@ func (e *Engine) noteFrame(f *swim.Frame) {
 	e.noteFingerprint(f.From.Name, f.Print)
 }
 
-// noteFingerprint is called with the fingerprint of a peer's membership list. One that differs from ours leads to a push-pull.
+// noteFingerprint marks the node as synced if a live peer's membership list has the same fingerprint as its own. A different fingerprint
+// leads to a push-pull instead.
 func (e *Engine) noteFingerprint(peer string, fingerprint uint64) {
 	if view := e.node.Core().View(); !e.joining.synced && fingerprint == view.Fingerprint() {
 		e.joining.synced = view.Get(peer).State.Live()
 	}
 }
 
-// updateJoining is called after every input.
+// updateJoining marks the join as done once the node has met the members that it has learned of. It is called after every input.
 func (e *Engine) updateJoining() {
 	if j := &e.joining; j.synced && !j.done {
 		j.done = e.node.Core().View().Others() > 0 && !e.node.Meeting()
@@ -46,7 +50,7 @@ func (e *Engine) updateJoining() {
 // HasJoinedLocked reports whether the node has ever known all that another member knew. The caller holds the lock, as within Do or Until.
 func (e *Engine) HasJoinedLocked() bool { return e.joining.done }
 
-// countPeer is called for each change of a member.
+// countPeer updates the number of live peers after a change of a member.
 func (e *Engine) countPeer(c *member.Change) {
 	switch isLive := c.Member.State.Live(); {
 	case c.Member.Name == e.node.Core().View().Self().Name:
@@ -57,8 +61,8 @@ func (e *Engine) countPeer(c *member.Change) {
 	}
 }
 
-// dialNextSeed is called when an address has refused a push-pull. A node that is alone tries only six addresses per second, because
-// each may be silent and hold a socket. One that refuses holds none, so a seed that was never tried takes its turn.
+// dialNextSeed is called when an address has refused a push-pull. A node that is alone tries only six addresses per second, because each
+// may be silent and hold a socket. An address that refuses holds no socket, so a seed that was never tried is dialed in its place.
 func (e *Engine) dialNextSeed() {
 	var d swim.Dial
 	e.input(func(_ time.Duration, n *node.Node) {

@@ -37,9 +37,14 @@ const helloSeq = 1
 func isHello(f *swim.Frame) bool { return f.Kind == swim.FrameMessage && f.Seq == helloSeq }
 
 const (
-	maxIdleTime        = 30 * time.Second // until the client closes an idle connection
-	maxInboundIdleTime = 2 * maxIdleTime  // until the peer does; the difference covers the transit of a response and a request
-	maxKeptInbound     = 1024             // idle or busy; further connections carry one request each
+	// maxIdleTime is how long the client keeps an idle connection open.
+	maxIdleTime = 30 * time.Second
+
+	// maxInboundIdleTime is how long the serving peer keeps one open. The difference covers the transit of a response and a request.
+	maxInboundIdleTime = 2 * maxIdleTime
+
+	// maxKeptInbound limits the inbound kept connections, idle or busy. Further connections carry one request each.
+	maxKeptInbound = 1024
 )
 
 // An endpoint is one process at one address.
@@ -54,8 +59,8 @@ type keptConn struct {
 	to        endpoint
 	ctx       context.Context // ends with the connection, and its cause says why
 	end       context.CancelCauseFunc
-	responses chan response // capacity 1; the first is that to the hello
-	abandoned atomic.Bool   // the caller gave up, so the next response has no taker
+	responses chan response // capacity 1; the first response answers the hello
+	abandoned atomic.Bool   // the caller gave up, so no caller waits for the next response
 
 	mu       sync.Mutex // guards what follows; held while a frame is written or read
 	framing  seal.Framing
@@ -166,7 +171,7 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case <-c.ctx.Done():
 	}
 	select {
-	case r := <-c.responses: // it arrived before the end
+	case r := <-c.responses: // the response arrived before the connection ended
 		return r
 	default:
 		e.pool.noteEnd(c)
@@ -185,7 +190,7 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 		err := e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
 			connected = true
 			e.symptoms.clear(symptom{dialFailed, to.addr})
-			c.end(e.readResponses(c, s, &hello)) // before the socket is closed, so that a writer finds the cause
+			c.end(e.readResponses(c, s, &hello)) // the cause is set before the socket is closed, so that a writer finds it
 			return nil
 		})
 		c.end(err)

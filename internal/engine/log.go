@@ -15,7 +15,7 @@ func (e *Engine) logSendError(err error, to probe.Peer) {
 	}
 }
 
-// checkSystem logs the problems around this node that last until an operator fixes them.
+// checkSystem logs problems in this node's environment that last until an operator fixes them.
 func (e *Engine) checkSystem() {
 	e.mu.Lock()
 	peer, found := e.node.TakeForeign()

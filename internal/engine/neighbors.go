@@ -19,7 +19,9 @@ import (
 // A member with a wrong key refuses too, and has to be found as soon as the mistake is undone. So there is no pause for a member whose own
 // packets had the wrong key when it failed, because a neighbor sends no packets. A change of this node's keys ends all pauses.
 const (
-	neighborAfter  = 2 * time.Minute // of refusals
+	// The pauses begin once an address has been refusing for neighborAfter. It is then dialed only in the first neighborWindow of each
+	// neighborPeriod.
+	neighborAfter  = 2 * time.Minute
 	neighborPeriod = 4 * time.Minute
 	neighborWindow = 30 * time.Second
 )
@@ -41,7 +43,7 @@ type neighbor struct {
 // mayReconnect reports whether a dial is a push-pull with an address that is no seed.
 func mayReconnect(d *swim.Dial) bool { return d.First.Kind == swim.FrameOpen && d.Verify }
 
-// note takes the result of a dial.
+// note records the result of a dial.
 func (ns *neighbors) note(view member.View, layer seal.Layer, d *swim.Dial, err error) {
 	if !mayReconnect(d) {
 		return
@@ -97,7 +99,7 @@ func (e *Engine) noteKeyMismatch(why seal.Drop, from netip.AddrPort) {
 	})
 }
 
-// disturbsNeighbor reports whether a dial should be left out.
+// disturbsNeighbor reports whether a dial should be skipped, because its address keeps refusing and is in a pause.
 func (e *Engine) disturbsNeighbor(d *swim.Dial) (disturbs bool) {
 	now := time.Now()
 	if !mayReconnect(d) || now.Sub(now.Truncate(neighborPeriod)) < neighborWindow {

@@ -73,7 +73,7 @@ func (e *Engine) attributes(kind symptomKind, s sighting) []any {
 // errStalled means that a connection opened, and then timed out.
 var errStalled = errors.New("TCP connection stalled")
 
-// noteStall notes the symptom stalled. An engine that cannot test paths logs the symptom itself.
+// noteStall records that a connection has stalled. An engine that cannot test paths logs the symptom at once.
 func (e *Engine) noteStall(at netip.AddrPort) {
 	e.mu.Lock()
 	view := e.node.Core().View()
@@ -87,7 +87,8 @@ func (e *Engine) noteStall(at netip.AddrPort) {
 	}
 }
 
-// noteDialFailure notes the symptom dialFailed. A member that accepts no TCP but acks probes stays alive, so only its callers can tell.
+// noteDialFailure records that a connection for requests did not open. A member that accepts no TCP connections but acks probes stays
+// alive, so only its callers notice the fault.
 func (e *Engine) noteDialFailure(to endpoint, err error) {
 	if transport.IsExhausted(err) || e.cfg.Inspector == nil {
 		return

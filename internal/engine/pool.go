@@ -18,7 +18,7 @@ const (
 // A pool holds the kept connections that no request is using, and knows which of them to trust. The zero value is ready for use.
 type pool struct {
 	mu    sync.Mutex  // guards what follows
-	idle  []*keptConn // the most recently used last
+	idle  []*keptConn // least recently used first
 	peers map[endpoint]*peer
 }
 

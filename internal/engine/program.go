@@ -37,7 +37,7 @@ type programState struct {
 	fillMu      sync.Mutex   // held while a gossip round calls Fill; guards offered
 	offered     [][]byte     // messages from the last poll, for the next packet
 	hasMessages atomic.Bool  // the last call of Fill returned messages
-	sending     atomic.Int32 // packets on their way through Send
+	sending     atomic.Int32 // the number of packets in flight in Send
 	writes      writes
 }
 
@@ -46,7 +46,7 @@ type programState struct {
 func (e *Engine) Beside(n *node.Node, cfg Config) *Engine {
 	cfg.Transport = e.cfg.Transport
 	other := &Engine{cfg: cfg, streams: e.streams, began: e.began, node: n, mu: e.mu, guest: true}
-	other.refusals = e.refusals // so that they outlast the guest
+	other.refusals = e.refusals // the counts are shared, so that they outlast the second engine
 	other.openNode()
 	return other
 }
@@ -277,7 +277,7 @@ func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
 		return
 	}
 	silent := slices.Clone(table)
-	e.Read(func(_ time.Duration, n *node.Node) { // a node that is listed as failed or left is not silent: it first has to refute that
+	e.Read(func(_ time.Duration, n *node.Node) { // a node that is listed as failed or left is not silent: it has yet to refute that
 		silent = slices.DeleteFunc(silent, func(r repair.Row) bool {
 			return !r.State.Live() || n.Core().View().Get(r.Name).State != member.Unknown
 		})

@@ -24,8 +24,8 @@ func (e *Engine) reject(why string, from netip.AddrPort) {
 
 // A cause is the most likely explanation of a reason.
 type cause struct {
-	text string // for logs and errors
-	wire string // for report.Refusal.Cause, which clients of other releases embed in sentences of their own
+	text string // the wording for logs and errors
+	wire string // the wording for report.Refusal.Cause, which clients of other releases embed in sentences of their own
 }
 
 func (e *Engine) cause(why string) cause {

@@ -17,7 +17,7 @@ type Request struct {
 	From   string
 	Text   []byte        // valid until Config.Serve returns
 	Due    time.Time     // a later response may not reach the caller by its deadline
-	Waited time.Duration // for its turn at the caller
+	Waited time.Duration // how long the request was queued at the caller
 }
 
 // isForUs reports whether a request is addressed to this process. memberlist's messages name no recipient.
@@ -29,7 +29,7 @@ func (e *Engine) isForUs(f *swim.Frame) bool {
 // respond returns the application's response to a request. Its kind is 0 if there is none to send.
 func (e *Engine) respond(s *transport.Stream, f *swim.Frame) swim.Frame {
 	if !e.isForUs(f) {
-		e.reject(reasonProcess, s.Peer()) // or the request is a replay
+		e.reject(reasonProcess, s.Peer()) // the request may also be a replay
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}
 	}
 	text, err := e.callApplication(s, f)

@@ -137,7 +137,7 @@ func (e *Engine) serveProtocol(s *transport.Stream, framing seal.Framing, f *swi
 		e.watchIdle(s, answer.Idle, f.Seq)
 		return false, nil
 	}
-	e.mergeState(f, f.Join && isListed) // only now, because the application may block
+	e.mergeState(f, f.Join && isListed) // the merge follows the answer, because the application may block
 	if !isListed {
 		e.warnOfSilentJoiners(f.Rows)
 	}

@@ -41,7 +41,7 @@ type inquiry struct {
 
 	// Only checkPaths uses these:
 	tested    time.Time
-	confirmed int // path tests in a row that have found a cause
+	confirmed int // consecutive path tests that have found a cause
 	isLogged  bool
 }
 

@@ -7,12 +7,12 @@ import (
 	"sync"
 )
 
-// tcpPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots. The pings to
-// such a member pile up until they time out. So once half of the places are taken, an address may hold only a quarter of as many as are
-// still free. That leaves a few for each reachable member, whose pings overlap too. It is safe for concurrent use.
+// tcpPings limits the connections that carry pings, so that members that never respond cannot take all outbound slots. The pings to such a
+// member pile up until they time out. So once half of the slots are taken, one address may hold at most a quarter as many as are still
+// free. That leaves a few for each reachable member, whose pings overlap too. It is safe for concurrent use.
 type tcpPings struct {
 	mu   sync.Mutex       // guards open
-	open []netip.AddrPort // one for each connection
+	open []netip.AddrPort // the address of each open connection
 }
 
 const maxTCPPings = 64

@@ -7,10 +7,10 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 )
 
-// Every node on nekton's wire protocol logs these warnings, whatever its API. Module memberlist words its own for the settings of that
-// library, and so do its releases, which run on this engine.
+// Every node on nekton's wire protocol logs these warnings, whatever its API. Module memberlist logs its own warnings, worded for the
+// settings of that library. Its earlier releases do so too, and also run on this engine.
 
-// warnOfEvent is called with the lock held.
+// warnOfEvent logs a duplicate name or rejected data. It is called with the lock held.
 func (e *Engine) warnOfEvent(event *node.Event) {
 	log := e.cfg.Logger
 	switch {
@@ -79,7 +79,7 @@ func (e *Engine) isAlone() (is bool) {
 // SettledPeriods is how many protocol periods a node runs before it warns of what its peers do not know yet.
 const SettledPeriods = 10
 
-// warnOfMembership is called with the lock held.
+// warnOfMembership logs that the member limit is reached, or that peers do not list this node. It is called with the lock held.
 func (e *Engine) warnOfMembership(now time.Duration, n *node.Node) {
 	core, view := n.Core(), n.Core().View()
 	if !view.Self().State.Live() || core.CutOff() || view.Others() == view.Suspects() {

@@ -15,10 +15,13 @@ import (
 // packet is dropped or delays the probes. If it waits only for an unreachable host, later calls overtake that one, and gossip to other
 // members can go on.
 type writes struct {
-	mu       sync.Mutex    // guards what follows
-	open     []*write      // oldest first
-	fastest  time.Duration // the shortest call; zero before the first
-	isShared bool          // no call overtook the last long one, so addresses seem to share their writers
+	mu      sync.Mutex    // guards what follows
+	open    []*write      // oldest first
+	fastest time.Duration // the duration of the shortest call; zero before the first
+
+	// isShared says that no call overtook the last long one, so addresses seem to share their writers.
+	isShared bool
+
 	returned chan struct{} // nil, or closed when the next call returns
 }
 
@@ -32,7 +35,7 @@ type write struct {
 
 func (w *write) isGossip() bool { return w.kind == 0 }
 
-// longWait is a duration of a call that neither the scheduler nor the distance of a peer is likely to explain.
+// A call that takes longWait or more is unlikely to be explained by the scheduler or by the distance of a peer.
 const longWait = 100 * time.Millisecond
 
 // begin records the start of a call. Gossip may have to wait: then nothing is recorded, and retry is closed when it may try again.
@@ -93,7 +96,7 @@ func (ws *writes) isPingQueued(to netip.AddrPort) bool {
 	})
 }
 
-// holdsGossipLocked reports whether gossip has to wait. It keeps one place in a busy transport, or probes could starve it.
+// holdsGossipLocked reports whether gossip has to wait. Gossip may keep one call in a busy transport, or probes could starve it.
 func (ws *writes) holdsGossipLocked() bool {
 	return slices.ContainsFunc(ws.backlogLocked(), (*write).isGossip)
 }
@@ -113,8 +116,8 @@ func (ws *writes) backlogLocked() (backlog []*write) {
 	return backlog
 }
 
-// isBlockedLocked reports whether a call takes much longer than the transport needs, which may be a round trip. With a fast one, that
-// shows before the next packet of a round.
+// isBlockedLocked reports whether a call takes much longer than the transport needs, which may be a round trip. With a fast transport, a
+// blocked call is detected before the next packet of a round.
 func (ws *writes) isBlockedLocked(w *write) bool {
 	return time.Since(w.began) >= 2*ws.fastest+packetSpacing/2
 }

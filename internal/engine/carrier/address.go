@@ -94,7 +94,7 @@ func AddrsOf(network Network, bound netip.AddrPort) (has []netip.AddrPort) {
 		}
 		list = own.InterfaceAddrs
 	}
-	found, _ := list() // without them, peers try the address that the node advertises
+	found, _ := list() // on an error, peers try only the address that the node advertises
 	for _, a := range found {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && (p.Addr().Is4() || bound.Addr().Is6()) {
 			has = append(has, netip.AddrPortFrom(p.Addr().Unmap(), bound.Port()))

@@ -56,10 +56,13 @@ const (
 	forStream  = 's'
 	forPackets = 'p'
 
-	maxInbound  = 4096            // concurrent inbound links
-	queueSize   = 64              // packets in each send queue, and in the receive queue
-	ioTimeout   = time.Second     // for reading the type byte, and for writing one packet
-	dialTimeout = 2 * time.Second // for opening a packet connection; short, because the address may be forged
+	maxInbound = 4096        // concurrent inbound links
+	queueSize  = 64          // packets in each send queue, and in the receive queue
+	ioTimeout  = time.Second // the timeout for reading the type byte, and for writing one packet
+
+	// dialTimeout limits the opening of a packet connection. It is short, because the address may be forged.
+	dialTimeout = 2 * time.Second
+
 	idleTimeout = 5 * time.Minute // a connection that receives nothing for this long is closed
 )
 

@@ -23,7 +23,7 @@ type attempts struct {
 	tried map[netip.AddrPort]attempt // the latest attempt at each address
 	met   bool                       // a push-pull has succeeded, with a seed or another node
 
-	// These count the current addresses by their latest attempt.
+	// unanswered and own count the current addresses whose latest attempt has no result yet, or has reached this node.
 	unanswered, own int
 
 	// undialed has the addresses that had no attempt at the last refresh, in random order.
@@ -32,7 +32,7 @@ type attempts struct {
 
 // An attempt is the result of trying one address. Until the first attempt has ended, err is errNoAnswerYet.
 type attempt struct {
-	err error // nil: another node has answered; ErrSelf: this one
+	err error // nil if another node has answered, and ErrSelf if this node has
 	end time.Time
 }
 
@@ -118,10 +118,10 @@ func (s *Seeds) Tried(at netip.AddrPort, err error) {
 
 // An Outcome summarizes the join attempts.
 type Outcome struct {
-	Open   bool // an address was not tried yet
+	Open   bool // an address has no result yet, or the first look-up has not ended
 	Met    bool // a push-pull with another node has succeeded
-	Self   bool // an address is our own
-	Others bool // an address is not our own
+	Self   bool // an address is this node's own
+	Others bool // an address is not this node's own
 }
 
 // Outcome summarizes the join attempts so far. It takes constant time.

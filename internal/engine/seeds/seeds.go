@@ -19,7 +19,7 @@ type Seeds struct {
 	names  func(context.Context) ([]string, error)
 	lookUp func(ctx context.Context, name string) ([]netip.AddrPort, error)
 
-	group sync.WaitGroup // of look-ups
+	group sync.WaitGroup // the running look-ups
 
 	mu        sync.Mutex       // guards what follows
 	hosts     map[string]*host // by name
@@ -55,8 +55,8 @@ var errLookingUp = errors.New("still resolving the seed addresses")
 const RefreshInterval = 30 * time.Second
 
 const (
-	aloneInterval  = time.Second      // between two rounds of Watch while the node is alone
-	refreshTimeout = 10 * time.Second // for listing the names, and again for waiting for addresses
+	aloneInterval  = time.Second      // the time between two rounds of Watch while the node is alone
+	refreshTimeout = 10 * time.Second // the timeout for listing the names, and again for waiting for addresses
 	stragglerWait  = time.Second      // how long to wait for further addresses once there is one
 	// lookUpTimeout bounds one look-up. For each search domain, the OS may ask three name servers twice, for five seconds each time.
 	lookUpTimeout = 5 * time.Minute
