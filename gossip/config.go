@@ -97,7 +97,7 @@ func (c *Config) intervals() types.GossipIntervals {
 	}
 }
 
-// check reports what NewNode rejects beyond the problems of newNode.
+// check reports the invalid settings that only NewNode rejects. newNode finds the others.
 func (c *Config) check() error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }

@@ -40,7 +40,8 @@ func (g *Node) UpdateSelfClusterDomain(selfFailureDomain string) {
 	g.followOwnDomain()
 }
 
-// followOwnDomain is called when this node may have moved to another domain.
+// followOwnDomain warns of an inactive domain, or opens the sockets in an active one. It is called when this node may have moved to another
+// domain.
 func (g *Node) followOwnDomain() {
 	g.warnOfActiveMap()
 	if _, err := g.activate(); err != nil && g.pace.Due("activate") {
@@ -51,7 +52,7 @@ func (g *Node) followOwnDomain() {
 // activate opens the sockets of a node that was waiting for its domain, if that is active now.
 func (g *Node) activate() (opened bool, err error) {
 	if !g.mayActivate() {
-		return false, nil // without waiting for a concurrent Stop
+		return false, nil // this returns without waiting for a concurrent Stop
 	}
 	g.phase.Lock()
 	defer g.phase.Unlock()

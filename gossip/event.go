@@ -119,8 +119,8 @@ func (g *Node) takePending(l *loop) (pending backlog, isLast bool) {
 
 // The remaining methods are called with mu held.
 
-// notify tells the loops if a node has changed. They cannot compare states at their own pace: the application may have read one that
-// is undone by then.
+// notify tells the loops if a node has changed. The loops cannot compare states themselves, at their own pace: the application may have
+// read a state that has been undone by then, and still needs an event for that change.
 func (g *Node) notify(id types.NodeId) {
 	if g.observed == nil {
 		return

@@ -45,7 +45,7 @@ func (g *Node) followMember(n *node.Node, e *node.Event) {
 	case n != g.node && (id == g.self || livesOn(g.node, claim.Name)):
 		return // nekton's protocol reports on this member
 	case n == g.node && !m.State.Live() && livesOn(g.beside, e.Name+g.meta.GossipVersion):
-		return // it may have been rolled back to libopenstorage/gossip
+		return // the member may have been rolled back to libopenstorage/gossip
 	case wasLive && e.Change.Restarted && id != g.self:
 		g.membership.NoteRestart(claim, e.Left)
 	}
@@ -100,7 +100,8 @@ func (g *Node) followStatus(c quorum.Change) {
 	}
 	message := "gossip: peer status changed"
 	if c.To == types.NODE_STATUS_UP {
-		message = "gossip: peer status changed to UP" // summarized apart, so that joins never delay the line about a failure
+		// This message is summarized separately, so that joins never delay the line about a failure.
+		message = "gossip: peer status changed to UP"
 	}
 	g.changes.Info(message, string(c.ID), "peer", c.ID, "from", c.From.String(), "to", c.To.String())
 }

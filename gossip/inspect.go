@@ -77,8 +77,8 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 	return a
 }
 
-// addKnownFailures completes a sorted member list with the known nodes that have failed. A summary omits old failures, and every report
-// those that this node has only learned from a peer. It is called with mu held.
+// addKnownFailures completes a sorted member list with the known nodes that have failed. They may be missing because a summary omits old
+// failures, and every report omits the failures that this node has only learned from a peer. It is called with mu held.
 func (g *Node) addKnownFailures(members []report.Member) []report.Member {
 	listed := report.Answer{Members: members}
 	for _, id := range g.node.Quorum.Nodes() {

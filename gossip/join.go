@@ -49,7 +49,7 @@ func (g *Node) joinState() (self netip.AddrPort, alone bool) {
 	return view.Self().Addr, view.Others() == 0 && len(others(g.beside)) == 0
 }
 
-// enoughForSeeds is how long a node tries to join through its seeds alone.
+// enoughForSeeds is how long a node tries to join through its seeds alone, before it also tries the known nodes.
 const enoughForSeeds = 5 * time.Second
 
 // seekMissing resolves the addresses of the known nodes that are not members, until Stop. The seeds may have moved or been retired, and
@@ -62,7 +62,7 @@ func (g *Node) seekMissing() {
 	}
 	state := func() (netip.AddrPort, bool) {
 		self, alone := g.joinState()
-		return self, alone || g.GetSelfStatus() != types.NODE_STATUS_UP // without quorum, it is just as urgent
+		return self, alone || g.GetSelfStatus() != types.NODE_STATUS_UP // a node without quorum searches as often as one that is alone
 	}
 	g.sought.Watch(g.ctx, seeds.RefreshInterval, state, func(addrs []netip.AddrPort) {
 		g.mu.Lock()
@@ -142,7 +142,7 @@ func (g *Node) tried(at netip.AddrPort, err error) {
 		return
 	}
 	g.do(func(now time.Duration, n *node.Node) {
-		g.here = without(g.here, at) // until its protocol is known
+		g.here = without(g.here, at) // the address is left out until its protocol is known
 		n.Join(now, g.here)
 	})
 }

@@ -37,15 +37,17 @@ type Node struct {
 	meta      types.NodeMetaInfo
 	intervals types.GossipIntervals
 	problem   error // invalid arguments of New, returned by Start
-	seeksAll  bool  // see missingNames
+
+	// seeksAll is set by NewNode. Such a node seeks all known nodes, and not only those that have been UP: see missingNames.
+	seeksAll bool
 
 	logger *slog.Logger
 	lines  logs.Queue // buffers records for the application's logger
 	pace   logs.Pace
 
-	keys   seal.Keyring // of both wire protocols
+	keys   seal.Keyring // shared by both wire protocols
 	keyLog monitor.KeyLog
-	client atomic.Pointer[nekton.Config] // sends queries, with the same keys
+	client atomic.Pointer[nekton.Config] // the Config for sending queries, with the same keys
 
 	// Locks are acquired in the order in which they are declared.
 
@@ -60,16 +62,19 @@ type Node struct {
 	wanted     time.Time               // when memberlist's protocol was last needed
 	metas      map[string]gobwire.Meta // cache of decoded metadata, keyed by its encoding
 
-	mu       sync.Mutex // guards the fields below, and both nodes
-	node     *node.Node // on nekton's protocol; holds the statuses
-	beside   *node.Node // on memberlist's protocol; nil while that is not in use
-	self     types.NodeId
-	rows     map[types.NodeId]*row
-	known    map[types.NodeId]placement // as last logged
-	removed  map[types.NodeId]time.Time // when nodes ceased to be known
-	loops    []*loop
-	observed map[types.NodeId]observation // as the loops have been notified; nil without loops
-	told     map[string]bool              // warnings already logged
+	mu      sync.Mutex // guards the fields below, and both nodes
+	node    *node.Node // on nekton's protocol; holds the statuses
+	beside  *node.Node // on memberlist's protocol; nil while that is not in use
+	self    types.NodeId
+	rows    map[types.NodeId]*row
+	known   map[types.NodeId]placement // the known nodes, as last logged
+	removed map[types.NodeId]time.Time // when nodes ceased to be known
+	loops   []*loop
+
+	// observed holds the state of each node that the loops were last notified of. It is nil while there are no loops.
+	observed map[types.NodeId]observation
+
+	told map[string]bool // warnings already logged
 	run
 }
 
@@ -84,7 +89,7 @@ type run struct {
 	provider   types.QuorumProvider
 	activeMap  types.ClusterDomainsActiveMap
 	active     []string  // the active domains, sorted
-	checkedMap [2]string // the own domain and the active map, as warnOfActiveMap has last seen them
+	checkedMap [2]string // this node's domain and the active map, as warnOfActiveMap saw them last
 
 	engine    *engine.Engine // nil while no sockets are open
 	inspector *inspect.Inspector
@@ -95,9 +100,9 @@ type run struct {
 	members    map[types.NodeId]listing
 
 	seeds   *seeds.Seeds
-	sought  *seeds.Seeds     // see seekMissing
+	sought  *seeds.Seeds     // the seeds that seekMissing makes of the known nodes
 	places  []string         // seed addresses, "host:port"
-	found   []netip.AddrPort // what they resolve to
+	found   []netip.AddrPort // the resolved addresses of the seeds
 	missing []netip.AddrPort // the addresses of the known nodes that are not members
 	here    []netip.AddrPort // join addresses for nekton's protocol
 }
@@ -118,7 +123,7 @@ func NewNode(c Config) (*Node, error) {
 	return g, nil
 }
 
-// newNode returns a node without keys. Its store is usable even if it has a problem.
+// newNode returns a node without keys. Its store is usable even if the arguments are invalid, which Node.problem then records.
 func newNode(c Config, intervals types.GossipIntervals) *Node {
 	g := &Node{
 		addr: c.Listen, advertise: c.Advertise, network: c.Network, intervals: intervals, self: c.Name,

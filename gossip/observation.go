@@ -17,12 +17,12 @@ type observation struct {
 	status types.NodeStatus
 
 	// At most one of these has values:
-	published store.Map      // over nekton's protocol
-	stored    types.StoreMap // from memberlist's protocol, or from Update
+	published store.Map      // the values received over nekton's protocol
+	stored    types.StoreMap // the values from memberlist's protocol, or from Update
 }
 
-// observe takes constant time. This node's own values are taken in their encoded form, since the application may be writing to the
-// originals.
+// observe returns the current observation of a node, in constant time. This node's own values are taken in their encoded form, since the
+// application may be writing to the originals.
 func (g *Node) observe(id types.NodeId) observation {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -130,7 +130,7 @@ func (g *Node) open() error {
 	g.mu.Lock()
 	g.engine = e
 	g.inspector = in
-	membership := g.membership // of this run
+	membership := g.membership // a later Start replaces the field
 	g.counters = func() monitor.Counters { return monitor.Read(e, in, membership, &g.keys) }
 	g.mu.Unlock()
 	e.Run()

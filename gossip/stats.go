@@ -55,7 +55,7 @@ func (g *Node) Stats() Stats {
 		return s
 	}
 	s.VotersAlive = min(alive, s.Voters)
-	s.InMajority = q.InQuorum() && s.Status != types.NODE_STATUS_DOWN // it is DOWN if another process has replaced it
+	s.InMajority = q.InQuorum() && s.Status != types.NODE_STATUS_DOWN // the node is DOWN if another process has replaced it
 	s.Deactivated = g.isDeactivated()
 	if g.usesDomains() {
 		s.Domains = g.domains()
@@ -81,10 +81,10 @@ func (g *Node) Stats() Stats {
 	return s
 }
 
-// votersFingerprint is called with mu held.
+// votersFingerprint returns Stats.VotersFingerprint. It is called with mu held.
 func (g *Node) votersFingerprint() string {
 	hash := sha256.New()
-	for _, id := range g.node.Quorum.Nodes() { // sorted
+	for _, id := range g.node.Quorum.Nodes() { // the nodes are sorted
 		n, _ := g.node.Quorum.Node(id)
 		switch {
 		case n.QuorumMember && g.usesDomains():

@@ -21,9 +21,14 @@ type row struct {
 	updated    time.Time // when the owner last changed its values, or the application changed the row
 	said       time.Time // when the owner last changed its values, by the owner's clock
 	generation uint64
-	met        bool           // it has been UP
-	values     types.StoreMap // local, from memberlist's protocol, or from Update; if nil, use those from nekton's protocol
-	published  types.StoreMap // those from nekton's protocol, as last read, so that an unchanged value is not decoded again
+	met        bool // the node has been UP
+
+	// values holds this node's own values, or a peer's from memberlist's protocol or from Update. If it is nil, the values from nekton's
+	// protocol apply.
+	values types.StoreMap
+
+	// published caches the values from nekton's protocol as last read, so that an unchanged value is not decoded again.
+	published types.StoreMap
 }
 
 // row returns the row of a known node, creating it if needed. It is called with mu held.
@@ -36,7 +41,7 @@ func (g *Node) row(id types.NodeId) *row {
 			r.generation = g.meta.GenNumber
 		} else if life, _, ok := g.node.Values.Version(id); ok {
 			r.generation, r.updated = life.Generation, g.node.Values.Updated(id)
-		} else if g.node.IsOpen() { // it publishes nothing
+		} else if g.node.IsOpen() { // the node publishes nothing
 			r.generation = g.node.Core().View().Get(string(id)).Stamp.Generation
 		}
 		g.rows[id] = r
@@ -162,7 +167,7 @@ func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 		}
 		err = n.Values.Set(r.updated, key, b)
 		if err != nil {
-			return // it exceeds a limit, and peers keep the previous value
+			return // the value exceeds a limit, and peers keep the previous one
 		}
 		n.Publish()
 		g.notify(g.self)
@@ -205,7 +210,7 @@ func (g *Node) encodedValues(key types.StoreKey) types.NodeValueMap {
 		}
 		r := g.row(id)
 		if id == g.self {
-			id = g.meta.Id // they differ if the ID is invalid
+			id = g.meta.Id // the two IDs differ if the configured one is invalid
 		}
 		values[id] = types.NodeValue{Id: id, GenNumber: r.generation, LastUpdateTs: r.updated, Status: q.Status, Value: value}
 	}

@@ -81,8 +81,8 @@ func (g *Node) closeMemberlist() {
 	}
 }
 
-// settle gives each wire protocol the addresses to join through, and keeps memberlist's enabled while any node needs it. Call a node
-// of libopenstorage/gossip an original: it supports only memberlist's protocol.
+// settle gives each wire protocol the addresses to join through, and keeps memberlist's enabled while any node needs it. An original is a
+// node of libopenstorage/gossip, which supports only memberlist's protocol. A bridge supports both protocols.
 func (g *Node) settle() {
 	g.mu.Lock()
 	targets := g.targets()
@@ -108,7 +108,8 @@ func (g *Node) settle() {
 		return // the usual case: there is no original
 	}
 
-	// A connection on memberlist's protocol makes the peer enable it. Unless it is needed, that would keep it enabled forever.
+	// A connection on memberlist's protocol makes the peer enable it. So members on nekton's protocol are dialed there only while it is
+	// needed, or it would stay enabled forever.
 	there := withoutMembers(targets, onNekton)
 	if needed {
 		there = append(there, addrsOf(onNekton)...)
