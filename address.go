@@ -47,7 +47,7 @@ func (n *Node) advertised(bound netip.AddrPort) (at netip.AddrPort, located bool
 	case errors.As(err, &unknown) && unknown.Err != nil:
 		n.log(slog.LevelWarn, "cannot resolve Config.Advertise yet; peers may not reach this node until it resolves", "error", err)
 		return bound, false, nil
-	case unknown != nil: // it is malformed
+	case unknown != nil: // the address is malformed
 		return bound, false, fmt.Errorf("%w: %w", ErrConfig, err)
 	case err != nil:
 		return bound, false, err

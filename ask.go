@@ -82,7 +82,7 @@ func (n *Node) ask(ctx context.Context, to requests.Lane, body []byte) (requests
 	}
 	defer limiter.Release(slot)
 	ctx = engine.WithWait(ctx, slot.Waited())
-	return n.send(ctx, to.Member, requests.Pack(to.Topic, body)) // only now, since any number of waiting requests may share one body
+	return n.send(ctx, to.Member, requests.Pack(to.Topic, body)) // Pack copies the body only now, since waiting requests may share it
 }
 
 // send sends a request, and repeats it while it is certain that the member has not handled it.
@@ -188,7 +188,7 @@ func (n *Node) AskAll(ctx context.Context, members []Member, topic string, body 
 
 		members := slices.Clone(members) // the loop's body may change the slice
 		answers := make(chan Answer, len(members))
-		group.SetLimit(askedAtOnce + 1) // and the goroutine that starts them
+		group.SetLimit(askedAtOnce + 1) // one more for the goroutine that starts the requests
 		group.Go(func() error {
 			for _, m := range members {
 				group.Go(func() error {

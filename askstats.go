@@ -17,7 +17,7 @@ type AskStats struct {
 	RemoteErrors uint64 // an [AnswerError]
 	NoMember     uint64 // [ErrNoMember]
 	Busy         uint64 // [ErrBusy]
-	Canceled     uint64 // by the caller
+	Canceled     uint64 // canceled by the caller
 	Failed       uint64 // any other error, such as a timeout
 	// Durations has all of these calls, whatever their result.
 	Durations Histogram

@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// A loop is one iteration over Node.Events. It keeps only the members that have changed since it last reported them, and it has
-// reported all others as they are. So at most two events are pending per member: Gone, and then Joined.
+// A loop is one iteration over Node.Events. It keeps only the members that have changed since it last reported them; for all others, its
+// last report is still current. So at most two events are pending per member: Gone, and then Joined.
 type loop struct {
 	backlog
 	isPrompt bool // see attach.PromptEvents
@@ -15,16 +15,21 @@ type loop struct {
 
 // A backlog is what a loop has yet to report. The zero value is empty.
 type backlog struct {
-	waiting []string // the names in order; "" stands for a change of quorum
+	waiting []string // the names of the changed members, in order; "" stands for a change of quorum
 	changes map[string]change
 	pruned  int // the length of waiting after the last call of prune
 }
 
 // A change is what a loop needs besides the current state of a member.
 type change struct {
-	told *Member   // as it was last reported; nil unless it was live
-	gone *Member   // if it has failed or left since then, as it was at that time
-	at   time.Time // of the join that is still to be reported, or else of the latest change
+	// told is the member as it was last reported. It is nil unless the member was live then.
+	told *Member
+
+	// gone is the member as it was when it failed or left. It is nil unless that has happened since the last report.
+	gone *Member
+
+	// at is the time of the join that is still to be reported, or else of the latest change.
+	at time.Time
 }
 
 func (b *backlog) add(was, m *Member, now time.Time) {

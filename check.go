@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	checkEvery = 5 * time.Second // the pause between two calls
+	checkEvery = 5 * time.Second // the pause between two calls of Config.Check
 	checkTime  = 5 * time.Second // the timeout of one call
-	maxProblem = 200             // bytes of an error text that are published
+	maxProblem = 200             // how many bytes of an error text are published
 )
 
 // check calls Config.Check periodically, and publishes its result, or that it hangs. Close does not wait for a call that hangs.
@@ -28,7 +28,7 @@ func (n *Node) check() {
 		case err = <-result:
 		case <-ctx.Done():
 			select {
-			case err = <-result: // it honored the timeout
+			case err = <-result: // Check has honored the timeout
 			case <-n.ctx.Done():
 			case <-time.After(checkTime / 10):
 				n.publishProblem(fmt.Sprintf("its Check has not returned within %v, so the program may hang", checkTime))

@@ -57,7 +57,7 @@ const maxFlush = time.Second
 
 // stop stops all of the node's goroutines. Every caller waits until they have exited.
 func (n *Node) stop(left bool, why error) {
-	n.mu.Lock() // or Handle might start a goroutine afterwards
+	n.mu.Lock() // without the lock, Handle might start a goroutine afterwards
 	if n.CloseCause() == nil {
 		n.end(why)
 		spawn.Go(&n.group, func() {
@@ -67,7 +67,7 @@ func (n *Node) stop(left bool, why error) {
 			}
 			n.changes.Close()
 			n.hints.Clear()
-			n.cluster.end() // handlers may wait for it
+			n.cluster.end() // handlers may be waiting for their event loops to end
 		})
 	}
 	n.mu.Unlock()

@@ -25,20 +25,25 @@ type cluster struct {
 	// It is taken after the engine's lock, and before mu.
 	applying sync.Mutex
 
-	mu         sync.Mutex                 // guards what follows
-	leaving    map[string]leaver          // the members that have left, and whose final metadata is awaited
-	departed   []*Member                  // the members that failed or left, by Since
-	goneByName map[string]*Member         // the same members
-	excerpts   map[string]inspect.Excerpt // of those that have failed, once their metadata is dropped
-	maxGone    int                        // the limit of departed; the protocol remembers as many
-	loops      map[*loop]struct{}
-	ended      bool
+	mu         sync.Mutex         // guards what follows
+	leaving    map[string]leaver  // the members that have left, and whose final metadata is awaited
+	departed   []*Member          // the members that failed or left, sorted by Since
+	goneByName map[string]*Member // the same members
+
+	// excerpts holds what queries need of the metadata of failed members, once that metadata is dropped.
+	excerpts map[string]inspect.Excerpt
+
+	// maxGone limits the length of departed. The protocol remembers as many departures.
+	maxGone int
+
+	loops map[*loop]struct{}
+	ended bool
 }
 
 // A leaver is no longer a live member, but its Gone event and its entry among the departed have to wait.
 type leaver struct {
-	live *Member // as it was last listed
-	left *Member // the same, from the time of its leave
+	live *Member // the member as it was last listed
+	left *Member // a copy with the state Left and the time of the leave
 }
 
 func newCluster(maxGone int) *cluster {
@@ -296,7 +301,7 @@ func (c *cluster) goneFor(name string) time.Duration {
 		return time.Since(m.Since)
 	}
 	if c.list().Get(name) == nil {
-		return rememberGone // It has been forgotten.
+		return rememberGone // the member has been forgotten
 	}
 	return 0
 }
@@ -330,7 +335,7 @@ func (c *cluster) tellLoop(l *loop, was, m *Member, now time.Time) {
 	}
 }
 
-// liveFor returns a member unless it is gone for a loop. It is called with the lock held.
+// liveFor returns a member if a loop still regards it as live, and otherwise nil. It is called with the lock held.
 func (c *cluster) liveFor(l *loop, name string) *Member {
 	if m := c.list().Get(name); m != nil || l.isPrompt {
 		return m
@@ -390,7 +395,7 @@ func (c *cluster) enter(isPrompt bool) *loop {
 	for m := range c.list().All() {
 		l.add(&none, m, now)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.leaving)) { // their Gone is still to come
+	for _, name := range slices.Sorted(maps.Keys(c.leaving)) { // the Gone events of these members are still to come
 		l.add(&none, c.leaving[name].live, now)
 	}
 	l.add(&none, &none, now)
@@ -426,7 +431,7 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 		name := l.waiting[0]
 		pending := l.changes[name]
 		if pending.gone != nil {
-			l.changes[name] = change{at: pending.at} // it may have rejoined
+			l.changes[name] = change{at: pending.at} // the member may have rejoined
 			return Event{Kind: Gone, Member: *pending.gone, Time: pending.gone.Since}, true
 		}
 		l.done()
@@ -434,17 +439,17 @@ func (c *cluster) next(l *loop, self string) (e Event, ok bool) {
 		case name == "" && l.inMajor != c.majority.Load():
 			l.inMajor = !l.inMajor
 			return c.quorumEvent(l.inMajor, self, pending.at), true
-		case m == nil: // it joined and went between two events, or Gone was delivered already
+		case m == nil: // the member joined and went between two events, or Gone was delivered already
 		case pending.told == nil:
 			return Event{Kind: Joined, Member: *m, Time: pending.at}, true
-		case !isSame(pending.told, m): // not if it was only Suspect in between, for example
+		case !isSame(pending.told, m): // a member that was only Suspect in between, for example, causes no event
 			return Event{Kind: Updated, Member: *m, Time: pending.at, Was: *pending.told}, true
 		}
 	}
 	return Event{}, false
 }
 
-// quorumEvent is called with the lock held.
+// quorumEvent returns a MajorityGained or MajorityLost event. It is called with the lock held.
 func (c *cluster) quorumEvent(gained bool, self string, at time.Time) Event {
 	e := Event{Kind: MajorityLost, Member: *c.find(self), Time: at}
 	if gained {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	discoverTimeout = 10 * time.Second // for one call of Config.Discover
+	discoverTimeout = 10 * time.Second // the timeout of one call of Config.Discover
 	discoverWait    = time.Second      // how long that call may delay the seeds of Config.Join
 )
 
@@ -18,7 +18,7 @@ var errDiscoverPending = errors.New("discover: no result yet")
 type discovery struct {
 	mu        sync.Mutex    // guards what follows
 	pending   chan struct{} // closed when the current call returns; nil if there is none
-	began     time.Time     // of the latest call
+	began     time.Time     // when the latest call began
 	hasResult bool
 	addrs     []string
 	err       error

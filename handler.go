@@ -19,7 +19,7 @@ type Message struct {
 // Context returns the context of the message, which is never nil. It ends when the node is closed, which [Node.Close] delays by up to a
 // second for running requests.
 //
-// That of a request has the caller's deadline, and also ends when the handler returns, or shortly after the caller has canceled the
+// The context of a request has the caller's deadline, and also ends when the handler returns, or shortly after the caller has canceled the
 // request or exited.
 func (m Message) Context() context.Context {
 	if m.ctx == nil {

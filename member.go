@@ -41,7 +41,7 @@ type Member struct {
 	// Do not modify it: copies of this Member share it.
 	Why *report.Why
 
-	values   store.Map // encoded
+	values   store.Map // the encoded metadata
 	failures *inspect.Failures
 }
 

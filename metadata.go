@@ -65,7 +65,7 @@ func (n *Node) change(what, key string, f func(*store.Store) error) (err error) 
 	}
 	n.engine.Do(func(_ time.Duration, node *node.Node) {
 		if node.HasLeft() {
-			err = net.ErrClosed // the leave has named the final version
+			err = net.ErrClosed // the leave has already announced the final version of the metadata
 		} else if err = f(node.Values); err == nil {
 			node.Publish()
 		}
@@ -94,7 +94,7 @@ type Value[T any] struct {
 //	}
 func Watch[T any](ctx context.Context, node *Node, key string) iter.Seq[Value[T]] {
 	return func(yield func(Value[T]) bool) {
-		told := map[string][]byte{} // encoded, by member
+		told := map[string][]byte{} // the last yielded value of each member, encoded
 		for e := range node.Events(ctx) {
 			name := e.Member.Name
 			value, there := e.Member.values.Get(types.StoreKey(key))

@@ -63,7 +63,7 @@ const usualOwners = 8
 type bid struct {
 	weight uint64
 	name   string
-	index  int // in the list of members
+	index  int // the position in the list of members
 }
 
 // rank adds b to best, which keeps the count highest bids in descending order. least is the weight that a further bid needs.

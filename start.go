@@ -62,7 +62,7 @@ func start(c Config, protocol swim.Config) (*Node, error) {
 	n.config.Join, n.config.Networks = slices.Clone(c.Join), slices.Clone(c.Networks) // the caller may reuse the slices
 	n.seeds = seeds.New(n.names, n.lookUpSeed)
 	_ = n.keys.SetList(c.Keys) // already validated by check
-	n.config.Keys = nil        // so that they are never printed
+	n.config.Keys = nil        // the keys are dropped from the copy, so that they are never printed
 	n.ctx, n.end = context.WithCancelCause(context.Background())
 	n.server = requests.NewServer(n.ctx, n.spawnIfRunning, n.config.Logger)
 	n.initAttachments()
@@ -105,7 +105,7 @@ func (n *Node) run(t transport.Transport, protocol swim.Config, values store.Map
 	us.Quorum.Start(quorum.StartConfig{})
 	n.config.Voters, err = n.config.initialVoters(n.name)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err) // with the default name, which is only known now
+		return fmt.Errorf("%w: %w", ErrConfig, err) // check could not catch this, because the default name is known only now
 	}
 	us.Vote(0, n.config.Voters)
 	for key, b := range values.All() {

@@ -21,7 +21,7 @@ const notChecked = "its first Check has not passed yet"
 // isHiddenKey reports whether a key is left out of the metadata that the application sees.
 func isHiddenKey(key types.StoreKey) bool { return key == checkKey || hints.IsKey(key) }
 
-// validateKey rejects a key that the application may not set or delete. It may read those of package shard.
+// validateKey rejects a key that the application may not set or delete. It may read the keys of package shard.
 func validateKey(key string) error {
 	if isHiddenKey(types.StoreKey(key)) || strings.HasPrefix(key, "nekton/shard/") {
 		return ErrReservedKey
@@ -38,7 +38,7 @@ func encodeValue(value any) ([]byte, error) {
 	return b, err
 }
 
-// lazyValue returns an encoded value as [Member.Values] would decode it. Of a long string it has the beginning.
+// lazyValue returns an encoded value as [Member.Values] would decode it. A long string is truncated.
 func lazyValue(b []byte) inspect.Value {
 	if len(b) > inspect.MaxShown {
 		if text, ok := stringPrefix(b); ok {
@@ -54,7 +54,7 @@ func lazyValue(b []byte) inspect.Value {
 	}}
 }
 
-// stringPrefix decodes an encoded string. Of a long one it reads only the beginning, and appends the length.
+// stringPrefix decodes an encoded string. It reads only the beginning of a long string, and appends the length.
 func stringPrefix(b []byte) (text string, ok bool) {
 	const most = inspect.MaxShown - 64 // leaves room for the length
 	content, ok := codec.StringContent(b)

@@ -20,7 +20,7 @@ func (n *Node) warnOfConfig() {
 	if invalid, _ := n.config.invalidSeeds(); len(invalid) > 0 {
 		n.log(slog.LevelWarn, "invalid addresses in Config.Join; use host:port with a port from 1 to 65535", "addrs", invalid)
 	}
-	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // strings.Split of an unset variable
+	if slices.Equal(slices.Compact(slices.Clone(n.config.Voters)), []string{""}) { // the result of strings.Split on an unset variable
 		n.log(slog.LevelWarn, "Config.Voters has only empty names, so this node never has quorum; check for an unset variable")
 	}
 	n.warnOfVoters(n.config.Voters)
@@ -91,7 +91,8 @@ func (n *Node) warnings() (list []warning) {
 	return list
 }
 
-// looksLikeAddress reports whether a voter is an IP address or has a port. Default names may have one too, as this node's would show.
+// looksLikeAddress reports whether a voter's name is an IP address or has a port. Default names may have a port too, so a port counts only
+// if this node's own name has none.
 func (n *Node) looksLikeAddress(voter string) bool {
 	host, _, _ := net.SplitHostPort(carrier.WithPort(voter, carrier.DefaultPort))
 	if carrier.IsIP(host) {
