@@ -29,7 +29,7 @@ func (g *Node) resolve(ctx context.Context, addr string) ([]netip.AddrPort, erro
 func (g *Node) seedNames(context.Context) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	names := slices.Clone(g.places)
+	names := slices.Clone(g.seedAddrs)
 	for _, r := range g.rows {
 		if g.hasWaited && r.addr != "" {
 			names = append(names, g.withPort(r.addr))
@@ -76,7 +76,7 @@ func (g *Node) seekMissing() {
 func (g *Node) missingNames(context.Context) (names []string, _ error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	seedsFail := len(g.places) > 0 && !g.hadQuorum
+	seedsFail := len(g.seedAddrs) > 0 && !g.hadQuorum
 	for id, r := range g.rows {
 		isSought := g.seeksAll || seedsFail || r.met
 		if isSought && r.addr != "" && !g.node.Lives(id) {
@@ -97,7 +97,7 @@ func (g *Node) isReady() bool {
 	if g.engine.HasJoinedLocked() || len(others(g.beside)) > 0 {
 		return true
 	}
-	if g.seeksAll && len(g.places) == 0 && !g.hasWaited {
+	if g.seeksAll && len(g.seedAddrs) == 0 && !g.hasWaited {
 		return len(g.rows) == 1 // the known nodes take the place of the seeds
 	}
 	return len(others(g.node)) == 0 && !g.seeds.ExpectsOthers()
@@ -142,8 +142,8 @@ func (g *Node) tried(at netip.AddrPort, err error) {
 		return
 	}
 	g.do(func(now time.Duration, n *node.Node) {
-		g.here = without(g.here, at) // the address is left out until its protocol is known
-		n.Join(now, g.here)
+		g.nektonTargets = without(g.nektonTargets, at) // the address is left out until its protocol is known
+		n.Join(now, g.nektonTargets)
 	})
 }
 

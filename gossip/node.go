@@ -51,9 +51,9 @@ type Node struct {
 
 	// Locks are acquired in the order in which they are declared.
 
-	phase sync.Mutex // held by Start and Stop
-	late  bool       // no peer acknowledged the last Stop, so a repeated Stop succeeds
-	group sync.WaitGroup
+	phase        sync.Mutex // held by Start and Stop
+	leaveUnacked bool       // no peer acknowledged the last Stop, so a repeated Stop succeeds
+	group        sync.WaitGroup
 
 	setting sync.Mutex // held by UpdateSelf and SetKeys
 
@@ -74,7 +74,7 @@ type Node struct {
 	// observed holds the state of each node that the loops were last notified of. It is nil while there are no loops.
 	observed map[types.NodeId]observation
 
-	told map[string]bool // warnings already logged
+	warned map[string]bool // warnings already logged
 	run
 }
 
@@ -99,12 +99,12 @@ type run struct {
 	membership *monitor.Membership
 	members    map[types.NodeId]listing
 
-	seeds   *seeds.Seeds
-	sought  *seeds.Seeds     // the seeds that seekMissing makes of the known nodes
-	places  []string         // seed addresses, "host:port"
-	found   []netip.AddrPort // the resolved addresses of the seeds
-	missing []netip.AddrPort // the addresses of the known nodes that are not members
-	here    []netip.AddrPort // join addresses for nekton's protocol
+	seeds         *seeds.Seeds
+	sought        *seeds.Seeds     // the seeds that seekMissing makes of the known nodes
+	seedAddrs     []string         // seed addresses, "host:port"
+	found         []netip.AddrPort // the resolved addresses of the seeds
+	missing       []netip.AddrPort // the addresses of the known nodes that are not members
+	nektonTargets []netip.AddrPort // join addresses for nekton's protocol
 }
 
 // NewNode returns a node that knows only itself, and is idle until Start. The error wraps [nekton.ErrConfig], and names all invalid
@@ -128,7 +128,7 @@ func newNode(c Config, intervals types.GossipIntervals) *Node {
 	g := &Node{
 		addr: c.Listen, advertise: c.Advertise, network: c.Network, intervals: intervals, self: c.Name,
 		meta:  types.NodeMetaInfo{Id: c.Name, GenNumber: c.Generation, GossipVersion: c.GossipVersion, ClusterId: c.Cluster},
-		metas: map[string]gobwire.Meta{}, rows: map[types.NodeId]*row{}, told: map[string]bool{},
+		metas: map[string]gobwire.Meta{}, rows: map[types.NodeId]*row{}, warned: map[string]bool{},
 		known: map[types.NodeId]placement{}, removed: map[types.NodeId]time.Time{},
 	}
 	g.listen = func(addr string) (transport.Transport, error) { return carrier.Listen(g.network, addr) }
@@ -189,8 +189,8 @@ func (g *Node) MetaInfo() types.NodeMetaInfo {
 // warn logs a warning once per message and subject.
 func (g *Node) warn(about, message string, args ...any) {
 	g.mu.Lock()
-	again := g.told[message+about]
-	g.told[message+about] = true
+	again := g.warned[message+about]
+	g.warned[message+about] = true
 	g.mu.Unlock()
 	if !again {
 		g.logger.Warn("gossip: "+message, args...)

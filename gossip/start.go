@@ -74,7 +74,7 @@ func (g *Node) begin(c types.GossipStartConfiguration) error {
 	for id, n := range c.Nodes {
 		cfg.Domains[id] = n.ClusterDomain
 		if n.KnownUrl != "" {
-			g.places = append(g.places, g.withPort(n.KnownUrl))
+			g.seedAddrs = append(g.seedAddrs, g.withPort(n.KnownUrl))
 		}
 	}
 	g.node.Quorum.Start(cfg)
@@ -201,8 +201,8 @@ func (g *Node) Stop(leaveTimeout time.Duration) error {
 	g.phase.Lock()
 	defer g.phase.Unlock()
 	if !g.running() {
-		if g.late {
-			g.late = false
+		if g.leaveUnacked {
+			g.leaveUnacked = false
 			return nil
 		}
 		return fmt.Errorf("gossip: stop: %w", errNotRunning)
@@ -233,8 +233,8 @@ func (g *Node) Stop(leaveTimeout time.Duration) error {
 	g.node.Quorum.Stop()
 	g.endLoops()
 	g.mu.Unlock()
-	g.late = missed > 0 && heard == 0
-	if g.late {
+	g.leaveUnacked = missed > 0 && heard == 0
+	if g.leaveUnacked {
 		return errors.New("gossip: stop: node stopped, but no peer acknowledged the leave")
 	}
 	return nil

@@ -92,30 +92,30 @@ func (g *Node) settle() {
 	originals, bridges := g.splitByLibrary(onMemberlist)
 
 	// An original would hang up on nekton's protocol. A bridge supports it, but may so far have met this node only through an original.
-	here := append(withoutMembers(targets, originals), addrsOf(bridges)...)
+	nektonTargets := append(withoutMembers(targets, originals), addrsOf(bridges)...)
 
 	// An original can only see members that use its protocol. So a node that sees one tells all others.
-	needed := len(originals) > 0
+	memberlistNeeded := len(originals) > 0
 	g.do(func(now time.Duration, n *node.Node) {
-		g.here = here
-		n.Join(now, here)
-		g.publishNeed(needed)
-		needed = needed || slices.ContainsFunc(onNekton, g.publishesNeed)
+		g.nektonTargets = nektonTargets
+		n.Join(now, nektonTargets)
+		g.publishNeed(memberlistNeeded)
+		memberlistNeeded = memberlistNeeded || slices.ContainsFunc(onNekton, g.publishesNeed)
 	})
 
-	old := g.onMemberlist(needed)
-	if old == nil {
+	memberlistEngine := g.onMemberlist(memberlistNeeded)
+	if memberlistEngine == nil {
 		return // the usual case: there is no original
 	}
 
 	// A connection on memberlist's protocol makes the peer enable it. So members on nekton's protocol are dialed there only while it is
 	// needed, or it would stay enabled forever.
-	there := withoutMembers(targets, onNekton)
-	if needed {
-		there = append(there, addrsOf(onNekton)...)
+	memberlistTargets := withoutMembers(targets, onNekton)
+	if memberlistNeeded {
+		memberlistTargets = append(memberlistTargets, addrsOf(onNekton)...)
 	}
-	old.Do(func(now time.Duration, n *node.Node) { n.Join(now, there) })
-	g.endMemberlist(old, needed)
+	memberlistEngine.Do(func(now time.Duration, n *node.Node) { n.Join(now, memberlistTargets) })
+	g.endMemberlist(memberlistEngine, memberlistNeeded)
 }
 
 // splitByLibrary divides members of memberlist's protocol into the originals, and the bridges, which support both protocols.
@@ -165,7 +165,7 @@ func (g *Node) publishNeed(needed bool) {
 }
 
 // endMemberlist disables memberlist's protocol once no node has needed it for stayOnMemberlist.
-func (g *Node) endMemberlist(old *engine.Engine, needed bool) {
+func (g *Node) endMemberlist(memberlistEngine *engine.Engine, needed bool) {
 	g.wires.Lock()
 	if needed {
 		g.wanted = time.Now()
@@ -175,7 +175,7 @@ func (g *Node) endMemberlist(old *engine.Engine, needed bool) {
 	if over {
 		ctx, cancel := context.WithTimeout(g.ctx, 5*time.Second)
 		defer cancel()
-		_, _ = old.Leave(ctx) // so that peers do not detect a failure
+		_, _ = memberlistEngine.Leave(ctx) // so that peers do not detect a failure
 		g.closeMemberlist()
 	}
 }
