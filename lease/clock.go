@@ -26,6 +26,7 @@ func systemClock() func() moment {
 
 func byTime(a, b moment) int { return cmp.Compare(a.steady, b.steady) }
 
+// latest returns the later of two moments by the monotonic clock alone.
 func (m moment) latest(o moment) moment {
 	if m.steady < o.steady {
 		return o

@@ -35,8 +35,8 @@ func (o *outbox) noteRoundTrip(took time.Duration) {
 }
 
 // maybeMeasure follows an answered batch with a single renewal, once per window, if the batch took much longer than a round trip. Only a
-// small request shows whether the link is slow or the voter has become more distant. It waits until the queue is shortest, which is just
-// before the next renewals.
+// small request shows whether the link is slow or the voter has become more distant. maybeMeasure blocks until just before the next
+// renewals, when the link's queue is shortest, and sends the renewal then.
 func (o *outbox) maybeMeasure(f *flight) {
 	ttl := f.shortestTTL()
 	o.mu.Lock()

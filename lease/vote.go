@@ -106,8 +106,9 @@ func (l *Leases) call(ctx context.Context, voter, topic string, question, answer
 
 // collect asks some voters for a grant. It returns the highest token that they report as soon as more than half of them have granted.
 //
-// Competing candidates can split the live voters between them. So after a refusal of a held lease, the remaining voters get only the
-// grace period, or as long again as the refusal took, and a failed voter cannot keep all candidates waiting.
+// Competing candidates can split the live voters between them. So once a voter has answered that the lease is held, collect waits for
+// the others only for grace, or for as long as that answer took if that is longer. Otherwise a failed voter would keep all candidates
+// waiting.
 func (c *candidate) collect(ctx context.Context, r request, asked []string, grace time.Duration) (highest int64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

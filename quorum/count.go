@@ -43,6 +43,7 @@ func (m *Machine) Votes(id types.NodeId) bool { return m.nodes[id] != nil && m.h
 
 func (m *Machine) hasVoteOf(n *node) bool { return n.isPresent() && !m.withholdsVote(n) }
 
+// isPresent reports whether n is a live quorum member that [Machine.HandleApart] has not excluded.
 func (n *node) isPresent() bool { return n.QuorumMember && n.Alive() && !n.apart }
 
 // Alive reports whether the node counts as alive. A node without quorum does; otherwise a cluster could never regain

@@ -177,7 +177,8 @@ func (m *Machine) NextDeadline() (at time.Duration, ok bool) {
 	return at, at < never
 }
 
-// HandleTimeout fires the quorum timer and the probation timers that have expired.
+// HandleTimeout fires the quorum timer and the probation timers that have expired. A peer that was SUSPECT_DOWN only
+// because it was known to be running becomes DOWN once that knowledge has expired.
 func (m *Machine) HandleTimeout(now time.Duration) {
 	if now >= m.timeout && m.timeout < never {
 		m.timeout = never
@@ -251,8 +252,8 @@ func (m *Machine) HandleApart(now time.Duration, apart func(types.NodeId) bool) 
 	}
 }
 
-// HandleConflict reports whether live peers form a quorum for a different voter list. While they do, this node has no
-// quorum, however many votes it has.
+// HandleConflict tells the machine whether live peers form a quorum for a different voter list. While they do, this node
+// has no quorum, however many votes it has.
 func (m *Machine) HandleConflict(now time.Duration, conflict bool) {
 	if !m.running || conflict == m.rivaled {
 		return
@@ -299,7 +300,7 @@ func (m *Machine) siblingsOf(peer types.NodeId) (ids []types.NodeId) {
 	return ids
 }
 
-// peer returns a known peer, or nil if it is unknown or the machine is stopped.
+// peer returns a known peer, or nil if id is unknown or this node, or the machine is stopped.
 func (m *Machine) peer(id types.NodeId) *node {
 	if !m.running || id == m.self {
 		return nil

@@ -16,7 +16,8 @@ const (
 	minBackoff = time.Second
 	maxBackoff = 30 * time.Second // a call that has run this long resets the backoff
 
-	// newTokenEvery limits the rosters that are issued only for failing keys, because every member has to acknowledge each.
+	// newTokenEvery is the shortest time after a roster at which another is issued only to give failing keys a higher fencing token. The
+	// rate is limited because every member has to acknowledge each roster.
 	newTokenEvery = maxBackoff
 
 	// errorsPerMinute limits the errors that are logged. Keys are hashed onto that many slots, so that a key that always fails does not hide
@@ -57,7 +58,8 @@ func (f failure) next(now time.Time, ran time.Duration, text string) failure {
 	return failure{first: f.first, last: now, count: f.count + 1, ran: ran, text: text, backoff: backoff, retry: now.Add(wait)}
 }
 
-// isOutlasted reports whether a call that has run for some time will probably not fail like the previous one.
+// isOutlasted reports whether a key counts as recovered while its current call has been running for the given time. It does if the series
+// is shorter than minSeries, or if the call would have failed by now had it failed like the previous one.
 func (f failure) isOutlasted(running time.Duration) bool {
 	return f.count < minSeries || running > f.recursWithin()
 }
@@ -65,6 +67,7 @@ func (f failure) isOutlasted(running time.Duration) bool {
 // recursWithin is how long the next call runs at most if it fails like the previous one.
 func (f failure) recursWithin() time.Duration { return 2*f.ran + minBackoff }
 
+// wait describes the series for the monitor's report, as the reason why the key is not running. It does not block.
 func (f failure) wait(self string, now time.Time) *report.Wait {
 	age := now.Sub(f.first)
 	isOverdue := age >= overdueAfter && f.count >= minSeries

@@ -27,7 +27,7 @@ var ErrConfig = errors.New("invalid configuration")
 // The causes with which the context of a call ends, unless Serve or Run itself is ending: see [context.Cause]. All wrap [context.Canceled].
 var (
 	// ErrMoved means that the key moves to another member as planned. That member waits for the call while this node is in contact with
-	// the voters. If it is cut off during a flush, the call is not told, and only the fencing token protects its writes.
+	// the voters. If this node is cut off while the call flushes, the call is not told, and only the fencing token protects its writes.
 	ErrMoved = fmt.Errorf("the key moves to another member: %w", context.Canceled)
 	// ErrLost means that this node has lost contact with a quorum of voters. The key may start elsewhere in half a second.
 	ErrLost = fmt.Errorf("the key was lost, for lack of a quorum of voters: %w", context.Canceled)
@@ -101,7 +101,9 @@ type Group struct {
 	failures  failureLog
 	failedRun atomic.Pointer[failedRun] // kept until the next Serve or Run begins
 
-	hasCalledServe, hasCheckedIn atomic.Bool // once set, these stay set
+	// These flags record that Serve has ever been called, and that a check-in of this node has ever been accepted. The monitor reads them to
+	// tell whether the node is still starting.
+	hasCalledServe, hasCheckedIn atomic.Bool
 
 	isAutomatic bool // the group was joined by Vote, not by the application
 

@@ -60,7 +60,7 @@ func (s *sample) outcome() outcome {
 	return undecided
 }
 
-// hasCallOf reports whether a call has run for at least some time.
+// hasCallOf reports whether a call that is still serving its key has run for at least age.
 func (s *sample) hasCallOf(age time.Duration) bool {
 	return s.runner != nil && s.runner.hasCallSince(s.at.Add(-age))
 }
@@ -81,6 +81,7 @@ func (s *sample) timeToFail() (longest time.Duration) {
 	return longest
 }
 
+// hasCallSince reports whether a call that began at or before t is still serving its key.
 func (r *runner) hasCallSince(t time.Time) bool {
 	r.callsMu.RLock()
 	defer r.callsMu.RUnlock()
@@ -100,7 +101,8 @@ type keyHistory struct {
 	// hasWorked says that the member's keys have worked since it was last placed.
 	hasWorked bool
 
-	// failing rises while the member's keys fail and those of another member work, and falls otherwise.
+	// failing accumulates the time in which the member's keys fail while those of another member work, and runs back down otherwise. The
+	// member is broken when it reaches failingLimit.
 	failing time.Duration
 
 	// excluded is how long the roster has excluded the member because its keys fail.

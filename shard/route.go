@@ -20,8 +20,8 @@ const (
 	minRouteBackoff = 10 * time.Millisecond // a planned move takes a few round trips
 	maxRouteBackoff = time.Second
 
-	// responseTime is how long Route waits for a response that may be on its way from a former owner. A node that is closing takes
-	// about as long.
+	// responseTime is how long Route waits for a response that may be on its way from a former owner. It matches the longest time for
+	// which [nekton.Node.Close] goes on delivering the responses of its handlers.
 	responseTime = time.Second
 )
 

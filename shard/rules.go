@@ -1,6 +1,7 @@
 package shard
 
-// A standing is the state of a member, as far as it decides whether the member owns keys.
+// A standing is the state of a member, as far as it decides whether the member owns keys. A member is "placed" if it is in the current
+// placement.
 type standing int
 
 const (

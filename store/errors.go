@@ -23,6 +23,8 @@ var (
 
 // A LimitError reports an entry that exceeds a limit. Use [errors.Is] to tell which: [ErrKeyTooLong],
 // [ErrValueTooLarge], [ErrRecordTooLarge] or [ErrStoreFull].
+//
+// In an error of [Store.Merge], Limit can differ from the value in [Config], because replicas have limits that are derived from it.
 type LimitError struct {
 	Err   error          // the sentinel error for the limit
 	ID    types.NodeId   // the owner of the map

@@ -18,7 +18,7 @@ func (s *Store) Get(id types.NodeId, key types.StoreKey) ([]byte, bool) {
 // modified.
 func (s *Store) Entries(id types.NodeId) iter.Seq2[types.StoreKey, []byte] { return s.Map(id).All() }
 
-// Size returns the size of the map of id in bytes, including per-entry overhead.
+// Size returns the size of the map of id in bytes, including tombstones and per-entry overhead.
 func (s *Store) Size(id types.NodeId) int {
 	if r := s.records[id]; r != nil {
 		return r.bytes
@@ -63,7 +63,7 @@ func (s *Store) Newest(id types.NodeId, digest []byte) bool {
 }
 
 // Expect records that the changes described by digest exist, so that [Store.Lacks] is true until they arrive. A digest
-// for a process instance other than life is ignored.
+// is ignored if it, or the replica held here, belongs to a process instance other than life.
 func (s *Store) Expect(id types.NodeId, life Life, digest []byte) {
 	d, err := parseDigest(digest)
 	if err != nil || d.newest == 0 || d.life != life || id == s.own.id {

@@ -84,7 +84,7 @@ func (s *Store) put(r *record, e *entry, tell bool) {
 	s.count(r, e, +1)
 }
 
-// tell queues an entry for gossip that has already been transmitted told times.
+// tell queues e for gossip. told is how many times e has already been transmitted.
 func (r *record) tell(e *entry, told int) {
 	for len(r.news) <= told {
 		r.news = append(r.news, history{})
@@ -128,8 +128,9 @@ func (s *Store) count(r *record, e *entry, sign int) {
 	r.sum += uint64(sign) * member.Hash(string(e.key), uint64(e.version))
 }
 
-// discardTombstones drops the older half of a record's tombstones when they take more space than the rest of the record. A replica
-// that has missed them receives the full record, which is smaller at that point.
+// discardTombstones drops the older half of a record's tombstones when their size exceeds that of its live entries by more than
+// minDeletions. A replica that has missed them receives the full record, which is smaller at that point. Tombstones above r.whole stay,
+// because only they keep a delayed change from restoring their keys.
 func (s *Store) discardTombstones(r *record) {
 	if r.dead <= r.bytes-r.dead+minDeletions {
 		return

@@ -4,5 +4,5 @@ package transport
 
 import "net"
 
-// sendToOne does nothing on systems other than Unix, which set socket options differently.
+// sendToOne forbids sending to broadcast addresses on Unix. It does nothing on other systems, which set socket options differently.
 func sendToOne(*net.UDPConn) {}

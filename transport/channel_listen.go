@@ -39,7 +39,8 @@ type listening struct {
 	complained     time.Time // when an accept error was last logged; used only by serve
 	warnedOfUnread atomic.Bool
 
-	port sync.RWMutex // read-locked while a listener is being opened or is open
+	// port is read-locked while a listener is being opened or is open, so that Close can wait until the port is free.
+	port sync.RWMutex
 
 	mu    sync.Mutex // guards what follows
 	peers map[*streamConn]struct{}

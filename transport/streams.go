@@ -27,8 +27,8 @@ const (
 	// silence is how long a connection must have been idle before a new one may evict it from its host's share, or from a message channel.
 	silence = time.Second
 
-	// grace is how long a connection may be idle before it can be evicted when all slots are in use. In a burst, most
-	// connections have only just been accepted. New ones then wait in the kernel's backlog, and no request is cut off.
+	// grace is the longest time that a new connection waits for a free slot before it evicts one that has been idle for less than grace. In
+	// a burst, most connections have only just been accepted. New ones then wait in the kernel's backlog, and no request is cut off.
 	grace = 50 * time.Millisecond
 	// strangerBytes is how much any connection may deliver before it is authenticated, which is enough for a joining member. On memberlist's
 	// protocol a join carries a full membership list, so connections may exceed that limit. strangersBytes limits the excess of all

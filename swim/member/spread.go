@@ -10,7 +10,8 @@ const (
 	spreadPerMember = 100 * time.Microsecond
 )
 
-// finalProbeLead returns how much earlier than necessary this node probes a suspect that all members are going to probe.
+// finalProbeLead returns how much earlier than necessary this node sends its final probe to a suspect. The lead is a hash of both members,
+// so that the probes of a large cluster do not all arrive at once. It is zero in a cluster of up to spreadAbove members.
 func (t *Table) finalProbeLead(m *entry) time.Duration {
 	window := time.Duration(len(t.ring)-spreadAbove) * spreadPerMember
 	if window <= 0 {

@@ -35,8 +35,8 @@ const (
 	// searchRequests limits the ping-reqs of one round, for all candidates together.
 	searchRequests = 256
 
-	// maxMissing limits the candidates that are searched for at once, so that each gets a random relay besides the last successful one. A
-	// later push-pull announces the others again.
+	// maxMissing limits the candidates that are searched for at once, so that searchRequests leaves two relays for each: the relay
+	// that has last succeeded (see detour.go), and a random one. A later push-pull announces the other candidates again.
 	maxMissing = 128
 )
 
@@ -67,7 +67,7 @@ func (s *searches) nextRound() time.Duration {
 	return s.next
 }
 
-// continueSearches runs a round if one is due. It waits for the end of a mass start, in which most candidates are merely slow.
+// continueSearches runs a round if one is due. It skips the round during a mass start, in which most candidates are merely slow.
 func (p *Prober) continueSearches(now time.Duration, view member.View) {
 	s := &p.searches
 	if now < s.nextRound() {
@@ -88,7 +88,8 @@ func (p *Prober) continueSearches(now time.Duration, view member.View) {
 	}
 }
 
-// isOver reports whether the rounds are used up, or the candidate or its successor has been listed or has left.
+// isOver reports whether the search can end: its rounds are used up, or the view shows the candidate as live or as having left. A later
+// process instance with the candidate's name counts too.
 func (m *missing) isOver(view member.View) bool {
 	if m.rounds == searchRounds {
 		return true // the next update or push-pull that names the candidate begins another search
