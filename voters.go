@@ -82,8 +82,8 @@ func (n *Node) ChangeVoters(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// mayVoteFor implements attach.MayVoteFor. The sender's name is enough to tell this node from a peer, because no node sends a request
-// for its own name over the network.
+// mayVoteFor returns the error with which this node refuses a request to it as a voter, or nil: see attach.MayVoteFor. The sender's name
+// is enough to tell this node from a peer, because no node sends a request for its own name over the network.
 func (n *Node) mayVoteFor(sender string) error {
 	if !n.config.SingleProcess {
 		return nil
@@ -112,7 +112,8 @@ func votersOf(us *node.Node) (alive, missing []string) {
 	return alive, missing
 }
 
-// warnOfVoters logs a voter that no member can be. Such a voter still counts towards the size of the list; empty names do not.
+// warnOfVoters logs a warning if a voter has a name that no member can have. Such a voter still counts towards the size of the list; empty
+// names do not.
 func (n *Node) warnOfVoters(names []string) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 	if err := node.CheckVoters(names); err != nil {

@@ -32,7 +32,8 @@ type warning struct {
 	facts   []any
 }
 
-// logWarnings logs each lasting condition when it begins, and when its attributes change.
+// logWarnings runs until the node closes, and logs each lasting condition when it begins, and when its attributes change. At each check it
+// also drops the expired records of departed members, to free their memory in a quiet cluster.
 func (n *Node) logWarnings() {
 	for {
 		select {
@@ -126,7 +127,7 @@ func otherVoters(now time.Duration, node *node.Node) (lists []string) {
 	return lists[:min(len(lists), 5)]
 }
 
-// namesOf returns the names of the first members.
+// namesOf returns the names of the live members in sorted order, cut off after most names.
 func (n *Node) namesOf(most int) (names []string) {
 	for m := range n.cluster.list().All() {
 		if len(names) == most {

@@ -28,13 +28,14 @@ func (g *Node) follow(now time.Duration, n *node.Node, events []node.Event) {
 	}
 }
 
-// A listing is the state of a member, on whichever wire protocol it is alive.
+// A listing is a member's latest state and the time of that change. While the member is live on one wire protocol, its departure from the
+// other is ignored.
 type listing struct {
 	state member.State
 	since time.Time
 }
 
-// followMember logs and counts a change of membership.
+// followMember records a change of membership in g.members, and logs and counts it.
 func (g *Node) followMember(n *node.Node, e *node.Event) {
 	id := n.ID(e.Name)
 	m := e.Change.Member
@@ -61,7 +62,8 @@ func (g *Node) followMissed(now time.Duration, n *node.Node, name string) {
 	}
 }
 
-// forgetDeparted drops the departures that the protocol no longer remembers. It is called with mu held.
+// forgetDeparted deletes the listings of members that departed more than TombstoneTTL ago, as the protocol does with their tombstones. It
+// is called with mu held.
 func (g *Node) forgetDeparted() {
 	horizon := time.Now().Add(-g.node.Protocol().TombstoneTTL)
 	maps.DeleteFunc(g.members, func(_ types.NodeId, l listing) bool { return !l.state.Live() && l.since.Before(horizon) })
@@ -81,6 +83,7 @@ func (g *Node) followProcess(n *node.Node, e *node.Event) {
 	g.notify(id)
 }
 
+// followValues notes that a peer has published values, which replace any that this node has stored for it.
 func (g *Node) followValues(id types.NodeId) {
 	if r := g.rows[id]; r != nil && id != g.self {
 		r.values = nil // the owner's values replace those set by Update
@@ -89,6 +92,7 @@ func (g *Node) followValues(id types.NodeId) {
 	}
 }
 
+// followStatus notes a change of a node's quorum status, and logs it if the node is a peer. watch logs this node's own status.
 func (g *Node) followStatus(c quorum.Change) {
 	g.notify(c.ID)
 	if r := g.rows[c.ID]; r != nil && c.To == types.NODE_STATUS_UP {

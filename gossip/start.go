@@ -156,7 +156,7 @@ func (g *Node) advertised(bound netip.AddrPort) (netip.AddrPort, error) {
 	return transport.Advertise(g.ctx, nil, bound, "")
 }
 
-// wire returns nekton's wire protocol for this cluster ID and gossip version, which only a hash of both identifies.
+// wire returns nekton's wire protocol for this cluster ID and gossip version. Messages carry only a hash of the two.
 func (g *Node) wire() *wirev2.Wire {
 	name := func(version string) string { return g.meta.ClusterId + "\x00" + version }
 	return wirev2.New(name(g.meta.GossipVersion), name(types.DEFAULT_GOSSIP_VERSION), name(types.GOSSIP_VERSION_2))
@@ -166,8 +166,8 @@ func noMessages(context.Context, engine.Request) ([]byte, error) {
 	return nil, errors.New("this program takes no messages")
 }
 
-// watch runs once per second until Stop: it passes the seeds to the protocols, restores overridden statuses, and logs changes of the
-// node's own status.
+// watch runs once per second until Stop: it passes the seeds to the protocols, restores overridden statuses, drops expired listings, makes
+// the protocols forget removed nodes that have failed, and logs changes of the node's own status.
 func (g *Node) watch() {
 	status := types.NODE_STATUS_NOT_IN_QUORUM
 	g.seeds.Watch(g.ctx, time.Second, g.joinState, func(found []netip.AddrPort) {

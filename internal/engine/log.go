@@ -15,7 +15,8 @@ func (e *Engine) logSendError(err error, to probe.Peer) {
 	}
 }
 
-// checkSystem logs problems in this node's environment that last until an operator fixes them.
+// checkSystem warns, at a limited rate, of problems that last until an operator fixes them: a process of another cluster at a former
+// member's address, and failures to open or accept TCP connections.
 func (e *Engine) checkSystem() {
 	e.mu.Lock()
 	peer, found := e.node.TakeForeign()

@@ -55,6 +55,8 @@ func (n *Node) followCore(now time.Duration) {
 	}
 }
 
+// followChange passes one membership change to each part and emits its Changed event. It emits none for a member that has departed before
+// this node knew it.
 func (n *Node) followChange(now time.Duration, c member.Change) {
 	m, self := c.Member, c.Member.Name == n.cfg.Name
 	n.announced.commonIsValid = false
@@ -99,8 +101,8 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	}
 }
 
-// beginsProcess reports whether a change lists a process whose metadata needs a call of Replicator.Begin. Open has made that call for this
-// node, which needs another only with a new instance ID.
+// beginsProcess reports whether a change is a join, a rejoin or a restart, after which Replicator.Begin must start to replicate the
+// member's metadata. Open has made that call for this node, which needs another only with a new instance ID.
 func (n *Node) beginsProcess(c *member.Change) bool {
 	switch {
 	case n.memberlist || !c.Member.State.Live():

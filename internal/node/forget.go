@@ -16,7 +16,8 @@ import (
 //
 // This file acts on one node. forget_spread.go takes the decision to the others.
 
-// forgotten has the forgotten process of each member. An entry ends when the member is alive again or leaves.
+// forgotten maps the name of a member to the process that this node has forgotten. An entry is deleted when the member is alive again or
+// leaves.
 type forgotten map[string]member.Life
 
 func (f forgotten) has(d Departure) bool {
@@ -61,7 +62,8 @@ func (n *Node) IsForgotten(name string) bool {
 	return hasFailed && n.forgotten.has(d)
 }
 
-// dropUnwantedReconnects removes the attempts to reconnect to forgotten members, or with NoReconnects to any failed one, except at seeds.
+// dropUnwantedReconnects removes from r the push-pulls with forgotten members and, with NoReconnects, with all members that have failed or
+// left. A push-pull with a seed address always stays.
 func (n *Node) dropUnwantedReconnects(r *swim.Ready) {
 	if len(n.forgotten) == 0 && !n.cfg.NoReconnects {
 		return

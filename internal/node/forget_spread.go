@@ -12,13 +12,15 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-// When an operator forgets a process for the whole cluster, each node that has forgotten it keeps naming it to its peers, by its mark:
+// When an operator forgets a process for the whole cluster, each node that has forgotten it keeps telling its peers so, until the
+// tombstone expires. It names the process by its mark, a four-byte hash of the name and the instance (swim.Mark). The same bytes serve as
+// a piece of a packet, and as the body of an entry in a frame:
 //
-//	5 │ mark 4 │ mark 4 …      a piece of a packet, or the body of an entry
+//	forgottenPiece (1 byte) │ mark (4 bytes) │ mark (4 bytes) …
 //
-// A receiver forgets the named processes that it holds as failed, and ignores the others. So it keeps nothing that could later hit a live
-// member, and a node that was away, or declares the failure late, catches up with its next probe. A leave would be simpler, but would
-// remove a process that still runs from the members that reach it.
+// A receiver forgets the named processes that it lists as failed, and ignores the other marks. So it stores nothing that could later
+// affect a live member. A node that was unreachable, or declares the failure late, catches up with its next probe. Announcing a leave for
+// the process would be simpler, but if it still runs, the members that reach it would remove it too.
 type forgetting struct {
 	processes []forgottenProcess // oldest first
 	turn      int                // the index of the process that the next probe names first
@@ -26,7 +28,8 @@ type forgetting struct {
 	// Until roundsTill, gossip rounds name the most recently forgotten processes.
 	roundsTill time.Duration
 
-	// failed has the members whose failure is not forgotten, by mark. It is nil when it is out of date.
+	// failed maps the mark of each failed process that is not yet forgotten to its name. It is a cache: nil makes receiveForgotten rebuild
+	// it.
 	failed map[uint32]string
 }
 
@@ -79,11 +82,14 @@ func (n *Node) ForgetEverywhere(now time.Duration, name string, by netip.AddrPor
 	return nil
 }
 
-// SpreadsForgetting reports whether the owner lets operators forget members.
+// SpreadsForgetting reports whether the owner has enabled the feature Forgets in Config.Parts. Without it, the node ignores the marks that
+// its peers send.
 func (n *Node) SpreadsForgetting() bool { return n.cfg.Parts&Forgets != 0 }
 
 func (n *Node) isVoter(name string) bool { return slices.Contains(n.Voting.List(), name) }
 
+// forgetAndSpread forgets the failed process of a member, begins to gossip its mark, and emits a Forgotten event. It does nothing if the
+// member has not failed or is already forgotten.
 func (n *Node) forgetAndSpread(now time.Duration, name string, by netip.AddrPort) {
 	failure, _ := n.Failure(name)
 	if !n.Forget(name, failure.Life) {
@@ -98,7 +104,8 @@ func (n *Node) forgetAndSpread(now time.Duration, name string, by netip.AddrPort
 	n.events = append(n.events, Event{Kind: Forgotten, Name: name, By: by})
 }
 
-// reviewForgetting is called when a member's state has changed, or its departure is new.
+// reviewForgetting stops spreading a member's mark if the member is no longer forgotten, and invalidates the cache of failed processes.
+// Call it when the member's state has changed, or a peer has reported its departure.
 func (n *Node) reviewForgetting(name string) {
 	f := &n.forgetting
 	f.failed = nil
@@ -115,7 +122,8 @@ func (n *Node) expireForgetting() {
 
 func isForgottenPiece(piece []byte) bool { return len(piece) > 0 && piece[0] == forgottenPiece }
 
-// receiveForgotten forgets the failed processes that a member names.
+// receiveForgotten forgets the failed processes whose marks a live member has sent, and spreads those marks in turn. It skips the voters
+// of this node, as ForgetEverywhere does.
 func (n *Node) receiveForgotten(now time.Duration, from string, piece []byte) {
 	sender := n.core.View().Get(from)
 	if !n.SpreadsForgetting() || !sender.State.Live() || !isForgottenPiece(piece) {
@@ -139,7 +147,7 @@ func (n *Node) receiveForgotten(now time.Duration, from string, piece []byte) {
 
 func (f *forgetting) wantsRounds(now time.Duration) bool { return now < f.roundsTill }
 
-// piece names up to count processes, from an index backward.
+// piece encodes the marks of up to count processes. It starts at index from, continues with older ones, and wraps around.
 func (f *forgetting) piece(from, count int) []byte {
 	b := []byte{forgottenPiece}
 	for i := range min(count, len(f.processes)) {
@@ -148,7 +156,8 @@ func (f *forgetting) piece(from, count int) []byte {
 	return b
 }
 
-// addForgotten names forgotten processes in a packet, as far as there is room.
+// addForgotten adds marks to a packet, as far as there is room, if its recipient has announced the feature Forgets. A probe gets the next
+// few in rotation. A gossip packet gets the newest, and only until roundsTill.
 func (n *Node) addForgotten(now time.Duration, p *swim.Packet) {
 	f := &n.forgetting
 	room := (p.Room - entries.PieceOverhead - 1) / markSize
@@ -162,7 +171,8 @@ func (n *Node) addForgotten(now time.Duration, p *swim.Packet) {
 	}
 }
 
-// appendTo names the forgotten processes in the state of a frame. That is for members that return from a partition, or have no UDP.
+// appendTo appends the marks of the forgotten processes to the state of a frame, so that they also reach members that return from a
+// partition or have no UDP.
 func (f *forgetting) appendTo(state []byte) []byte {
 	if len(f.processes) == 0 {
 		return state

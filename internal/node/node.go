@@ -147,14 +147,14 @@ func New(cfg Config) (*Node, error) {
 	return &Node{Quorum: machine, Values: s, cfg: cfg, Voting: voters.New(cfg.Name)}, nil
 }
 
-// Beside returns another node of ours, which runs on the other wire protocol at the same time. Both share
-// metadata and statuses, and so one lock. A peer is alive while it is alive on either protocol.
+// Beside creates a second node for this process, which runs on the other wire protocol at the same time. Both share metadata and statuses,
+// so the owner must guard them with one lock. A peer is alive while it is alive on either protocol.
 func (n *Node) Beside(cfg Config) *Node {
 	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n, Voting: voters.New(cfg.Name)}
 	return n.beside
 }
 
-// Lives reports whether a peer is alive, on this wire or on the one beside it.
+// Lives reports whether a peer is alive or suspect, on the wire protocol of this node or of the one from Beside.
 func (n *Node) Lives(id types.NodeId) bool {
 	return n.listsAlive(id) || n.beside != nil && n.beside.listsAlive(id)
 }
@@ -298,7 +298,7 @@ func (n *Node) wantsRounds(now time.Duration) bool {
 		n.forgetting.wantsRounds(now)
 }
 
-// finishPackets fills the core's packets, and drops those that stay empty.
+// finishPackets fills the core's packets, and drops those that stay empty, unless the owner may still add messages to them.
 func (n *Node) finishPackets(now time.Duration, r *swim.Ready) {
 	if !n.memberlist {
 		n.fillPackets(now, r)

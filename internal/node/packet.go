@@ -95,6 +95,8 @@ func (n *Node) addValues(now time.Duration, r *swim.Ready, added [][]string) {
 	}
 }
 
+// addBroadcasts adds the application's messages to the packets, and asks the core for further or earlier gossip rounds if the broadcaster
+// needs them.
 func (n *Node) addBroadcasts(now time.Duration, r *swim.Ready) {
 	for i := range r.Packets {
 		leftOver, hurry := n.broadcasts.Piggyback(now, n.core.View(), &r.Packets[i])

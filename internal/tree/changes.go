@@ -1,7 +1,8 @@
 package tree
 
-// Changes calls yield with the old and the new value at each position where two sets differ, in ascending order, until yield returns
-// false. A set that has no value there gives the zero value. Shared subtrees are skipped.
+// Changes calls yield for each difference between two sets, in ascending order, until yield returns false. It pairs the values that O
+// sorts as equal, and reports a pair unless its values are ==. A value that only one set has is paired with the zero value, so the sets
+// should not contain the zero value. Subtrees that the sets share are skipped without being read.
 func Changes[V comparable, O Order[V]](was, is Set[V, O], yield func(was, is V) bool) {
 	var (
 		order O
@@ -52,7 +53,8 @@ func Changes[V comparable, O Order[V]](was, is Set[V, O], yield func(was, is V) 
 	}
 }
 
-// A cursor is at a value or at a whole subtree. It is at the end when its depth is 0.
+// A cursor walks a set in order. In a leaf it points at a value, and in an inner node at a whole child, which the caller can enter or
+// skip. It is at the end when its depth is 0.
 type cursor[V comparable] struct {
 	path [maxDepth]struct {
 		node  *node[V]
@@ -76,7 +78,7 @@ func (c *cursor[V]) peek() (value V, subtree *node[V]) {
 	return at.node.values[at.index], subtree
 }
 
-// enter moves to the first part of a subtree, unless that is nil.
+// enter descends one level, to the first value or child of subtree. It does nothing if subtree is nil.
 func (c *cursor[V]) enter(subtree *node[V]) {
 	if subtree != nil {
 		c.path[c.depth].node = subtree

@@ -44,7 +44,8 @@ func New(names func(context.Context) ([]string, error), lookUp func(context.Cont
 	return s
 }
 
-// NewIdle is New for seeds that are needed only later. They count as an empty list until the first Find has resolved them.
+// NewIdle is like New, for seeds that are needed only later. Before the first Find they count as an empty list, whereas those of New
+// report that they are still being resolved.
 func NewIdle(names func(context.Context) ([]string, error), lookUp func(context.Context, string) ([]netip.AddrPort, error)) *Seeds {
 	return &Seeds{names: names, lookUp: lookUp, attempts: attempts{tried: map[netip.AddrPort]attempt{}}}
 }
@@ -82,8 +83,9 @@ func (s *Seeds) Watch(ctx context.Context, interval time.Duration, state func() 
 	}
 }
 
-// Find returns the seed addresses except self. An address that has led to this node stays, because a load balancer may pick a peer next
-// time. Names are resolved on every call while the node is alone or a name has no address, and otherwise once per RefreshInterval.
+// Find returns the seed addresses except self. Any other address at which the node has reached itself stays in the list, because it may be
+// a load balancer that picks a peer next time. Names are resolved on every call while the node is alone or a name has no address, and
+// otherwise once per RefreshInterval.
 func (s *Seeds) Find(ctx context.Context, self netip.AddrPort, alone bool) []netip.AddrPort {
 	s.mu.Lock()
 	s.recordLocked(self, attempt{err: ErrSelf})

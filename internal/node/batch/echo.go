@@ -9,9 +9,10 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A node's change comes back to it in a batch, and also when it is gossiped. The time of that echo shows how long the change takes to
-// reach the node's nearest peers, whatever the cause of a delay is. So a node submits its changes only while their echoes in batches are
-// not much later than those of gossip. Otherwise it gossips them, and now and then submits one too, as a trial.
+// A node's own metadata change comes back to it: in a batch if the node has submitted it to the collector, and from a peer if it has
+// gossiped it. The delay of that echo shows how long the change takes to reach the node's nearest peers, whatever the cause of a delay is.
+// So a node submits its changes only while their echoes in batches are not much later than those of gossip. Otherwise it gossips them, and
+// now and then submits one too, as a trial of whether batches have become fast enough.
 //
 // Round-trip times would be a worse guide. Probes measure each of them too rarely in a large cluster, and they show neither an MTU black
 // hole nor the detours of the tree.
@@ -20,11 +21,12 @@ type echoes struct {
 	gossiped   sentChange
 	gossipTime time.Duration
 
-	// lateness is the sum by which consecutive echoes in batches have exceeded maxEcho. The first of them arrived at lateSince.
+	// lateness adds up the time by which consecutive echoes in batches have exceeded maxEcho. The first of them arrived at lateSince.
 	lateness  time.Duration
 	lateSince time.Duration
 
-	// While prefersGossip is set, the next trial is due at trialAt, which is backoff after the previous one.
+	// While prefersGossip is set, the node gossips its changes instead of submitting them. trial is the latest trial, until its echo
+	// arrives. The next one is due at trialAt, which is backoff after the previous one.
 	prefersGossip bool
 	trial         sentChange
 	trialAt       time.Duration
@@ -81,8 +83,8 @@ func (b *Batcher) NoteEcho(now time.Duration, delta []byte) {
 	}
 }
 
-// maxEcho returns how long an echo in a batch may take: a quarter longer than one of gossip. The gossip graph has a few short cycles, so
-// that counts as no shorter than any collector would need, with the wait for its batch.
+// maxEcho returns the delay above which an echo in a batch is late: 5/4 of the delay of a gossip echo. Gossip can return a change over a
+// short cycle, faster than any collector could. So that delay counts as at least shortestDetour plus the time between two batches.
 func (b *Batcher) maxEcho() time.Duration {
 	return max(b.echoes.gossipTime, b.shortestDetour()+b.gap) * 5 / 4
 }
@@ -109,7 +111,8 @@ func (b *Batcher) shortestDetour() time.Duration {
 	return time.Duration(hops) * nearest / 2
 }
 
-// judgeEcho counts the echo of a submission.
+// judgeEcho takes the delay of an echo in a batch, and switches to gossip if the echoes have been late for too long. One echo adds only a
+// limited amount to lateness, so that a single pause cannot cause the switch. A timely echo resets lateness and backoff.
 func (b *Batcher) judgeEcho(now, took time.Duration) {
 	e := &b.echoes
 	excess := took - b.maxEcho()
@@ -137,7 +140,8 @@ func (b *Batcher) judgeTrial(now time.Duration, version uint64) {
 	}
 }
 
-// resetTrials makes the next change a trial, because a new series may have a better collector.
+// resetTrials ends the backoff, so that a node that prefers gossip submits its next change as a trial. It is called for each new series of
+// batches, which may come from a better collector.
 func (e *echoes) resetTrials() {
 	e.trialAt = 0
 	e.backoff = 0

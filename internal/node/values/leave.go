@@ -40,7 +40,7 @@ func (r *Replicator) BeginDeparture(now time.Duration, name string) {
 // IsDeparting reports whether the leave of a member is still to be reported.
 func (r *Replicator) IsDeparting(name string) bool { return r.departures[name] != nil }
 
-// isReplicated reports whether this node takes changes of a member's listed process.
+// isReplicated reports whether this node accepts changes of a member's metadata. It does while the member is live or departing.
 func (r *Replicator) isReplicated(m *member.Member) bool {
 	return m.State.Live() || r.IsDeparting(m.Name)
 }
@@ -86,7 +86,8 @@ func (r *Replicator) appendFetch(now time.Duration, view member.View, fetches []
 	return fetches
 }
 
-// noteSource records that a live member has the missing changes.
+// noteSource records that a live member has the missing changes. The next fetch goes to that member, and the leave may now wait for
+// metadataTimeout.
 func (d *departure) noteSource(name string) {
 	d.source = name
 	d.deadline = d.since + metadataTimeout
@@ -94,7 +95,8 @@ func (d *departure) noteSource(name string) {
 
 func isAlive(m member.Member) bool { return m.State == member.Alive }
 
-// CallEnded notes that a ping over TCP was answered, or has failed.
+// CallEnded notes that a ping over TCP was answered, or has failed. If it was a fetch or an offer of the handover, the next attempt is due
+// after a short pause instead of the full timeout.
 func (r *Replicator) CallEnded(now time.Duration, seq uint32) {
 	again := now + r.cfg.ProbeTimeout/10
 	for _, d := range r.departures {
