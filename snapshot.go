@@ -20,6 +20,8 @@ type memberList struct{ tree.Set[*Member, byName] }
 
 type byName struct{}
 
+var _ tree.Order[*Member] = byName{}
+
 func (byName) Compare(a, b *Member) int { return cmp.Compare(a.Name, b.Name) }
 
 // Get returns the member with a name, or nil.
