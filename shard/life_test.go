@@ -118,6 +118,7 @@ func TestKeysOfServeWaitForGraceOnce(t *testing.T) {
 	})
 }
 
+// A planned stop earns no probation: the member is not excluded, and gets its keys back soon after it returns.
 func TestAPlannedStopEarnsNoProbation(t *testing.T) {
 	testkit.SkipIfShort(t)
 	play(t, setup{members: 4}, func(w *world) {

@@ -120,6 +120,7 @@ func TestAJoinIsNotRepeatedWhileTheSeedWorksOnIt(t *testing.T) {
 	})
 }
 
+// On nekton's wire protocol, a join draws connections from at most 20 members.
 func TestFewMembersConnectToAJoiner(t *testing.T) {
 	const nodes = 48
 	virtual(t, nodes, nil, func(c *cluster) {

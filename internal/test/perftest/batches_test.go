@@ -301,6 +301,9 @@ func TestTheCollectorSendsNoMoreThanOtherMembers(t *testing.T) {
 	}
 }
 
+// Without loss, gossip brings simultaneous changes to every member without a push-pull. That assumes that each member's changes fit a
+// packet, the member lists agree, and no backlog has lasted for a second in the last 30 s.
+//
 // Members acknowledge a roster of package shard in this way. Without TCP, no push-pull repairs anything.
 func TestSimultaneousChangesNeedNoRepair(t *testing.T) {
 	t.Parallel()

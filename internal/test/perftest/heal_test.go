@@ -52,6 +52,7 @@ func TestAPartitionHealsAmongManyFailedMembers(t *testing.T) {
 	}
 }
 
+// On nekton's wire protocol, a healed partition raises at most three false suspicions per node.
 // After a partition, each side lists the other as dead. Reading that list makes no node suspect the members of its own side.
 func TestAHealedPartitionRaisesFewSuspicions(t *testing.T) {
 	t.Parallel()

@@ -44,6 +44,7 @@ func (in *inflow) watch(c *cluster, host int) {
 	})
 }
 
+// A join, a restart, a leave or a crash does not send a large cluster to one host at once.
 // With NEKTON_LONG it runs 5,000 members.
 func TestNoEventSendsTheWholeClusterToOneHost(t *testing.T) {
 	t.Parallel()
