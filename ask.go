@@ -33,9 +33,12 @@ import (
 //
 // A member that has just failed may be restarting, so Ask waits for it until two seconds after the failure, and no longer.
 //
-// Requests reuse TCP connections. Up to 128 requests for one topic at one member are outstanding at a time, and further ones wait in order.
-// A dead or slow member does not delay requests to other members, as long as fewer than 256 pairs of member and topic are stalled. Topics
-// that begin with "nekton/" are reserved for nekton's own packages, and have separate capacity.
+// Requests reuse TCP connections, so a request takes one round trip. Opening another connection takes two more, as does each request to a
+// suspect member.
+//
+// Up to 128 requests for one topic at one member are outstanding at a time, and further ones wait in order. A dead or slow member does not
+// delay requests to other members, as long as fewer than 256 pairs of member and topic are stalled. Topics that begin with "nekton/" are
+// reserved for nekton's own packages, and have separate capacity.
 //
 // A request copies its body only when its turn comes, so any number of calls may share one. Do not change it until Ask has returned.
 func (n *Node) Ask(ctx context.Context, name, topic string, body []byte) (_ []byte, err error) {

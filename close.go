@@ -14,7 +14,8 @@ import (
 
 // Close shuts the node down gracefully. It announces the departure, so that peers see the member as [Left] instead of detecting a
 // failure, and waits up to a second for a few of them to acknowledge. If none does, Close returns an error, but the node is closed
-// anyway. To rejoin, call [Start] again. Later calls return an error that wraps [net.ErrClosed] and says why the node was closed.
+// anyway. To rejoin, call [Start] again. Later calls return an error that wraps [net.ErrClosed] and says why the node was closed. If the
+// node has closed itself because a newer process took its name, the error wraps [ErrReplaced].
 //
 // Peers have the result of the last [Node.Set] or [Node.Delete] before they report the member as [Gone], provided that it can reach one
 // of them within that second. Changes fail from the moment that the departure is announced.

@@ -50,6 +50,38 @@ func Example() {
 	// second gone: left
 }
 
+// To wait for events in a select, turn them into signals on a channel, and read the members after each. Signals that the receiver misses
+// are merged into one.
+func ExampleNode_Events_channel() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	first, second := pair(ctx)
+	defer first.Close()
+	defer second.Close()
+
+	changed := make(chan struct{}, 1)
+	go func() {
+		for range first.Events(ctx) {
+			select {
+			case changed <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	for {
+		select {
+		case <-changed:
+			if len(first.Members()) == 2 {
+				fmt.Println("both members are listed")
+				return
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+	// Output: both members are listed
+}
+
 func ExampleGet() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -20,7 +20,8 @@ type Message struct {
 // second for running requests.
 //
 // The context of a request has the caller's deadline, and also ends when the handler returns, or shortly after the caller has canceled the
-// request or exited.
+// request or exited. A request carries its remaining time, so clocks need not agree. To cancel a request, the caller closes its connection,
+// which the receiver notices after about 250 ms.
 func (m Message) Context() context.Context {
 	if m.ctx == nil {
 		return context.Background()
@@ -29,6 +30,16 @@ func (m Message) Context() context.Context {
 }
 
 // A Handler is an entry of [Config.Handlers].
+//
+// Its requests start in order of arrival for as long as they are answered in time, however much their durations differ. Once responses are
+// late because their requests have waited, a request that is unlikely to meet its deadline lets later ones pass. An overloaded handler
+// therefore works on requests that can still be answered, and the rest time out.
+//
+// The node judges a request only by those of the same topic with a similar timeout. So to protect quick requests from slow ones that are
+// late, give them another topic, or a timeout that differs by more than a factor of two. Leases and shard groups have queues of their own.
+//
+// Under overload, responses arrive close to their deadline, and the backlog lasts for as long as its callers wait. If callers cancel their
+// requests instead of setting deadlines, the handler recovers as well, but its work during the overload is mostly wasted.
 type Handler struct {
 	// Func is called for each message of the topic, as described at [Node.Handle].
 	Func func(Message) (answer []byte, err error)

@@ -49,6 +49,9 @@ func (n *Node) register(topic string, h Handler) (remove func()) {
 // in [Stats.MessagesLost]; it never slows the sender. A process does not handle what was sent before it joined, so publish lasting
 // state with [Node.Set]. [Node.Close] sends what is still queued.
 //
+// Where UDP is blocked or large packets are dropped, members fetch broadcasts over TCP. If no UDP gets through at all, a member learns of
+// new broadcasts only at the next probe.
+//
 // All senders share 2 MiB per second. Beyond that, up to 4,096 messages are queued, and then the error is [ErrBusy].
 // The body is limited to [MaxBroadcast] bytes, and the topic to 255. The error wraps [ErrTooLarge], [ErrBusy] or [net.ErrClosed].
 func (n *Node) Broadcast(topic string, body []byte) error {

@@ -14,8 +14,13 @@ var ErrUnhealthy = errors.New("this node is unhealthy")
 //
 //	err := leases.WhileHealthy().Campaign(ctx, "scheduler", 5*time.Second, schedule)
 //
-// The node does not stand for election while it has a [nekton.Member.Problem]. When a holder has had one for a TTL, it cancels its
-// function with [ErrLost] and [ErrUnhealthy], and stops renewing. Another node then takes over, even if the function never returns.
+// The node does not stand for election while it has a [nekton.Member.Problem], which a new node has until its Check has passed. It still
+// votes. A leader that hangs is replaced in three steps:
+//
+//  1. The node calls Check every 5 s. It has a Problem once a call has failed, or has hung for 5.5 s.
+//  2. When the Problem has lasted for a TTL, the holder logs a warning, stops renewing, and cancels its function with [ErrLost] and
+//     [ErrUnhealthy]. With a TTL of 5 s or less, one failed call can be enough.
+//  3. Another node takes over when the function returns, or within 1.5 TTL even if it never does.
 //
 // If all candidates are unhealthy, the lease has no holder until one of them recovers. A node without a Check is always healthy. Calls on
 // l itself are not affected.

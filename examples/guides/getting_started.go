@@ -27,18 +27,3 @@ func run(ctx context.Context, config nekton.Config, work func(context.Context, *
 	workers.Wait()      // 2. Wait until it has stopped and released its leases.
 	return node.Close() // 3. Leave the cluster.
 }
-
-// changes returns a channel that is signaled after each membership event. Signals that the receiver misses are merged into one.
-func changes(ctx context.Context, node *nekton.Node) <-chan struct{} {
-	changed := make(chan struct{}, 1)
-	go func() {
-		defer close(changed)
-		for range node.Events(ctx) {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
-		}
-	}()
-	return changed
-}

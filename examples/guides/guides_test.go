@@ -40,13 +40,13 @@ func TestWorkStopsBeforeTheNodeLeaves(t *testing.T) {
 			if err := node.WaitJoined(ctx); err != nil {
 				t.Error(err)
 			}
-			signals := 0
-			for range changes(ctx, node) {
-				signals++
+			events := 0
+			for range node.Events(ctx) {
+				events++
 			}
 			time.Sleep(time.Second)
-			if version, err := c.Running()["a"].Ask(t.Context(), "b", "version", nil); err != nil || signals == 0 {
-				t.Errorf("after %d signals, the stopping node responds with %q, %v", signals, version, err)
+			if version, err := c.Running()["a"].Ask(t.Context(), "b", "version", nil); err != nil || events == 0 {
+				t.Errorf("after %d events, the stopping node responds with %q, %v", events, version, err)
 			}
 		})
 		if gone := c.Running()["a"].Gone(); err != nil || len(gone) != 1 || gone[0].State != nekton.Left {
