@@ -1,7 +1,7 @@
 // Bench compares nekton's three APIs with memberlist, a stand-in for libopenstorage/gossip, net/rpc and go-rendezvous. It prints every row
-// that it measures, and with -write puts those that the README and the docs list into their tables. Network-bound latencies are measured
-// on an in-memory network in virtual time, so machine load does not affect them. CPU time and memory are measured on loopback, or without
-// sockets.
+// that it measures. With -write, it updates the rows that docs/reference/benchmarks.md and the README list, and adds to the former each
+// further row that nekton loses. Network-bound latencies are measured on an in-memory network in virtual time, so machine load does not
+// affect them. CPU time and memory are measured on loopback, or without sockets.
 package main
 
 import (

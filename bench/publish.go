@@ -17,14 +17,11 @@ import (
 const (
 	tableMark     = "make bench"
 	simulatorMark = "make bench: simulator" // tables of which a quick run measures only the smallest clusters
-	lossesMark    = "make bench: losses"
+	realTimeMark  = "make bench: real time" // the table that also takes the lost rows of groups that have no table
 	machineMark   = "make bench: machine"
 )
 
 const chartFile = "docs/reference/benchmarks.png"
-
-// otherPages have tables besides the page of benchmarks.
-func otherPages() []string { return []string{tables.README, "docs/gossip.md", "docs/memberlist.md"} }
 
 // A publication is the results of one run on their way into the pages.
 type publication struct {
@@ -34,7 +31,7 @@ type publication struct {
 	missing []string              // labels without a result
 }
 
-// publish writes the page of benchmarks, the tables of the other pages and the chart. With -rows, the rows of the other groups stay.
+// publish writes the page of benchmarks, the README's table and the chart. With -rows, the rows of the other groups stay.
 func publish(o options, results []result) (err error) {
 	if o.quick {
 		if o.root, err = copyPages(o.root); err != nil {
@@ -48,9 +45,7 @@ func publish(o options, results []result) (err error) {
 	if err := tables.Update(filepath.Join(o.root, tables.Benchmarks), p.writeBenchmarks); err != nil {
 		return err
 	}
-	for _, name := range otherPages() {
-		err = errors.Join(err, tables.Update(filepath.Join(o.root, name), func(page *tables.Page) error { return p.fill(page, tableMark) }))
-	}
+	err = tables.Update(filepath.Join(o.root, tables.README), func(page *tables.Page) error { return p.fill(page, tableMark) })
 	err = errors.Join(err, chart(filepath.Join(o.root, chartFile), results))
 	log.Print("The pages are in ", o.root)
 	if len(p.missing) > 0 {
@@ -70,9 +65,10 @@ func (p *publication) writeBenchmarks(page *tables.Page) error {
 	}
 	return errors.Join(
 		page.Rewrite(machineMark, func([]string) []string { return []string{machine} }),
+		p.addLosses(page),
 		p.fill(page, tableMark),
-		p.fill(page, simulatorMark),
-		page.RewriteRows(lossesMark, p.losses))
+		p.fill(page, realTimeMark),
+		p.fill(page, simulatorMark))
 }
 
 func (p *publication) fill(page *tables.Page, mark string) error {
@@ -93,17 +89,35 @@ func (p *publication) fill(page *tables.Page, mark string) error {
 	return err
 }
 
-// losses returns every row in which the peer is better, whether or not another table lists it.
-func (p *publication) losses(old []tables.Row) (rows []tables.Row) {
-	if p.isPartial() {
-		rows = slices.DeleteFunc(old, func(row tables.Row) bool { return p.byLabel[row[0]] != nil })
+// addLosses adds each lost row that the page does not list yet, so that the choice of rows hides no loss. The row follows one of its own
+// group. The groups without a listed row measure real time, so theirs go to the end of that table.
+func (p *publication) addLosses(page *tables.Page) (err error) {
+	for i, r := range p.results {
+		row := r.row(fullSizes())
+		if !r.Loses || page.HasRow(row[0]) {
+			continue
+		}
+		log.Print("Adding a lost row: ", row[0])
+		if neighbor, ok := p.listedNeighbor(page, i); ok {
+			page.InsertAfter(neighbor, row)
+			continue
+		}
+		err = errors.Join(err, page.RewriteRows(realTimeMark, func(rows []tables.Row) []tables.Row { return append(rows, row) }))
 	}
-	for _, r := range p.results {
-		if r.Loses {
-			rows = append(rows, r.row(p.sizes()))
+	return err
+}
+
+// listedNeighbor returns the label of a row that the page lists and that is of the same group as result i. It prefers the closest earlier
+// one.
+func (p *publication) listedNeighbor(page *tables.Page, i int) (label string, ok bool) {
+	earlier := slices.Clone(p.results[:i])
+	slices.Reverse(earlier)
+	for _, r := range slices.Concat(earlier, p.results[i+1:]) {
+		if label := fullSizes().label(r.Label); r.Group == p.results[i].Group && page.HasRow(label) {
+			return label, true
 		}
 	}
-	return rows
+	return "", false
 }
 
 // copyPages returns a temporary directory with a copy of the pages.
@@ -112,7 +126,7 @@ func copyPages(root string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, name := range append(otherPages(), tables.Benchmarks) {
+	for _, name := range []string{tables.Benchmarks, tables.README} {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil {
 			return "", err

@@ -16,6 +16,7 @@ import (
 
 // A result is one measured row.
 type result struct {
+	Group   string
 	Label   string     // with the names of sizes: see sizes.label
 	Cells   []string   // usually those of the peer and of nekton
 	Loses   bool       // the peer is better
@@ -69,7 +70,10 @@ func (b *bench) virtual(f func(*testing.T)) {
 	b.check(nil)
 }
 
-func (b *bench) emit(r result) { b.check(b.out.Encode(r)) }
+func (b *bench) emit(r result) {
+	r.Group = b.group
+	b.check(b.out.Encode(r))
+}
 
 // margin is the factor by which a figure must be worse to count as such.
 const margin = 1.05

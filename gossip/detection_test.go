@@ -16,11 +16,11 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// The table of detection times in docs/gossip.md has a range for each event and size, and every run must fall into it. The runs are
+// docs/reference/benchmarks.md has a range of detection times for each event and size, and every run must fall into it. The runs are
 // spread evenly over a protocol period, because the wait for the next probe is most of the difference between them.
-func TestDetectionTimesAreThoseOfTheGuide(t *testing.T) {
+func TestDetectionTimesAreThoseOfTheBenchmarks(t *testing.T) {
 	testkit.SkipIfShort(t)
-	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelError + 1)) // The guide names this test, so it prints only its results.
+	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelError + 1)) // The page names this test, so it prints only its results.
 	const runs = 10
 	events := []struct {
 		label     string
@@ -50,18 +50,18 @@ func TestDetectionTimesAreThoseOfTheGuide(t *testing.T) {
 			}
 			t.Logf("%s, %d nodes: %.2f to %.2f s", e.label, size, slices.Min(times), slices.Max(times))
 			if least, most := documentedRange(t, e.label, column); slices.Min(times) < least || slices.Max(times) > most {
-				t.Errorf("the guide says %v to %v s", least, most)
+				t.Errorf("the page says %v to %v s", least, most)
 			}
 		}
 	}
 }
 
-// documentedRange returns the seconds in one cell of the guide's table. Column 0 is the first with figures.
+// documentedRange returns the seconds in one cell of the page's table. Column 0 is the first with figures.
 func documentedRange(t *testing.T, label string, column int) (least, most float64) {
-	page, err := os.ReadFile("../docs/gossip.md")
+	page, err := os.ReadFile("../docs/reference/benchmarks.md")
 	_, row, found := strings.Cut(string(page), "| "+label+" | ")
 	if !found {
-		t.Errorf("the guide has no row %q: %v", label, err)
+		t.Errorf("the page has no row %q: %v", label, err)
 		return 0, 0
 	}
 	if _, err := fmt.Sscanf(strings.Split(row, " | ")[1+column], "%f to %f s", &least, &most); err != nil {

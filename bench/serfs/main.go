@@ -89,7 +89,7 @@ func compare(size int, rest, hang time.Duration, root string) error {
 	if root == "" {
 		return nil
 	}
-	return tables.Update(filepath.Join(root, "docs/memberlist.md"), func(page *tables.Page) error {
+	return tables.Update(filepath.Join(root, tables.Benchmarks), func(page *tables.Page) error {
 		return page.Rewrite("make bench-serf", func([]string) []string { return lines })
 	})
 }

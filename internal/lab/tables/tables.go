@@ -78,6 +78,18 @@ func (p *Page) RewriteRows(mark string, change func([]Row) []Row) error {
 	})
 }
 
+// HasRow reports whether a table of the page has a row with that label.
+func (p *Page) HasRow(label string) bool { return rowPattern(label).MatchString(string(*p)) }
+
+// InsertAfter adds a row below the one that has the label.
+func (p *Page) InsertAfter(label string, row Row) {
+	*p = Page(rowPattern(label).ReplaceAllStringFunc(string(*p), func(line string) string { return line + "\n" + row.String() }))
+}
+
+func rowPattern(label string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(Row{label}.String()) + `.*`)
+}
+
 // Fill puts the measured rows, by label, into the marked tables. It returns the labels of the other rows there. Their figures are erased,
 // so that no figure of an earlier run stands among those of this one.
 func (p *Page) Fill(mark string, measured map[string]Row) (missing []string, err error) {

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -29,6 +30,18 @@ func TestTheREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
 	for _, row := range measuredRows(t, README) {
 		if !slices.ContainsFunc(page, func(r Row) bool { return slices.Equal(r, row) }) {
 			t.Errorf("%s is not a row of %s; make bench writes both", row, Benchmarks)
+		}
+	}
+}
+
+func TestTheBenchmarksHaveEachRowOnce(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join("../../..", Benchmarks))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range measuredRows(t, Benchmarks) {
+		if n := strings.Count(string(text), "\n"+row[:1].String()); n != 1 {
+			t.Errorf("%s has the row %q %d times", Benchmarks, row[0], n)
 		}
 	}
 }
