@@ -36,9 +36,9 @@ func numbered(n int) []nekton.Member {
 
 const manyKeys = 20_000
 
-// Shares are even, and a newcomer takes only its own. docs/sharding.md shows the figures.
+// Shares are even, and a newcomer takes only its own. docs/reference/benchmarks.md shows the figures.
 func TestOwnersHaveEvenShares(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/sharding.md")
+	page, err := os.ReadFile("../../../docs/reference/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestOwnersHaveEvenShares(t *testing.T) {
 		all := slices.Sorted(maps.Values(shares))
 		row := fmt.Sprintf("| %d | %d | %d to %d | %d |", n, manyKeys/n, all[0], all[n-1], moved)
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/sharding.md has to say: %s", row)
+			t.Errorf("docs/reference/benchmarks.md has to say: %s", row)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestANodeChoosesTheSameOwnersAsTheFunction(t *testing.T) {
 	})
 }
 
-// While their lists differ, members may choose other owners. docs/sharding.md has the figures, which -v prints.
+// While their lists differ, members may choose other owners. docs/reference/benchmarks.md has the figures, which -v prints.
 func TestOwnersDifferForSeconds(t *testing.T) {
 	testkit.SkipIfShort(t)
 	type cluster = *nektontest.Cluster[*nekton.Node]
