@@ -12,7 +12,23 @@
 #   docker compose run --rm keygen rotate 2 /etc/nekton/keys
 #   docker compose run --rm keygen rotate 3 /etc/nekton/keys
 #
-# docs/operations.md says what each Docker operation looks like to the cluster.
+# Compose has no rolling update. Add new workers with "docker compose up -d --no-recreate --scale worker=6", and then stop and remove the
+# old containers.
+#
+# If you cannot pull the Go image from a registry, run these two commands, and then start without --build:
+#
+#   ./go-image.sh local-go
+#   docker compose build --build-arg GO_IMAGE=local-go
+#
+# Docker operations look like this to the cluster:
+#
+#   stop, restart, scaling down   A graceful leave. A leader hands over its lease, and Serve its keys. nekton doctor finds no problem.
+#   kill                          A process crash, or a host failure if Docker removes the address first. The finding is
+#                                 "host unreachable".
+#   pause                         A host failure, unless it is shorter than the suspicion timeout. A paused leader can resume after its
+#                                 lease has expired, so it needs fencing tokens. The finding is "process unresponsive".
+#   network disconnect            A host failure. After "network connect" the member rejoins, even at another address. The finding is
+#                                 "host unreachable".
 
 x-nekton: &nekton
   build: {context: .., dockerfile: deploy/Dockerfile}

@@ -9,8 +9,12 @@
 # To run your own application, replace the worker's image and args. Set Config.Join to "nekton", Config.Voters to the names below, and
 # Config.Keys with nekton.ParseKeys. Package status serves /live and /serving, and package metrics provides the collector for /metrics.
 #
-# Each pod reads its zone from a label that Kubernetes 1.35 and later copy from its node. On earlier versions ZONE is empty, and the
-# cluster works without routing by zone. docs/operations.md has the alternatives.
+# Each pod reads its zone from a label that Kubernetes 1.35 and later copy from its node (KEP-4742). On earlier versions ZONE is empty, and
+# the cluster works without routing by zone. To get it there, run one Deployment per zone, with a node selector and a fixed -zone.
+#
+# The annotations exclude port 7946 from Istio's sidecar. Ambient mode ignores them, and passes nekton's TCP connections through the host's
+# ztunnel, which is then a proxy in front of the node: see docs/operations.md#proxies-and-firewalls. nekton has not been tested that way.
+# The pod label "istio.io/dataplane-mode: none" avoids the proxy, but takes all of the pod's ports out of the mesh.
 #
 # Scale and update the workers freely. All voters must be ready before an update of the StatefulSet. docs/operations.md has the steps for
 # that, for a voter on a dead host, and for growing to five voters.
