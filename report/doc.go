@@ -26,6 +26,54 @@
 // Every node that uses nekton's own wire protocol serves queries on its cluster port, including applications built on package gossip.
 // [Upgrading] says what the answers of earlier releases lack.
 //
+// # Rules of the findings
+//
+// Each [Finding] explains itself. The kinds below have rules that their text does not give.
+//
+// Quorum:
+//
+//   - "voter not serving": A live voter has been asked for leases for 15 s without having called lease.New, or has been missing for 40 s
+//     from a shard group that is in use. The other voters may still be a quorum.
+//
+// Members:
+//
+//   - "not joined": The queried node has reached no seed, or has no peer and cannot reach the nodes that try to join it.
+//   - "node isolated": The node reaches no peer, although one is running, or several fell silent at once without a sign of a crash.
+//   - "process stalling": Timers fired over 400 ms late in the last one to two minutes.
+//   - "flapping", a note: Peers saw three failures or more in 30 minutes. If the process was a new one each time, it is in a crash loop.
+//     Otherwise its link is unstable, or it pauses.
+//   - "address reused": A node with another name answers at the member's address, so the host and its network work.
+//   - "member replaced", a note: See [Replaced].
+//   - "not checked", a note: The member runs memberlist, or a release without queries.
+//
+// Network and configuration:
+//
+//   - "one-way block": Traffic is dropped in the direction named. The direction can be wrong in a block's first seconds.
+//   - "path blocked": Only one end has found the block, so its direction is unknown. This is usual above nine nodes. A block that is just
+//     ending also appears as this.
+//   - "wrong advertise address": A node does not respond at the address that it advertises. For one that has never joined, an inbound
+//     firewall looks the same.
+//   - "high latency": Most peers measure a much longer round trip to this member than to others.
+//   - "configuration mismatch": Voters, keys, cluster names or timing differ. In package gossip, so may providers, quorum members or their
+//     domains. Of long lists, the finding names only the items that differ, up to 100 each way.
+//   - "duplicate name": In the last ten minutes, a process evicted another of the same name.
+//   - "clock skew": A wall clock is over three seconds from the cluster median.
+//
+// Package gossip:
+//
+//   - "active maps differ": Nodes disagree on the active domains.
+//   - "split brain": A node is UP, and shows as DOWN another one that is UP. Both nodes have to respond to the query.
+//   - "partly connected": With EXCLUSIVE_DOMAINS, a node with quorum cannot reach a peer, but hears of it through others. That peer stays
+//     SUSPECT_DOWN, so its work is not taken over.
+//   - "mixed providers", a note: Some nodes use EXCLUSIVE_DOMAINS, and the others FAILURE_DOMAINS. They count alike, but the guarantee of
+//     EXCLUSIVE_DOMAINS does not hold.
+//   - "domain inactive", a note: All nodes agree that a domain is inactive. It is no problem that its nodes lack quorum, refuse
+//     connections or have failed. The note names the absent ones.
+//   - "domain down": With a provider that uses domains, an active domain has known nodes, and none of them is live.
+//   - "node failed": A known node failed before the queried node met it, so the cause is unknown. If the two have met, the finding is that
+//     of any member.
+//   - "node absent", a note: A known node has left, has never joined, or failed more than a day ago.
+//
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config
 // [Upgrading]: https://github.com/nekton-go/nekton/blob/main/docs/upgrading.md#differences-beside-earlier-releases

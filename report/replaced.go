@@ -6,7 +6,13 @@ import (
 )
 
 // Replaced is the kind of the note about a member that has failed, is no voter, and has a successor of the same kind under another
-// name.
+// name. There must be as many members of that kind as before the failure.
+//
+// Two members are of the same kind if their names and their metadata differ only in generated parts: numbers, addresses, hexadecimal IDs
+// and the pod suffix of a Kubernetes Deployment. Within one shard group, a suffix of five characters counts as generated too. A name that
+// is generated as a whole, such as a container ID, needs some metadata beside it, such as a role or a shard group.
+//
+// The crash is reported as a problem if there is no such evidence, if the client may not read metadata, or while quorum is lost.
 const Replaced = "member replaced"
 
 // surgeTime is how long before a member's end its replacement may start. Kubernetes starts one when it asks a pod to stop, and by default
