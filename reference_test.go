@@ -142,7 +142,7 @@ func TestGeneratedLogMessages(t *testing.T) {
 	}
 	slices.Sort(rows)
 	rows = slices.Insert(rows, 0, "| Level | Message |", "| --- | --- |")
-	if err := tables.Generate("docs/reference/logs.md", rows, *rewrite); err != nil {
+	if err := tables.Generate("internal/logs/testdata/messages.md", rows, *rewrite); err != nil {
 		t.Error(err)
 	}
 }

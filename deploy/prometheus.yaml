@@ -1,6 +1,6 @@
 # Prometheus alerting rules for the metrics of nekton agent -metrics or package metrics. List this file in rule_files, and use one
-# Prometheus job per cluster. When an alert fires, run nekton doctor for the cause. docs/metrics.md describes the alerts.
-# make docs copies the comment below the name of each alert to that page.
+# Prometheus job per cluster. When an alert fires, run nekton doctor for the cause. The comment below the name of each alert says when
+# it fires. docs/metrics.md describes the metrics.
 #
 #   promtool test rules deploy/prometheus_test.yaml
 groups:

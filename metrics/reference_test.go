@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,16 +75,19 @@ func TestGeneratedMetricsOfAShardGroup(t *testing.T) {
 }
 
 func TestGeneratedAlerts(t *testing.T) {
-	table := "| Alert | Condition |\n| --- | --- |\n"
+	var names []string
 	rules := readFile(t, "../deploy/prometheus.yaml")
 	for _, alert := range regexp.MustCompile(`alert: (\w+)\n((?: *#.*\n)*)`).FindAllStringSubmatch(rules, -1) {
-		words := strings.Fields(strings.ReplaceAll(alert[2], "#", ""))
-		if len(words) == 0 {
+		if strings.Trim(alert[2], "# \n") == "" {
 			t.Errorf("%s has no comment below its name", alert[1])
 		}
-		table += fmt.Sprintf("| `%s` | %s |\n", alert[1], strings.Join(words, " "))
+		names = append(names, "`"+alert[1]+"`")
 	}
-	generate(t, "alerts", table)
+	var lines []string
+	for some := range slices.Chunk(names, 4) {
+		lines = append(lines, strings.Join(some, ", "))
+	}
+	generate(t, "alerts", strings.Join(lines, ",\n")+".\n")
 }
 
 // generate checks a marked table of the page, or writes it. It does not use the library's internal package tables, which could then never
