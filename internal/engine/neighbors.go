@@ -18,6 +18,10 @@ import (
 //
 // A member with a wrong key refuses too, and has to be found as soon as the mistake is undone. So there is no pause for a member whose own
 // packets had the wrong key when it failed, because a neighbor sends no packets. A change of this node's keys ends all pauses.
+//
+// The rule has two limits. A member that was killed and restarted with a wrong key looks like a neighbor: if it is corrected while none of
+// its seeds is running, it waits for up to neighborPeriod. And each member has to be refused once before it pauses, which takes over ten
+// minutes from about 80 members on.
 const (
 	// The pauses begin once an address has been refusing for neighborAfter. It is then dialed only in the first neighborWindow of each
 	// neighborPeriod.
