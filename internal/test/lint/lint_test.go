@@ -322,6 +322,12 @@ func TestPagesThatReleasesNameStayInPlace(t *testing.T) {
 	for _, page := range []string{"metrics.md", "operations.md", "memberlist.md", "migrating.md", "troubleshooting.md"} {
 		expectPage(t, "a release", "docs/"+page)
 	}
+	for _, section := range []string{
+		"metrics.md#rejection-reasons", "operations.md#proxies-and-firewalls", "operations.md#settings-that-must-agree",
+		"troubleshooting.md#findings", "upgrading.md#differences-beside-earlier-releases",
+	} {
+		expectPage(t, "a release", "docs/"+section)
+	}
 	for _, anchor := range []string{
 		"membership-swim-42", "failure-detection-swim-31", "suspicion-swim-42-lifeguard-iv-b", "crash-detection", "dissemination-swim-41",
 		"anti-entropy", "isolated-nodes", "voters", "graceful-leave",
