@@ -15,9 +15,16 @@ import (
 // Use this function for a list of your own, such as the members that are not draining. To choose among all live members, use
 // [Node.Owners], which is faster. Duplicate names count once, and an empty list yields no owners.
 //
-// Ownership is not a lock. Two nodes may choose different owners while their lists differ: briefly after a join, a leave or a
-// process crash, for seconds after a host failure, and throughout a network partition. Keys also move with every restart, and
-// whenever a member flaps. Package shard gives each key one owner, moves keys rarely, and has zones and weights.
+// Ownership is not a lock. Nodes may choose different owners, or a dead one, while their lists differ or are out of date:
+//
+//   - When a member joins or leaves, a key has both its old and its new owner for milliseconds.
+//   - After a process crash or a host failure, the dead member stays the owner until the failure is detected.
+//   - Throughout a network partition, and for some seconds after it, a key has one owner on each side.
+//   - A paused process that resumes owns its keys beside the members that took over, until it hears from a peer.
+//   - A process that starts owns all keys in its own view, until [Node.WaitJoined] returns.
+//
+// Keys also move with every restart, and whenever a member flaps. Package shard gives each key one owner, moves keys rarely, and has zones
+// and weights.
 func Owners(key string, members []Member, count int) []Member {
 	count = max(0, min(count, len(members)))
 	best, least, keyHash := make([]bid, 0, usualOwners), uint64(0), member.Hash(key)

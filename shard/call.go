@@ -19,6 +19,10 @@ import (
 // A key runs as soon as its call starts. If the call loads state first, have f return ErrNotRunning until that is there. Never return it
 // once the request has had an effect.
 //
+// A request that sends another to its own key, or to a key whose requests send some back, can meet a move. The inner request is then
+// refused, while the move waits for the outer one. Pass the context of f to the inner Route, so that the caller's deadline or
+// CancelRequestsAfter ends both.
+//
 // The refusal of an inner operation does not mean that the request was refused. If f returns the refusal of a nested Do or of Node.Ask, Do
 // wraps it, so that Route does not repeat the request. The result matches all that the inner error does, except ErrNotRunning.
 func (g *Group) Do(ctx context.Context, key string, f func(ctx context.Context, token int64) error) error {
