@@ -115,7 +115,7 @@ func TestACrashIsSeenOnBothWires(t *testing.T) {
 	})
 }
 
-// docs/gossip.md says how soon a crash is noticed among five nodes.
+// docs/migrating.md says how soon a crash is noticed, with and without an old node.
 func TestACrashIsSeenInTime(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for most, others := range map[time.Duration][]string{

@@ -5,6 +5,7 @@
 //	go run ./faults
 //	go run ./faults -rows 'dskit/|/frozen' -runs 20
 //
+// Each figure is a mean over the runs, among the healthy nodes. Traffic is per node, and connections include failed attempts.
 // Neither library takes a seed, so runs do not replay.
 package main
 
