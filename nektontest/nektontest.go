@@ -16,6 +16,31 @@
 // a deployment of workers beside agents. A test that starts its own nodes needs only a [Network].
 //
 // See examples/testing in the repository for complete tests.
+//
+// # Fault names
+//
+// The scenarios of the command nekton sim have other names for the same faults:
+//
+//	Fault                                         Method of Cluster                    Scenario
+//	Process crash                                 Crash                                kill
+//	Host failure                                  Split, with that host alone          poweroff
+//	Graceful shutdown                             Stop                                 leave
+//	Graceful restart                              Restart                              leave, and later start
+//	Crash and restart                             Crash, then Start                    restart
+//	Paused process                                Pause, which holds only its traffic  pause
+//	Network partition                             Split                                split a,b from c,d
+//	Broken link                                   Cut                                  split a from b
+//	Link that is broken in one direction          Cut, with OneWay                     cut a to b
+//	Blocked UDP or TCP                            Cut, with Only                       block packets, block streams
+//	Firewall that blocks new inbound connections  Firewall, with OneWay                block entry
+//	Loss of UDP and TCP packets                   Drop                                 lose
+//	Loss of UDP packets only                      Lose                                 -
+//	Latency                                       Delay                                delay
+//	Refused connections                           Break, with Refuse                   refuse
+//	Duplicate datagrams                           Break, with Repeat                   repeat
+//	MTU black hole                                LimitMTU                             -
+//	Connections that go silent                    Silence                              -
+//	End of all network faults                     Heal                                 heal
 package nektontest
 
 import (
