@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/node/multicast"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -216,10 +217,11 @@ func (b *Batcher) sendBatch(now time.Duration, body []byte) {
 	first := ring.At(b.view.Position() + 1 + int(seq%uint64(max(ring.Len()-1, 1))))
 	root := b.relay(c.series, piece{kind: kindBatch, series: c.series.id, seq: seq, body: body})
 	root.Place = first.Place - 1
-	root.FanOut = b.countRoots(now, first)
+	elsewhere := b.countRootsElsewhere()
+	root.FanOut = max(b.countRoots(now, first)-elsewhere, 1)
 	root.Originate()
 	if b.cfg.AllSupportLarge() {
-		c.sent.add(now, time.Duration(root.FanOut)*b.interval/maxPackets)
+		c.sent.add(now, time.Duration(root.FanOut+elsewhere)*b.interval/maxPackets)
 	} else {
 		c.sent.add(now, b.interval/maxOldBatches)
 	}
@@ -229,8 +231,17 @@ func (b *Batcher) sendBatch(now time.Duration, body []byte) {
 // a single lost packet then costs all members the batch. So there are as many as in a round of gossip if either would be noticed.
 func (b *Batcher) countRoots(now time.Duration, first member.Member) int {
 	isFar := b.cfg.RoundTrip(first.Name) > b.gap/8
-	if isFar || now < b.collector.lossyUntil || b.view.IsZoned() {
+	if isFar || now < b.collector.lossyUntil {
 		return b.cfg.Protocol.GossipNodes
 	}
 	return 1
+}
+
+// countRootsElsewhere returns how many roots are in other zones. The collector's own zone gets the remaining ones, and at least one.
+func (b *Batcher) countRootsElsewhere() int {
+	if !b.view.IsZoned() {
+		return 0
+	}
+	zones, _ := b.view.Zones()
+	return min(len(zones)-1, multicast.FanOut)
 }

@@ -43,7 +43,9 @@ type Relay struct {
 	// Place is the ring position after which the relay's arcs begin. It is the node's own position, but the root may choose any.
 	Place uint64
 
-	FanOut   int
+	// FanOut is the number of arcs into which the relay splits a ring of members. The ring of zones always has the usual number.
+	FanOut int
+
 	CanRelay func(member.Member) bool // the tree skips members for which this returns false
 	Send     func(to member.Member, route Route)
 
@@ -89,7 +91,7 @@ func (r Relay) forwardToMembers(ring member.Ring, route Route) {
 		}
 		return first + position
 	}
-	for a := range r.split(r.Place, route.Limit, n, func(position int) uint64 { return ring.At(indexOf(position)).Place }) {
+	for a := range split(r.FanOut, r.Place, route.Limit, n, func(position int) uint64 { return ring.At(indexOf(position)).Place }) {
 		if a.start < a.end {
 			r.sendToFirstRelay(ring, indexOf(a.start), indexOf(a.end-1)+1-indexOf(a.start), Route{route.Scope, a.limit})
 		}
@@ -100,7 +102,7 @@ func (r Relay) forwardToMembers(ring member.Ring, route Route) {
 // load different members.
 func (r Relay) forwardToZones(zones []member.Zone, own int, limit uint64) {
 	zoneAt := func(i int) member.Zone { return zones[(own+1+i)%len(zones)] }
-	for a := range r.split(zones[own].Place, limit, len(zones), func(i int) uint64 { return zoneAt(i).Place }) {
+	for a := range split(FanOut, zones[own].Place, limit, len(zones), func(i int) uint64 { return zoneAt(i).Place }) {
 		for i, sent := a.start, false; i < a.end && !sent; i++ {
 			ring := zoneAt(i).Ring
 			sent = r.sendToFirstRelay(ring, ring.Search(r.Place), ring.Len(), Route{AcrossZones, a.limit})
@@ -115,11 +117,11 @@ type arc struct {
 }
 
 // split divides the places after self and before limit. placeAt returns the n places of the ring, beginning with the first after self.
-func (r Relay) split(self, limit uint64, n int, placeAt func(int) uint64) iter.Seq[arc] {
+func split(arcs int, self, limit uint64, n int, placeAt func(int) uint64) iter.Seq[arc] {
 	return func(yield func(arc) bool) {
 		count := sort.Search(n, func(i int) bool { return placeAt(i)-self-1 >= limit-self-1 })
-		for child := range r.FanOut {
-			a := arc{start: child * count / r.FanOut, end: (child + 1) * count / r.FanOut, limit: limit}
+		for child := range arcs {
+			a := arc{start: child * count / arcs, end: (child + 1) * count / arcs, limit: limit}
 			if a.end < count {
 				a.limit = placeAt(a.end)
 			}

@@ -231,6 +231,22 @@ func TestChangesWithinAZoneDoNotWaitForADistantOne(t *testing.T) {
 	}
 }
 
+// Each of these changes takes a batch of its own. A member that gossips them sends three copies too.
+func TestTheCollectorSendsThreeCopiesToThreeZones(t *testing.T) {
+	steadily(t, "with packet loss", "abcabcabc", func(c *steadyCluster) {
+		c.size = 700
+		c.Drop(nektontest.Link{Only: nektontest.UDP}, 0.02)
+		c.load()
+		time.Sleep(3 * time.Second)
+		collector := c.Running()[c.names[0]]
+		before := collector.Stats().BytesSent
+		time.Sleep(time.Second)
+		if copies := float64(collector.Stats().BytesSent-before) / float64(70*c.size); copies > 4 {
+			c.t.Errorf("the collector has sent %.1f copies of each change", copies)
+		}
+	})
+}
+
 // Changes in flight would explain the differing fingerprint until the next regular push-pull, and the owner makes no further change that
 // would reveal the gap.
 func TestLostBatchesAreSoonRepaired(t *testing.T) {
