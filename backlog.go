@@ -18,7 +18,12 @@ type backlog struct {
 	waiting []string // the names of the changed members, in order; "" stands for a change of quorum
 	changes map[string]change
 	pruned  int // the length of waiting after the last call of prune
+	longest int // the greatest length of waiting
 }
+
+// A map never shrinks, and that of a backlog starts with all members. So an empty backlog keeps its map only if it has had at most
+// maxReused entries.
+const maxReused = 32
 
 // A change is what a loop needs besides the current state of a member.
 type change struct {
@@ -39,6 +44,7 @@ func (b *backlog) add(was, m *Member, now time.Time) {
 	pending, waits := b.changes[m.Name]
 	if !waits {
 		b.waiting = append(b.waiting, m.Name)
+		b.longest = max(b.longest, len(b.waiting))
 	}
 	followsJoin := waits && living(*was) && (pending.told == nil || pending.gone != nil)
 	if !followsJoin {
@@ -57,7 +63,7 @@ func (b *backlog) add(was, m *Member, now time.Time) {
 func (b *backlog) done() {
 	delete(b.changes, b.waiting[0])
 	b.waiting = b.waiting[1:]
-	if len(b.waiting) == 0 {
-		*b = backlog{} // a map never shrinks, and this one starts with all members
+	if len(b.waiting) == 0 && b.longest > maxReused {
+		*b = backlog{}
 	}
 }

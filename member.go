@@ -174,5 +174,15 @@ func name(i int, names ...string) string {
 
 // stateOf converts a state of the protocol core.
 func stateOf(s member.State) State {
-	return map[member.State]State{member.Alive: Alive, member.Suspect: Suspect, member.Dead: Failed, member.Left: Left}[s]
+	switch s {
+	case member.Alive:
+		return Alive
+	case member.Suspect:
+		return Suspect
+	case member.Dead:
+		return Failed
+	case member.Left:
+		return Left
+	}
+	return 0
 }

@@ -119,6 +119,8 @@ func (n *node[V]) replace(compare func(V) int, with []V) *node[V] {
 	child := n.children[i].replace(compare, with)
 	start, end := i, i+1
 	switch isShort := len(child.values) < minLen; {
+	case !isShort && len(child.values) <= maxLen:
+		return n.withChild(i, child)
 	case isShort && i > 0:
 		start--
 		child = join(n.children[start], child)
@@ -131,6 +133,17 @@ func (n *node[V]) replace(compare func(V) int, with []V) *node[V] {
 		replacements = child.halves()
 	}
 	return parentOf(slices.Concat(n.children[:start], replacements, n.children[end:]))
+}
+
+// withChild returns a copy of an inner node in which one child is replaced. Unlike parentOf, it reads none of the other children.
+func (n *node[V]) withChild(i int, child *node[V]) *node[V] {
+	next := &node[V]{n.values, slices.Clone(n.children)}
+	next.children[i] = child
+	if child.values[0] != n.values[i] {
+		next.values = slices.Clone(n.values)
+		next.values[i] = child.values[0]
+	}
+	return next
 }
 
 func parentOf[V comparable](children []*node[V]) *node[V] {

@@ -195,6 +195,7 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 	if s.firstMissing() <= s.head() {
 		source = ""
 	}
+	b.out.Changes = slices.Grow(b.out.Changes, len(changes))
 	for i := range changes {
 		l.isLarge = l.isLarge || changes[i].isLarge()
 		b.countChange(now)
