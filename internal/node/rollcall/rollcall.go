@@ -27,7 +27,7 @@ type Config struct {
 type Part struct {
 	cfg    Config
 	self   uint64 // the hash of this node's name
-	number uint64 // of this node's latest statement
+	number uint64 // the number of this node's latest statement
 
 	peers map[uint64]*peer // the known peers, by the hash of the name
 

@@ -30,7 +30,7 @@ type node struct {
 	reports        map[string]Report
 	packets, dials int
 	isStopped      bool
-	lastPacket     swim.Packet // that it has received
+	lastPacket     swim.Packet // the latest packet that the node has received
 }
 
 func nameOf(i int) string { return fmt.Sprint(i) }
@@ -143,7 +143,7 @@ func TestAStatementCrossesTheLongestPathWithoutAGap(t *testing.T) {
 	}
 }
 
-// docs/gossip.md has these figures.
+// docs/gossip.md says that the span exceeds a minute above 22 nodes, and is 2.7 s per node.
 func TestTheSpanGrowsWithTheCluster(t *testing.T) {
 	for n, want := range map[int]time.Duration{11: 31, 22: 60, 30: 81, 100: 268, 300: 801} {
 		if got := newNode(claimOf(0), n, n).span().Round(time.Second); got != want*time.Second {
