@@ -118,17 +118,16 @@ func (s *Seeds) Tried(at netip.AddrPort, err error) {
 
 // An Outcome summarizes the join attempts.
 type Outcome struct {
-	Open   bool // an address has no result yet, or the first look-up has not ended
-	Met    bool // a push-pull with another node has succeeded
-	Self   bool // an address is this node's own
-	Others bool // an address is not this node's own
+	Open bool // an address has no result yet, or the first look-up has not ended
+	Met  bool // a push-pull with another node has succeeded
+	Self bool // an address is this node's own
 }
 
 // Outcome summarizes the join attempts so far. It takes constant time.
 func (s *Seeds) Outcome() Outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Outcome{Open: s.nameErr == errLookingUp || s.unanswered > 0, Met: s.met, Self: s.own > 0, Others: s.own < len(s.addrs)}
+	return Outcome{Open: s.nameErr == errLookingUp || s.unanswered > 0, Met: s.met, Self: s.own > 0}
 }
 
 // ExpectsOthers reports whether the seeds name another node, or may do so once they are resolved. It takes constant time.
