@@ -126,9 +126,7 @@ func (m *Memberlist) start(open opener) error {
 	if protocol.DetectCrashes, err = m.detectsCrashes(); err != nil {
 		return err
 	}
-	n, err := node.New(node.Config{
-		Name: c.Name, Release: inspect.Release(), Protocol: protocol, Meta: meta, Versions: c.versions(), NoReconnects: !reconnects,
-	})
+	n, err := node.New(node.Config{Name: c.Name, Protocol: protocol, Meta: meta, Versions: c.versions(), NoReconnects: !reconnects})
 	if err != nil {
 		return err
 	}
