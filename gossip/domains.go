@@ -99,11 +99,11 @@ func (g *Node) usesDomains() bool {
 
 func (g *Node) isDeactivated() bool { return !g.node.Quorum.DomainActive(g.node.Quorum.SelfDomain()) }
 
-// activeDomains returns the domains that a map activates, sorted, or none if the provider ignores it.
-func (g *Node) activeDomains(states types.ClusterDomainsActiveMap) []string {
+// activeDomains returns the domains that the active map activates, sorted, or none if the provider ignores it.
+func (g *Node) activeDomains() []string {
 	active := []string{} // in JSON, nil would be null
-	for _, name := range slices.Sorted(maps.Keys(states)) {
-		if g.usesDomains() && states[name] == types.CLUSTER_DOMAIN_STATE_ACTIVE {
+	for _, name := range slices.Sorted(maps.Keys(g.activeMap)) {
+		if g.usesDomains() && g.activeMap[name] == types.CLUSTER_DOMAIN_STATE_ACTIVE {
 			active = append(active, name)
 		}
 	}
@@ -112,10 +112,10 @@ func (g *Node) activeDomains(states types.ClusterDomainsActiveMap) []string {
 
 // noteActiveMap records and logs a change of the active domains.
 func (g *Node) noteActiveMap(states types.ClusterDomainsActiveMap) {
+	was := g.activeDomains()
 	g.activeMap = maps.Clone(states)
-	if active := g.activeDomains(states); !slices.Equal(active, g.active) {
-		g.logger.Info("gossip: active map changed", "from", g.active, "to", active)
-		g.active = active
+	if active := g.activeDomains(); !slices.Equal(active, was) {
+		g.logger.Info("gossip: active map changed", "from", was, "to", active)
 	}
 }
 
@@ -123,7 +123,7 @@ func (g *Node) noteActiveMap(states types.ClusterDomainsActiveMap) {
 func (g *Node) domains() (list []report.Domain) {
 	q := g.node.Quorum
 	byName := map[string]report.Domain{}
-	for _, name := range g.active {
+	for _, name := range g.activeDomains() {
 		byName[name] = report.Domain{}
 	}
 	for _, id := range q.Nodes() {

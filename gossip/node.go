@@ -88,7 +88,6 @@ type run struct {
 
 	provider   types.QuorumProvider
 	activeMap  types.ClusterDomainsActiveMap
-	active     []string  // the active domains, sorted
 	checkedMap [2]string // this node's domain and the active map, as warnOfActiveMap saw them last
 
 	engine    *engine.Engine // nil while no sockets are open

@@ -69,7 +69,6 @@ func (g *Node) begin(c types.GossipStartConfiguration) error {
 		changes: logs.NewSummarizer(g.logger), members: map[types.NodeId]listing{},
 	}
 	g.activeMap = maps.Clone(c.ActiveMap)
-	g.active = g.activeDomains(c.ActiveMap)
 	g.membership = monitor.NewMembership(string(g.self), g.changes)
 	for id, n := range c.Nodes {
 		cfg.Domains[id] = n.ClusterDomain
