@@ -3,16 +3,12 @@
 package gossip_test
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/status"
@@ -111,29 +107,15 @@ func TestTheToolsGoByTheKnownNodes(t *testing.T) {
 	}
 }
 
-// A watchedHost counts its connections to one address.
-type watchedHost struct {
-	nekton.Network
-	to    string
-	dials *atomic.Int64
-}
-
-func (h watchedHost) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if address == h.to {
-		h.dials.Add(1)
-	}
-	return h.Network.Dial(ctx, network, address)
-}
-
 func TestARemovedNodeIsDialedOnlyAsASeed(t *testing.T) {
 	for _, isSeed := range []bool{false, true} {
 		playSites(t, func(s *sites) {
 			s.name("e1", "e2")
 			s.start("e2")
-			var dials atomic.Int64
 			addr := s.addrOf("e2")
 			s.cluster["e2"] = types.NodeUpdate{Addr: addr}
-			g, err := gossip.NewNode(gossip.Config{Name: "e1", Network: watchedHost{s.Host("e1"), addr, &dials}, Logger: s.config.Logger})
+			host := &dialCounter{Network: s.Host("e1"), to: addr}
+			g, err := gossip.NewNode(gossip.Config{Name: "e1", Network: host, Logger: s.config.Logger})
 			s.must(err)
 			s.nodes["e1"] = g
 			g.UpdateCluster(s.cluster)
@@ -146,11 +128,11 @@ func TestARemovedNodeIsDialedOnlyAsASeed(t *testing.T) {
 			s.lose("e2")
 			s.remove("e2")
 			time.Sleep(5 * time.Second)
-			dials.Store(0)
+			host.dials.Store(0)
 			s.doctor(g)
 			time.Sleep(time.Minute)
-			if isDialed := dials.Load() > 0; isDialed != isSeed {
-				s.Errorf("seed: %v, connections: %d", isSeed, dials.Load())
+			if isDialed := host.dials.Load() > 0; isDialed != isSeed {
+				s.Errorf("seed: %v, connections: %d", isSeed, host.dials.Load())
 			}
 		})
 	}

@@ -19,11 +19,14 @@ import (
 // A dialCounter is a host that counts the connections that it opens.
 type dialCounter struct {
 	nekton.Network
+	to    string // if set, only connections to this address count
 	dials atomic.Int64
 }
 
 func (c *dialCounter) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c.dials.Add(1)
+	if c.to == "" || c.to == address {
+		c.dials.Add(1)
+	}
 	return c.Network.Dial(ctx, network, address)
 }
 
