@@ -58,6 +58,7 @@ func (n *Node) continueRollCall(now time.Duration, r *swim.Ready) {
 	if n.rollCall == nil {
 		return
 	}
+	n.rollCall.Piggyback(now, r.Packets)
 	out := n.rollCall.Ready(now)
 	r.Packets = append(r.Packets, out.Packets...)
 	r.Dials = append(r.Dials, out.Dials...)

@@ -113,7 +113,10 @@ func (p *Part) send(to probe.Peer, piece []byte) {
 func (p *Part) Receive(now time.Duration, from netip.AddrPort, packet *swim.Packet) error {
 	source := probe.Peer{Name: packet.From, Addr: from}
 	if packet.Probe.Kind == probe.Ping {
-		p.send(source, p.summons(now, packet.From))
+		if p.isListed(packet.From) {
+			p.send(source, p.summons(now, packet.From))
+		}
+		return nil
 	}
 	if len(packet.Pieces) != 1 || packet.For != markFor(p.cfg.View.Self().Name) {
 		return nil
@@ -133,6 +136,23 @@ func (p *Part) Receive(now time.Duration, from netip.AddrPort, packet *swim.Pack
 	}
 	return err
 }
+
+// Piggyback puts the summons for an unlisted node into its ack, because a non-member's packet gets only one reply. That ack has no gossip.
+// An ack to a listed node cannot carry a roll, since its gossip is bound to one process.
+func (p *Part) Piggyback(now time.Duration, packets []swim.Packet) {
+	for i := range packets {
+		ack := &packets[i]
+		if ack.Probe.Kind != probe.Ack || ack.For != 0 || p.isListed(ack.To.Name) {
+			continue
+		}
+		if summons := p.summons(now, ack.To.Name); summons != nil && len(summons) <= p.cfg.Room/maxAmplification {
+			ack.For = markFor(ack.To.Name)
+			ack.Pieces = [][]byte{summons}
+		}
+	}
+}
+
+func (p *Part) isListed(name string) bool { return p.cfg.View.Get(name).State != member.Unknown }
 
 // Frame takes the roll in a ping or an ack over TCP, if there is one. It adds the reply to the answer of a ping.
 func (p *Part) Frame(now time.Duration, f, answer *swim.Frame) error {
