@@ -135,6 +135,21 @@ func TestALargeChangeGoesOnlyToMembersThatSupportIt(t *testing.T) {
 	}
 }
 
+func TestAChangeOfManySmallKeysIsLargeToo(t *testing.T) {
+	n := newNode(t, 4)
+	n.cfg.SupportsLarge = func(string) bool { return false }
+	many := change{to: 200}
+	for i := range many.to {
+		many.entries = append(many.entries, entry{key: []byte{'k', byte(i)}, version: i + 1})
+	}
+	p := piece{kind: kindBatch, series: seriesOfN0(), seq: 1, body: pack([]change{many})}
+	p.route.Limit = n.view.Self().Place
+	n.mustReceive(t, 0, "n1", p.encode())
+	if len(piecesOf(n.Ready(0).Packets, kindBatch)) > 0 {
+		t.Errorf("a body of %d bytes is forwarded to members that would reject it", len(p.body))
+	}
+}
+
 func TestTheLargestChangeFitsAPacket(t *testing.T) {
 	n := newNode(t, 5)
 	now := n.open(t)

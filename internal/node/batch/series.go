@@ -51,7 +51,7 @@ type slot struct {
 	fragments [][]byte
 
 	isForwarded bool
-	// isLarge says that the body has a large change, which not every member can read.
+	// isLarge says that the body or one of its changes is large, so that not every member can read it.
 	isLarge bool
 	// unknownOwners has the marks in the body that matched no member when the batch arrived.
 	unknownOwners []uint32
@@ -61,7 +61,7 @@ const (
 	// A batch is retained or requested for this many gossip intervals.
 	retention = 10
 
-	// A series retains at most maxSlots batches, which take about 3 MB.
+	// A series retains at most maxSlots batches. They take about 3 MB, or 32 MB if a later release fills them up to maxAccepted.
 	maxSlots = 2048
 
 	// A node follows at most maxSeries at a time. There are several after a change of the collector, or a partition.
@@ -190,6 +190,7 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 		return errMalformed
 	}
 	l.body = body
+	l.isLarge = len(body) > maxSharedBody
 	s.isClosed = s.isClosed || body[0] == finalBatch
 	source := s.source
 	if s.firstMissing() <= s.head() {
