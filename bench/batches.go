@@ -25,6 +25,9 @@ func (b *bench) batchRows() {
 	distant := churn{members: members / 2, size: 600, roundTrip: 10 * time.Millisecond}
 	distant.period = periodFor(distant.members, 400)
 	row("{members/2} members, 400 changes/s of 600 B in all, round trip 10 ms", distant)
+	farApart := distant
+	farApart.roundTrip = 50 * time.Millisecond
+	row("{members/2} members, 400 changes/s of 600 B in all, round trip 50 ms", farApart)
 	distant.period = periodFor(distant.members, 600)
 	row("{members/2} members, 600 changes/s of 600 B in all, round trip 10 ms", distant)
 }

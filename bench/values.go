@@ -186,6 +186,7 @@ func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) 
 	if oneWay := load.roundTrip / 2; oneWay > 0 {
 		c.Delay(nektontest.Link{Only: nektontest.TCP}, oneWay, oneWay)
 		c.Delay(nektontest.Link{Only: nektontest.UDP}, oneWay-latency, oneWay-latency)
+		time.Sleep(10 * time.Minute) // until the probes have measured the new round trips
 	}
 	time.Sleep(20 * time.Second) // until the joins have been gossiped
 	if load.loss > 0 {

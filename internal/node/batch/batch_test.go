@@ -132,6 +132,29 @@ func TestABatchRestoresTheDeltasOfTheStore(t *testing.T) {
 	}
 }
 
+func TestLargeChangesOpenNoSeriesAmongDistantMembers(t *testing.T) {
+	for _, tt := range []struct {
+		size, distant int
+		opens         bool
+	}{{700, 0, true}, {700, 1, true}, {700, 4, false}, {100, 8, true}} {
+		n := newNode(t, 8)
+		n.cfg.RoundTrip = func(name string) time.Duration {
+			if name < fmt.Sprint("n", tt.distant) {
+				return 100 * time.Millisecond
+			}
+			return time.Millisecond
+		}
+		opened := false
+		for now := time.Duration(0); now < 2*time.Second; now += 10 * time.Millisecond {
+			n.NoteGossip(now, tt.size)
+			opened = opened || len(n.Ready(now).Packets) > 0
+		}
+		if opened != tt.opens {
+			t.Errorf("changes of %d bytes, %d of 8 members are distant: a series opens: %v", tt.size, tt.distant, opened)
+		}
+	}
+}
+
 func TestTheSizeOfABatchDoesNotDependOnTheContentOfValues(t *testing.T) {
 	secret := deltaOf(t, "n0", "password=correct horse")
 	right, wrong := bodyOf(secret, deltaOf(t, "n1", "password=correct horse")), bodyOf(secret, deltaOf(t, "n1", "Xq7#mZ2!vL9@kR4$wN8%jT"))

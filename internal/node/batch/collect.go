@@ -74,6 +74,9 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 		c.support--
 		return
 	}
+	if size > maxSmallChange && !b.view.IsZoned() && b.hasDistantPeers() {
+		return
+	}
 	b.countChange(now)
 	if c.load.level(now) <= minLoad*b.interval || now < c.restUntil || b.runningSeries(now) != nil {
 		return
@@ -89,6 +92,25 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 		c.support = 0
 		c.reviewAt = now + reviewTime*b.interval
 	}
+}
+
+// hasDistantPeers reports whether the round trip to a third of a sample of the members exceeds the time between two batches. Without
+// zones, large changes then open no series. The tree would take them over the long links even to the owner's neighbors, and the echo does
+// not reveal that if gossip mostly returns over those links too.
+func (b *Batcher) hasDistantPeers() bool {
+	const sampleSize = 16
+	ring := b.view.Ring()
+	var measured, distant int
+	for i := range min(ring.Len()-1, sampleSize) {
+		roundTrip := b.cfg.RoundTrip(ring.At(b.view.Position() + 1 + i).Name)
+		if roundTrip > 0 {
+			measured++
+		}
+		if roundTrip > b.gap {
+			distant++
+		}
+	}
+	return distant > 0 && 3*distant >= measured
 }
 
 func (b *Batcher) countChange(now time.Duration) {
