@@ -24,7 +24,7 @@
 // print on a terminal. The fields of an Answer hold that text unmodified.
 //
 // Every node that uses nekton's own wire protocol serves queries on its cluster port, including applications built on package gossip.
-// [Upgrading] says what the answers of earlier releases lack.
+// [The changelog] says what the answers of earlier releases lack.
 //
 // # Rules of the findings
 //
@@ -76,5 +76,5 @@
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config
-// [Upgrading]: https://github.com/nekton-go/nekton/blob/main/docs/upgrading.md#differences-beside-earlier-releases
+// [The changelog]: https://github.com/nekton-go/nekton/blob/main/CHANGELOG.md
 package report
