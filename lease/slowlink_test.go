@@ -136,12 +136,14 @@ func TestBatchesResumeAfterAnMTUBlackHoleOnASlowLink(t *testing.T) {
 }
 
 func TestAnMTUBlackHoleCostsNoLeaseAfterTheRoundTripHasGrown(t *testing.T) {
-	linkTest{"d", 30, 0}.run(t, func(c heldLeases) {
-		c.Delay(nektontest.Link{To: "d"}, linkTTL/30, linkTTL/30)
-		time.Sleep(time.Minute)
-		c.LimitMTU(nektontest.Link{To: "d"}, 576)
-		time.Sleep(2 * linkTTL)
-	})
+	for range 6 { // With an outdated round trip, the outcome depends on the phase of the renewals.
+		linkTest{"d", 30, 0}.run(t, func(c heldLeases) {
+			c.Delay(nektontest.Link{To: "d"}, linkTTL/30, linkTTL/30)
+			time.Sleep(time.Minute)
+			c.LimitMTU(nektontest.Link{To: "d"}, 576)
+			time.Sleep(2 * linkTTL)
+		})
+	}
 }
 
 func TestAVoterBehindAnMTUBlackHoleStandsInForOneThatCrashes(t *testing.T) {

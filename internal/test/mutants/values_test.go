@@ -12,7 +12,7 @@ var valuesMutants = []mutant{
 		"begins && n.dropHeldLeave(now, m.Name)", "false"},
 	{"a lost batch is not requested", "perftest.TestSteadyChangesTravelInBatches", "internal/node/batch/repair.go",
 		"len(request.wanted) == 0", "true"},
-	{"a change waits for its batch for ever", "perftest.TestAFaultDelaysBatchedChanges", "internal/node/metadata.go",
+	{"a change waits for its batch for ever", "perftest.TestAPartitionDelaysBatchedChanges", "internal/node/metadata.go",
 		"	if out.Gossip {\n		n.applyValues", "	if false {\n		n.applyValues"},
 	{"fragments always share packets", "perftest.TestAFaultDelaysBatchedChanges", "internal/node/batch/serve.go", "perPacket = 1", ""},
 	{"a series is not announced", "apitest.TestChangesReachMembersOutside", "internal/node/packet.go",

@@ -336,6 +336,9 @@ func TestSimultaneousChangesNeedNoRepair(t *testing.T) {
 func TestChangesDoNotQueueUpUnderOverload(t *testing.T) {
 	t.Parallel()
 	b := keepBusy(settle(t, 64, "set GossipInterval 800ms"), 800, time.Second)
+	for _, candidate := range b.ring[:2] { // They get no gossip of this size, and so open no series of batches.
+		b.breakLinks(candidate, network.Fault{Lose: 1, Above: 800, Only: network.Packets})
+	}
 	b.run(4 * time.Second)
 	if got := b.measure(everyPair, nil); got.bytes > 110_000 || got.dials > 3 {
 		t.Error("want at most 110 kB and 3 connections")
