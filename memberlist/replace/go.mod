@@ -2,13 +2,13 @@ module github.com/nekton-go/nekton/memberlist/replace
 
 go 1.23
 
-require github.com/nekton-go/nekton/memberlist v0.0.0-20261230121956-1414a519fb3a
+require github.com/nekton-go/nekton/memberlist v0.0.0-20261230141421-9c75ef0b0b6d
 
 require (
 	github.com/golang/snappy v1.0.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
 	github.com/hashicorp/go-metrics v0.5.4 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
-	github.com/nekton-go/nekton v0.0.0-20261230121956-1414a519fb3a // indirect
+	github.com/nekton-go/nekton v0.0.0-20261230141421-9c75ef0b0b6d // indirect
 	golang.org/x/sync v0.10.0 // indirect
 )
