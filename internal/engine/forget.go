@@ -45,8 +45,11 @@ const (
 )
 
 func isForget(f *swim.Frame) bool {
+	if f.Kind != swim.FramePing { // on memberlist's wire protocol, other frames carry the application's state, which may be large
+		return false
+	}
 	_, found := entries.Find(f.State, entries.Forget)
-	return found && f.Kind == swim.FramePing
+	return found
 }
 
 // whyNotForget returns why the client of a connection must not forget members, or "".
