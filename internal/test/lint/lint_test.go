@@ -289,11 +289,32 @@ var (
 	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 )
 
-func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
+func pages() []string {
 	names, _ := filepath.Glob(filepath.Join(root, "*.md"))
 	more, _ := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	nested, _ := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
-	for _, name := range slices.Concat(names, more, nested) {
+	return slices.Concat(names, more, nested)
+}
+
+// An interactive zsh passes a comment on as arguments. A block has commands unless it names a language that is not a shell's.
+func TestBlocksOfCommandsHaveNoComments(t *testing.T) {
+	comment := regexp.MustCompile(`(^|\s)#.*`)
+	for _, name := range pages() {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range fence.FindAllString(string(b), -1) {
+			language, text, _ := strings.Cut(strings.TrimPrefix(block, "```"), "\n")
+			if slices.Contains([]string{"", "sh", "bash", "zsh", "shell", "console"}, language) && comment.MatchString(text) {
+				t.Errorf("%s has the comment %q in a block of commands", name, comment.FindString(text))
+			}
+		}
+	}
+}
+
+func TestLinksOfThePagesLeadSomewhere(t *testing.T) {
+	for _, name := range pages() {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
