@@ -15,14 +15,16 @@ import (
 //
 // Every member measures the load, so that a successor can open its series at once.
 type collector struct {
+	role role
+
 	// Each change adds the gap between two batches to load, so its level rises while there are more changes than batches.
 	load bucket
 	// busySince is the last time at which load was empty.
 	busySince time.Duration
-	// This node opens no series before restUntil.
+	// restUntil is the time at which a resting member returns to standby.
 	restUntil time.Duration
 
-	// series is the open series of this node, or nil.
+	// series is the open series of a collecting member, and nil in the other roles.
 	series *series
 	// queue has the changes for the batch that is due at sendAt. They always fit into it.
 	queue  []change
@@ -51,9 +53,6 @@ const (
 
 	// A request for a batch counts as a sign of packet loss for lossyTime.
 	lossyTime = 25
-
-	// A collector waits for restTime between two of its series, so that an unsuitable one costs little.
-	restTime = 25
 )
 
 // These limit what a collector sends per interval. Beyond them, it closes its series.
@@ -70,7 +69,7 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 	if size > b.maxChange() {
 		return
 	}
-	if c.series != nil {
+	if c.role == collecting {
 		c.support--
 		return
 	}
@@ -78,20 +77,23 @@ func (b *Batcher) NoteGossip(now time.Duration, size int) {
 		return
 	}
 	b.countChange(now)
-	if c.load.level(now) <= minLoad*b.interval || now < c.restUntil || b.runningSeries(now) != nil {
-		return
+	c.continueResting(now)
+	if c.role == standby && b.shouldOpen(now) {
+		b.openSeries(now)
+	}
+}
+
+// shouldOpen reports whether the cluster needs a series, and it is this node's turn to open one.
+func (b *Batcher) shouldOpen(now time.Duration) bool {
+	c := &b.collector
+	if c.load.level(now) <= minLoad*b.interval || b.runningSeries(now) != nil {
+		return false
+	}
+	if millis := b.interval.Milliseconds(); millis == 0 || millis > math.MaxUint16 {
+		return false // The interval does not fit a seriesID.
 	}
 	rank, mayCollect := b.candidacy()
-	millis := b.interval.Milliseconds()
-	fitsWire := millis > 0 && millis <= math.MaxUint16
-	if mayCollect && fitsWire && now-c.busySince >= time.Duration(1+rank)*minBusyTime*b.interval {
-		self := b.view.Self()
-		c.series = b.findOrAddSeries(now, seriesID{markOf(&self), uint16(millis), uint16(b.cfg.Protocol.Rand.Uint32())})
-		c.load.emptyAt = now + maxLoad*b.interval // The members need time to switch.
-		c.sendAt = now
-		c.support = 0
-		c.reviewAt = now + reviewTime*b.interval
-	}
+	return mayCollect && now-c.busySince >= time.Duration(1+rank)*minBusyTime*b.interval
 }
 
 // hasDistantPeers reports whether the round trip to a third of a sample of the members exceeds the time between two batches. Without
@@ -148,7 +150,7 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 		return errMalformed
 	}
 	c := &b.collector
-	if c.series == nil {
+	if c.role != collecting {
 		return nil
 	}
 	o := b.owners.find(submitted.owner)
@@ -177,7 +179,7 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 // continueCollecting sends the batch that is due, and returns when the next one is.
 func (b *Batcher) continueCollecting(now time.Duration) (next time.Duration) {
 	c := &b.collector
-	if c.series == nil {
+	if c.role != collecting {
 		return member.Never
 	}
 	if b.shouldClose(now) {
@@ -185,13 +187,17 @@ func (b *Batcher) continueCollecting(now time.Duration) (next time.Duration) {
 		return member.Never
 	}
 	if now >= c.reviewAt {
-		c.support = 0
-		c.reviewAt = now + reviewTime*b.interval
+		b.beginReview(now)
 	}
 	if now >= c.sendAt {
 		b.sendQueue(now)
 	}
 	return c.sendAt
+}
+
+func (b *Batcher) beginReview(now time.Duration) {
+	b.collector.support = 0
+	b.collector.reviewAt = now + reviewTime*b.interval
 }
 
 // shouldClose reports whether the open series is no longer needed, or another collector may do better.
@@ -218,15 +224,6 @@ func (b *Batcher) sendAlone(now time.Duration, large change) {
 	if c := &b.collector; len(c.queue) == 0 {
 		c.sendAt = now + b.gap // The members have heard from the collector, so they need no empty batch.
 	}
-}
-
-// closeSeries sends the final batch, upon which the owners gossip the changes that were still queued.
-func (b *Batcher) closeSeries(now time.Duration) {
-	c := &b.collector
-	b.sendBatch(now, []byte{finalBatch})
-	c.series = nil
-	c.queue = nil
-	c.restUntil = now + restTime*b.interval
 }
 
 // sendBatch begins each tree at the next member. So the members share the work of relaying, and a faulty one costs each of the others only

@@ -3,6 +3,7 @@
 //
 //	owner ── change ──▶ collector ── batch ──▶ relays ── batch ──▶ all members, the owner among them
 //
+//	state.go     the two state machines below
 //	collect.go   while changes are frequent, one member sends six numbered batches per GossipInterval
 //	submit.go    while those arrive, a member sends its changes there, and gossips any that does not come back
 //	echo.go      it gossips all of them while they come back much later than with gossip
@@ -13,6 +14,28 @@
 //	owners.go    a batch names a process by four bytes
 //	pack.go      the format of a batch's changes
 //	piece.go     the format of the packets
+//
+// # States
+//
+// A member's mode says how it sends its own changes. In every mode, it receives and relays batches, and gossips a change that fits none.
+//
+//	┌───────────┐ ─── batches arrive from a usable collector ──▶ ┌────────────┐
+//	│ gossiping │                                                │ submitting │
+//	└───────────┘ ◀───────────── they no longer do ───────────── └────────────┘
+//	      ▲                        ┌───────────┐                        │
+//	      └── a trial is timely ── │ bypassing │ ◀── echoes are late ───┘
+//	                               └───────────┘
+//
+// A member's role says whether it is the collector. Only the first two alive members of the ring leave standby.
+//
+//	┌─────────┐ ─── changes are frequent, and no series runs ──▶ ┌────────────┐
+//	│ standby │                                                  │ collecting │
+//	└─────────┘                                                  └────────────┘
+//	      ▲                        ┌─────────┐                          │ changes are rare, too many, or mostly gossiped,
+//	      └───── 25 intervals ──── │ resting │ ◀────────────────────────┘ or the member is no longer a candidate
+//	                               └─────────┘
+//
+// # Design
 //
 // Only the collector decides whether there are batches, and members need not agree on who that is. They use the one whose batches arrive,
 // so a failed or unreachable collector ends them without being detected first. Merging is the same as for gossip: a change may take both

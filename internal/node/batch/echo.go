@@ -25,12 +25,11 @@ type echoes struct {
 	lateness  time.Duration
 	lateSince time.Duration
 
-	// While prefersGossip is set, the node gossips its changes instead of submitting them. trial is the latest trial, until its echo
-	// arrives. The next one is due at trialAt, which is backoff after the previous one.
-	prefersGossip bool
-	trial         sentChange
-	trialAt       time.Duration
-	backoff       time.Duration
+	// trial is the latest trial of a bypassing member, until its echo arrives. The next trial is due at trialAt, which is backoff after the
+	// previous one.
+	trial   sentChange
+	trialAt time.Duration
+	backoff time.Duration
 }
 
 // A sentChange awaits its echo. The zero value awaits none.
@@ -127,30 +126,32 @@ func (b *Batcher) judgeEcho(now, took time.Duration) {
 	share := b.interval / minLateEchoes
 	e.lateness += min(excess, share)
 	if e.lateness >= minLateEchoes*share && now-e.lateSince >= minLateTime*b.interval {
-		b.preferGossip(now)
+		b.updateMode(now, echoesLate)
 	}
 }
 
 // judgeTrial resumes the submissions if a batch has brought the trial back in time.
 func (b *Batcher) judgeTrial(now time.Duration, version uint64) {
 	e := &b.echoes
-	if e.trial.isEchoedBy(version) {
-		e.prefersGossip = e.prefersGossip && now-e.trial.at > b.maxEcho()
-		e.trial = sentChange{}
+	if !e.trial.isEchoedBy(version) {
+		return
 	}
+	if now-e.trial.at <= b.maxEcho() {
+		b.updateMode(now, trialTimely)
+	}
+	e.trial = sentChange{}
 }
 
-// resetTrials ends the backoff, so that a node that prefers gossip submits its next change as a trial. It is called for each new series of
+// resetTrials ends the backoff, so that a bypassing member submits its next change as a trial. It is called for each new series of
 // batches, which may come from a better collector.
 func (e *echoes) resetTrials() {
 	e.trialAt = 0
 	e.backoff = 0
 }
 
-// preferGossip ends the submissions, and schedules the next trial.
-func (b *Batcher) preferGossip(now time.Duration) {
+// scheduleTrial doubles the pause before the next trial. Earlier late echoes no longer count after it.
+func (b *Batcher) scheduleTrial(now time.Duration) {
 	e := &b.echoes
-	e.prefersGossip = true
 	e.lateness = 0
 	e.backoff = min(max(2*e.backoff, minBackoff*b.interval), maxBackoff*b.interval)
 	e.trialAt = now + e.backoff

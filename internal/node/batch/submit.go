@@ -10,12 +10,8 @@ import (
 // A submitter sends this node's changes to the collector. A change is confirmed when it comes back in a batch, since this node can then
 // supply that batch to others. Each submission has all unconfirmed changes, so a lost one leaves no gap in the versions.
 type submitter struct {
-	// isPossible says that at the last Ready, there was a collector that this node would use.
-	isPossible bool
-	// hasChanged says that the metadata has changed since the last submission.
-	hasChanged bool
-	// isGossiped says that the caller has gossiped changes since the last Ready.
-	isGossiped bool
+	mode  mode
+	fresh freshChanges
 
 	// base is the digest of the changes that are confirmed, or left to gossip. pending has the later submissions, from old to new.
 	base    []byte
@@ -26,6 +22,15 @@ type submitter struct {
 	retryAt time.Duration
 }
 
+// freshChanges says what the caller has done with the changes since the last submission.
+type freshChanges int
+
+const (
+	none      freshChanges = iota
+	unsent                 // passed to Submit
+	withdrawn              // gossiped
+)
+
 type submission struct {
 	sentChange
 	digest []byte
@@ -35,21 +40,22 @@ type submission struct {
 
 // Submit takes over the latest changes of this node's metadata, unless gossip is the better way.
 func (b *Batcher) Submit() (ok bool) {
-	b.submitter.hasChanged = b.submitter.isPossible
-	return b.submitter.isPossible
+	u := &b.submitter
+	if u.mode != submitting || u.fresh == withdrawn {
+		return false
+	}
+	u.fresh = unsent
+	return true
 }
 
 // Withdraw leaves all changes so far to gossip, and those until the next Ready.
-func (b *Batcher) Withdraw() {
-	b.submitter.isGossiped = true
-	b.submitter.isPossible = false
-}
+func (b *Batcher) Withdraw() { b.submitter.fresh = withdrawn }
 
-func (u *submitter) isIdle() bool { return !u.hasChanged && len(u.pending) == 0 }
+func (u *submitter) isIdle() bool { return u.fresh == none && len(u.pending) == 0 }
 
 // due returns when to submit. An interval's worth of submissions may run ahead, for an application that sets several keys in a row.
 func (u *submitter) due(interval time.Duration) time.Duration {
-	if u.hasChanged {
+	if u.fresh == unsent {
 		return u.sent.emptyAt - interval
 	}
 	return u.retryAt
@@ -66,16 +72,20 @@ func (u *submitter) deadline() time.Duration {
 func (b *Batcher) continueSubmitting(now time.Duration) (next time.Duration) {
 	u := &b.submitter
 	if now >= u.deadline() {
-		b.preferGossip(now)
+		b.updateMode(now, echoesLate)
 	}
 	s, to := b.findCollector(now)
-	u.isPossible = s != nil && !b.echoes.prefersGossip
+	if s != nil {
+		b.updateMode(now, collectorFound)
+	} else {
+		b.updateMode(now, collectorMissing)
+	}
 	switch {
-	case u.isGossiped:
+	case u.fresh == withdrawn:
 		b.accompanyGossip(now, s, to)
 		b.leaveToGossip(now)
 	case u.isIdle():
-	case !u.isPossible:
+	case u.mode != submitting:
 		b.accompanyGossip(now, s, to)
 		b.fallBack(now)
 	case now >= u.due(b.interval):
@@ -103,7 +113,7 @@ func (b *Batcher) findCollector(now time.Duration) (*series, member.Member) {
 // accompanyGossip sends further copies of the changes that this node gossips although a series runs. One is the trial, if that is due. The
 // other goes to the source of the batches: a node that has few working links would otherwise gossip mostly on the broken ones.
 func (b *Batcher) accompanyGossip(now time.Duration, s *series, collector member.Member) {
-	if s == nil || !b.echoes.prefersGossip {
+	if s == nil || b.submitter.mode != bypassing {
 		return
 	}
 	delta := b.cfg.Store.AppendDelta(nil, types.NodeId(b.self), b.submitter.base)
@@ -112,7 +122,7 @@ func (b *Batcher) accompanyGossip(now time.Duration, s *series, collector member
 		return
 	}
 	if now >= b.echoes.trialAt {
-		b.preferGossip(now)
+		b.scheduleTrial(now)
 		b.echoes.trial = sentChange{own.to, now}
 		b.sendChange(now, collector, delta)
 	}
@@ -126,8 +136,7 @@ func (b *Batcher) leaveToGossip(now time.Duration) {
 	u := &b.submitter
 	u.base = b.cfg.Store.AppendDigest(u.base[:0], types.NodeId(b.self))
 	u.pending = nil
-	u.hasChanged = false
-	u.isGossiped = false
+	u.fresh = none
 	b.noteGossiped(now)
 }
 
@@ -141,7 +150,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 	self := types.NodeId(b.self)
 	delta := b.cfg.Store.AppendDelta(nil, self, u.base)
 	if len(delta) == 0 { // The application has deleted a key that did not exist.
-		u.hasChanged = false
+		u.fresh = none
 		u.pending = nil
 		return
 	}
@@ -150,10 +159,10 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 		b.fallBack(now)
 		return
 	}
-	if u.hasChanged {
+	if u.fresh == unsent {
 		timeout := min(b.interval+b.maxEcho(), echoTimeout*b.interval)
 		u.pending = append(u.pending, submission{sentChange{own.to, now}, b.cfg.Store.AppendDigest(nil, self), now + timeout})
-		u.hasChanged = false
+		u.fresh = none
 	}
 	u.sent.add(now, b.gap)
 	u.retryAt = now + b.gap + b.slack(to.Name, b.interval)
