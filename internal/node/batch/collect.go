@@ -31,6 +31,8 @@ type collector struct {
 	sendAt time.Duration
 	// Each batch adds its share of an interval to sent, so its level rises while the collector exceeds its highest rate.
 	sent bucket
+	// copies is like sent, but its level rises while the collector sends more packets than gossip would.
+	copies bucket
 	// Trees have several roots until lossyUntil, because a member has requested a batch.
 	lossyUntil time.Duration
 
@@ -57,11 +59,14 @@ const (
 
 // These limit what a collector sends per interval. Beyond them, it closes its series.
 const (
-	maxPackets = 300 // With the default interval, that is 500 batches a second to three roots.
+	maxPackets = 300 // With the default interval, that is 500 batches a second to three zones.
 
 	// maxOldBatches is what release 0.7 retains and repairs. It is the limit while a member runs that.
 	maxOldBatches = 20
 )
+
+// maxGossipPackets is what gossip sends per interval if the changes fill its packets: 20 rounds to three members.
+const maxGossipPackets = 60
 
 // NoteGossip counts a change of size bytes that has arrived by gossip.
 func (b *Batcher) NoteGossip(now time.Duration, size int) {
@@ -239,8 +244,16 @@ func (b *Batcher) sendBatch(now time.Duration, body []byte) {
 	elsewhere := b.countRootsElsewhere()
 	root.FanOut = max(b.countRoots(now, first)-elsewhere, 1)
 	root.Originate()
+	b.countBatch(now, root.FanOut+elsewhere)
+}
+
+// countBatch charges a batch to the collector's limits. The level of copies is capped, so that it falls within an interval after a flood.
+func (b *Batcher) countBatch(now time.Duration, packets int) {
+	c := &b.collector
+	share := time.Duration(packets) * b.interval / maxGossipPackets
+	c.copies.add(now, min(share, b.interval-c.copies.level(now)))
 	if b.cfg.AllSupportLarge() {
-		c.sent.add(now, time.Duration(root.FanOut+elsewhere)*b.interval/maxPackets)
+		c.sent.add(now, time.Duration(packets)*b.interval/maxPackets)
 	} else {
 		c.sent.add(now, b.interval/maxOldBatches)
 	}
@@ -248,7 +261,12 @@ func (b *Batcher) sendBatch(now time.Duration, body []byte) {
 
 // countRoots returns to how many members the collector sends a batch. With one, it sends no more than any relay. But that adds a hop, and
 // a single lost packet then costs all members the batch. So there are as many as in a round of gossip if either would be noticed.
+//
+// The further copies never take the collector beyond the packets of gossip. They could overload its link, and the loss would prolong them.
 func (b *Batcher) countRoots(now time.Duration, first member.Member) int {
+	if b.collector.copies.level(now) >= b.gap {
+		return 1
+	}
 	isFar := b.cfg.RoundTrip(first.Name) > b.gap/8
 	if isFar || now < b.collector.lossyUntil {
 		return b.cfg.Protocol.GossipNodes

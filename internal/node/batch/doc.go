@@ -30,7 +30,7 @@
 //
 //	┌─────────┐ ─── changes are frequent, and no series runs ──▶ ┌────────────┐
 //	│ standby │                                                  │ collecting │
-//	└─────────┘                                                  └────────────┘
+//	└─────────┘ ◀───────── it yields to another series ───────── └────────────┘
 //	      ▲                        ┌─────────┐                          │ changes are rare, too many, or mostly gossiped,
 //	      └───── 25 intervals ──── │ resting │ ◀────────────────────────┘ or the member is no longer a candidate
 //	                               └─────────┘

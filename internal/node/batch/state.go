@@ -76,12 +76,17 @@ func (b *Batcher) openSeries(now time.Duration) {
 	b.beginReview(now)
 }
 
-// closeSeries leads from collecting to resting. It sends the final batch, upon which the owners gossip the changes that were still queued.
+// closeSeries ends collecting. It sends the final batch, upon which the owners gossip the changes that were still queued. A collector that
+// yields to another one has not proved unsuitable, so it does not rest.
 func (b *Batcher) closeSeries(now time.Duration) {
 	c := &b.collector
 	b.sendBatch(now, []byte{finalBatch})
 	c.series = nil
 	c.queue = nil
+	if b.runningSeries(now) != nil {
+		c.role = standby
+		return
+	}
 	c.role = resting
 	c.restUntil = now + restTime*b.interval
 }

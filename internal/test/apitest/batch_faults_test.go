@@ -204,12 +204,7 @@ func TestOneBadMemberDoesNotDelayTheChangesOfTheOthers(t *testing.T) {
 					c.t.Errorf("the median is %v", got.median)
 				}
 				// Small batches pass a black hole, so half of the members may stay with that collector while the others gossip.
-				if fault.Above > 0 {
-					return
-				}
-				// A gap between late batches can make the second candidate open a series too early. It yields, and then rests for 5 s.
-				time.Sleep(3 * time.Second)
-				if got := c.measure(1, allPairs); got.bytes > before.bytes*5/2 {
+				if isAbandoned := fault.Above == 0; isAbandoned && got.bytes > before.bytes*5/2 {
 					c.t.Errorf("a member sends %d bytes a second instead of %d, so no other one collects", got.bytes, before.bytes)
 				}
 			})
