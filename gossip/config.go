@@ -37,7 +37,7 @@ type Config struct {
 	Listen string
 	// Advertise is the address at which peers reach this node, as "host:port", or as "host" with the port of Listen. Set it behind NAT or
 	// port mapping. A DNS name is resolved when the node opens its sockets. The default is Listen or, if that is a wildcard, an address
-	// of the host.
+	// of the host: the local address of the node's first connection.
 	Advertise string
 
 	// Keys encrypt and authenticate all traffic. Each key is 16, 24 or 32 random bytes. The first key encrypts, and all keys decrypt.

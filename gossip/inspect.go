@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -64,6 +65,9 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 	a.Settings["GossipVersion"] = g.meta.GossipVersion
 	a.Keys = inspect.Fingerprints(g.keys.Keys())
 	g.mu.Lock()
+	if a.Addr.Addr().IsUnspecified() {
+		setOwnAddr(&a, g.ownAddr())
+	}
 	a.Joined = g.isReady()
 	a.Provider = g.provider.String()
 	a.Domains = g.domains()
@@ -75,6 +79,15 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 		inspect.AddValues(&a, g.reportedValues)
 	}
 	return a
+}
+
+func setOwnAddr(a *report.Answer, at netip.AddrPort) {
+	a.Addr = at
+	for i := range a.Members {
+		if a.Members[i].Name == a.Name {
+			a.Members[i].Addr = at
+		}
+	}
 }
 
 // addKnownFailures completes a sorted member list with the known nodes that have failed. They may be missing because a summary omits old

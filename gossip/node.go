@@ -94,6 +94,8 @@ type run struct {
 	inspector *inspect.Inspector
 	counters  func() monitor.Counters // nil until sockets are opened
 
+	likelyAddr netip.AddrPort // see ownAddr
+
 	changes    *logs.Summarizer
 	membership *monitor.Membership
 	members    map[types.NodeId]listing

@@ -21,7 +21,6 @@ import (
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/report"
-	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -118,6 +117,7 @@ func (g *Node) open() error {
 	if !carrier.HasPackets(sockets) {
 		g.do(func(_ time.Duration, n *node.Node) { n.DisableIdleStreams() })
 	}
+	likely := carrier.Likely(g.network, at)
 	var in *inspect.Inspector
 	in = inspect.New(func(q report.Question) report.Answer { return g.completeReport(in.Report(q), q) })
 	e := engine.New(g.node, engine.Config{
@@ -128,6 +128,7 @@ func (g *Node) open() error {
 	})
 	g.mu.Lock()
 	g.engine = e
+	g.likelyAddr = likely
 	g.inspector = in
 	membership := g.membership // a later Start replaces the field
 	g.counters = func() monitor.Counters { return monitor.Read(e, in, membership, &g.keys) }
@@ -136,23 +137,6 @@ func (g *Node) open() error {
 	spawn.Go(&g.group, g.watch)
 	spawn.Go(&g.group, g.seekMissing)
 	return nil
-}
-
-// advertised returns the address to advertise for a node that listens at bound.
-func (g *Node) advertised(bound netip.AddrPort) (netip.AddrPort, error) {
-	switch {
-	case g.advertise != "":
-		ctx, cancel := context.WithTimeout(g.ctx, transport.DefaultStreamTimeout)
-		defer cancel()
-		addrs, err := g.resolve(ctx, carrier.WithPort(g.advertise, fmt.Sprint(bound.Port())))
-		if err != nil {
-			return bound, fmt.Errorf("advertise: %w", err)
-		}
-		return addrs[0], nil
-	case g.network != nil && bound.Addr().IsUnspecified():
-		return carrier.Likely(g.network, bound), nil
-	}
-	return transport.Advertise(g.ctx, nil, bound, "")
 }
 
 // wire returns nekton's wire protocol for this cluster ID and gossip version. Messages carry only a hash of the two.

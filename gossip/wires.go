@@ -206,7 +206,7 @@ func (g *Node) living() map[types.NodeId]netip.AddrPort {
 		}
 	}
 	if g.node.IsOpen() {
-		living[g.self] = g.node.Core().View().Self().Addr
+		living[g.self] = g.ownAddr()
 	}
 	return living
 }
