@@ -39,6 +39,12 @@ func (d delta) newest() Version {
 // begin is the first byte of a delta, which identifies the format.
 const begin = 'd'
 
+// A form returns what to send for an entry of r, to a replica that is known to be complete up to the version whole. Only diff.go uses
+// another form than verbatim.
+type form func(r *record, e *entry, whole Version) entry
+
+func verbatim(_ *record, e *entry, _ Version) entry { return *e }
+
 // AppendNews appends a delta to gossip. It holds the entries of id that have been transmitted fewer than copies times,
 // least transmitted first and then newest first. Entries that do not fit in room bytes are skipped, up to 64 for each
 // transmit count, and do not delay the others. If there is nothing to transmit or nothing fits, b is returned
@@ -47,6 +53,10 @@ const begin = 'd'
 // An entry that has reached the retransmit limit stays retired even if a later call passes a higher copies. As an
 // exception, a copies of 256 or more selects all entries.
 func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
+	return s.appendNews(b, id, copies, room, verbatim)
+}
+
+func (s *Store) appendNews(b []byte, id types.NodeId, copies, room int, sent form) []byte {
 	r := s.records[id]
 	if r == nil {
 		return b
@@ -55,7 +65,7 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 	room -= r.headLen()
 	fitting := make([]*entry, 0, 8) // usually on the stack
 	for _, told := range r.news {
-		fitting, room = addFitting(fitting, room, told, nil)
+		fitting, room = r.addFitting(fitting, room, told, nil, sent)
 	}
 	for _, e := range fitting {
 		if told := r.forgetNews(e) + 1; told < min(copies, maxTold) {
@@ -63,7 +73,7 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 		}
 	}
 	if copies > maxTold {
-		fitting = r.addOld(fitting, room)
+		fitting = r.addOld(fitting, room, sent)
 	}
 	if len(fitting) == 0 {
 		return b
@@ -73,7 +83,11 @@ func (s *Store) AppendNews(b []byte, id types.NodeId, copies, room int) []byte {
 		from = max(from, r.missed)
 		all = false
 	}
-	return r.appendDelta(b, from, r.whole, all, fitting)
+	b = r.appendHeader(b, from, r.whole, all)
+	for _, e := range fitting {
+		b = appendEntry(b, sent(r, e, 0))
+	}
+	return b
 }
 
 // maxTold is the highest retransmit limit for an entry. In this package, to tell an entry means to gossip it.
@@ -84,20 +98,20 @@ const maxTold = 255
 const maxMisses = 64
 
 // addOld adds the record's other entries, whether or not they are queued for gossip, as far as they fit in room, newest first.
-func (r *record) addOld(entries []*entry, room int) []*entry {
+func (r *record) addOld(entries []*entry, room int, sent form) []*entry {
 	news := make(map[*entry]bool, len(entries))
 	for _, e := range entries {
 		news[e] = true
 	}
-	entries, _ = addFitting(entries, room, r.versions, news)
+	entries, _ = r.addFitting(entries, room, r.versions, news, sent)
 	return entries
 }
 
 // addFitting adds the candidates that fit in room, newest first, except those in skip. It returns the room that is left.
-func addFitting(entries []*entry, room int, candidates history, skip map[*entry]bool) ([]*entry, int) {
+func (r *record) addFitting(entries []*entry, room int, candidates history, skip map[*entry]bool, sent form) ([]*entry, int) {
 	misses := 0
 	for e := range candidates.Backward() {
-		switch n := e.wireLen(); {
+		switch n := sent(r, e, 0).wireLen(); {
 		case skip[e]:
 		case n <= room:
 			entries = append(entries, e)
@@ -141,13 +155,17 @@ func (s *Store) AppendNotice(b []byte, id types.NodeId, copies int) []byte {
 	if !news {
 		return b
 	}
-	return r.appendDelta(b, max(r.missed, r.whole), r.whole, false, nil)
+	return r.appendHeader(b, max(r.missed, r.whole), r.whole, false)
 }
 
 // AppendDelta appends the changes to the map of id that the sender of digest is missing. An empty digest means that the
 // sender holds nothing. If nothing is missing or the digest is malformed, b is returned unchanged. Changes beyond
 // [MaxDelta] are left for the next exchange.
 func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
+	return s.appendLacking(b, id, digest, verbatim)
+}
+
+func (s *Store) appendLacking(b []byte, id types.NodeId, digest []byte, sent form) []byte {
 	r := s.records[id]
 	d, err := parseDigest(digest)
 	switch {
@@ -183,14 +201,18 @@ func (s *Store) AppendDelta(b []byte, id types.NodeId, digest []byte) []byte {
 			break
 		}
 	}
-	return r.appendDelta(b, max(omitted, r.floor), to, from == 0, lacking)
+	b = r.appendHeader(b, max(omitted, r.floor), to, from == 0)
+	for _, e := range lacking {
+		b = appendEntry(b, sent(r, e, from))
+	}
+	return b
 }
 
 // MaxDelta is the size in bytes at which a delta stops taking entries, so that it crosses a slow network before the
 // timeout. A delta continues past it only if the receiver may have missed discarded tombstones.
 const MaxDelta = 2 << 20
 
-func (r *record) appendDelta(b []byte, from, to Version, all bool, entries []*entry) []byte {
+func (r *record) appendHeader(b []byte, from, to Version, all bool) []byte {
 	b = fields.Append(append(b, begin), r.id)
 	for _, n := range []uint64{r.life.Generation, r.life.Boot, uint64(from), uint64(to)} {
 		b = binary.AppendUvarint(b, n)
@@ -200,16 +222,15 @@ func (r *record) appendDelta(b []byte, from, to Version, all bool, entries []*en
 	} else {
 		b = append(b, 0)
 	}
-	b = binary.BigEndian.AppendUint64(b, uint64(r.updated))
-	for _, e := range entries {
-		b = binary.AppendUvarint(fields.Append(b, e.key), uint64(e.version))
-		if e.isTombstone() {
-			b = append(b, 0)
-		} else {
-			b = append(binary.AppendUvarint(b, uint64(len(e.value))+1), e.value...)
-		}
+	return binary.BigEndian.AppendUint64(b, uint64(r.updated))
+}
+
+func appendEntry(b []byte, e entry) []byte {
+	b = binary.AppendUvarint(fields.Append(b, e.key), uint64(e.version))
+	if e.isTombstone() {
+		return append(b, 0)
 	}
-	return b
+	return append(binary.AppendUvarint(b, uint64(len(e.value))+1), e.value...)
 }
 
 // headLen returns the maximum size of the header of a delta of r.
@@ -219,7 +240,7 @@ func (r *record) headLen() int {
 }
 
 // wireLen returns the encoded size of the entry.
-func (e *entry) wireLen() int {
+func (e entry) wireLen() int {
 	return fields.Size(uint64(len(e.key))) + len(e.key) + fields.Size(uint64(e.version)) + fields.Size(uint64(len(e.value))+1) + len(e.value)
 }
 
@@ -232,17 +253,24 @@ func About(delta []byte) (id []byte, life Life, ok bool) {
 	return id, life, ok && !r.Bad && len(id) > 0 && len(id) <= MaxIDLen
 }
 
-// parseDelta parses a delta, and validates the encoding of all its entries.
-func parseDelta(b []byte) (d delta, err error) {
+// parseHeader parses a delta, without looking at its entries.
+func parseHeader(b []byte) (d delta, ok bool) {
 	r := reader{fields.Reader{B: b}}
-	ok := r.Byte() == begin
+	ok = r.Byte() == begin
 	d = delta{id: r.Bytes(), life: r.life(), from: Version(r.Number()), to: Version(r.Number()), all: r.Byte() == 1,
 		updated: int64(r.Uint64())}
 	d.entries = r
-	for len(r.B) > 0 && !r.Bad {
-		r.entry()
+	return d, ok && !r.Bad && len(d.id) > 0 && len(d.id) <= MaxIDLen
+}
+
+// parseDelta parses a delta, and validates the encoding of all its entries.
+func parseDelta(b []byte) (delta, error) {
+	d, ok := parseHeader(b)
+	for r := d.entries; ok && len(r.B) > 0; {
+		_, version, _ := r.entry()
+		ok = !r.Bad && version > 0 // versions start at 1
 	}
-	if r.Bad || !ok || len(d.id) == 0 || len(d.id) > MaxIDLen {
+	if !ok {
 		return delta{}, fmt.Errorf("%w delta of %d bytes", ErrMalformed, len(b))
 	}
 	return d, nil
@@ -259,6 +287,5 @@ func (r *reader) entry() (key []byte, version Version, value []byte) {
 	if size := r.Number(); size > 0 {
 		value = r.Take(size - 1)
 	}
-	r.Bad = r.Bad || version == 0 // versions start at 1
 	return key, version, value
 }

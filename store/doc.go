@@ -21,7 +21,7 @@
 //	}
 //
 // Read record.go for one member's map, store.go for the owner's changes, delta.go and digest.go for what is sent, and
-// then merge.go.
+// then merge.go. The files diff*.go are an optional layer, which the merge does not depend on.
 //
 // # Relation to StoreMap
 //
@@ -48,6 +48,15 @@
 // A deleted key leaves a tombstone, so that all replicas learn of the deletion. When the tombstones take more space
 // than the rest of the map, the older half is discarded. A replica that has missed a discarded tombstone receives the
 // full map, which replaces all of its older entries.
+//
+// # Differences
+//
+// A change to a value of 1,400 bytes to 64 KiB can be sent as its difference from the previous value. The owner sets the value through
+// [Map.Prepare]. A sender calls [Store.AppendNewsDiffs] and [Store.AppendDeltaDiffs] if it knows that the receiver calls
+// [Store.MergeDiffs]. The other methods neither write nor accept differences.
+//
+// A store keeps the latest differences of a key until [Store.ExpireDiffs] frees them: at most 32, in at most half the size of the value,
+// and 16 MiB for all keys. They do not count against the limits in [Config].
 //
 // # Trust
 //

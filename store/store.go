@@ -20,6 +20,7 @@ type Store struct {
 	records map[types.NodeId]*record
 	lacking map[types.NodeId]struct{} // IDs for which Lacks may be true; see Lacking
 	bytes   int                       // size of all records
+	chains  chains                    // see diff.go
 }
 
 // New returns a store in which this node's map is empty. The error lists every invalid field of cfg.

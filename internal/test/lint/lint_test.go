@@ -34,13 +34,14 @@ var below = map[string][]string{
 	"swim":                     {"swim/member", "swim/probe", "swim/gossip", "swim/repair", "internal/dialect"},
 	"internal/attach":          {"report"},
 	"internal/attach/hints":    {"types", "store", "internal/attach", "internal/encoding/codec", "internal/logs"},
-	"internal/encoding/codec":  {},
+	"internal/encoding/codec":  {"internal/encoding/diff"},
+	"internal/encoding/diff":   {"internal/encoding/fields"},
 	"internal/encoding/fields": {},
 	"internal/requests":        {"internal/attach", "internal/engine", "internal/logs"},
 	"internal/logs":            {},
 	"internal/spawn":           {},
 	"internal/tree":            {},
-	"store":                    {"types", "internal/encoding/fields", "internal/tree", "swim/member"},
+	"store":                    {"types", "internal/encoding/diff", "internal/encoding/fields", "internal/tree", "swim/member"},
 	"quorum":                   {"types"},
 	"internal/wirev1":          {"swim", "swim/member", "swim/probe", "swim/repair"},
 	"internal/wirev2":          {"internal/encoding/fields", "swim", "swim/member", "swim/probe", "swim/repair"},
@@ -67,7 +68,7 @@ var below = map[string][]string{
 		"internal/seal", "internal/logs"},
 	"internal/engine/seeds":     {"internal/logs"},
 	"report":                    {"types", "internal/logs"},
-	"internal/encoding/gobwire": {"types"},
+	"internal/encoding/gobwire": {"types", "internal/encoding/diff"},
 	"internal/engine/carrier":   {"transport", "swim/member"},
 	"transport/network":         {},
 	"sim": {"types", "quorum", "store", "swim", "swim/member", "swim/probe", "internal/node", "internal/wirev1",
@@ -93,13 +94,15 @@ var below = map[string][]string{
 	},
 	"internal/leak":         {},
 	"internal/test/apitest": {}, "internal/test/chaos": {}, "internal/test/lint": {}, "internal/test/mutants": {},
-	"internal/test/perftest": {}, "internal/test/released": {}, "internal/test/testkit": {}, "internal/lab/tables": {},
+	"internal/test/heartbeat": {},
+	"internal/test/perftest":  {}, "internal/test/released": {}, "internal/test/testkit": {}, "internal/lab/tables": {},
 }
 
 // pure packages do no I/O, read no clock, start no goroutine, and are given their random source.
 var pure = []string{"swim", "swim/member", "swim/probe", "swim/gossip", "swim/repair", "quorum", "store", "internal/dialect",
 	"internal/encoding/fields", "internal/tree", "internal/node", "internal/node/entries", "internal/node/values", "internal/node/broadcast",
-	"internal/node/batch", "internal/node/multicast", "internal/node/rollcall", "internal/node/voters", "internal/wirev1", "internal/wirev2"}
+	"internal/node/batch", "internal/node/multicast", "internal/node/rollcall", "internal/node/voters", "internal/wirev1", "internal/wirev2",
+	"internal/encoding/diff"}
 
 var impure = regexp.MustCompile(`\btime\.(Now|Sleep|After|AfterFunc|Since|NewTimer|NewTicker)\(|\bgo func\b`)
 

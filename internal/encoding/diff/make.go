@@ -1,0 +1,131 @@
+package diff
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"math/bits"
+
+	"github.com/nekton-go/nekton/internal/encoding/fields"
+)
+
+// These are in bytes.
+const (
+	// minCopy is the length from which a copy is clearly shorter than the bytes that it replaces.
+	minCopy = 8
+
+	// The search for a copy looks this far beyond the end of the previous one, because most changes replace a field by one of similar length.
+	nearby = 64
+
+	// Parts that have moved further are found by an index of the base's blocks of this size.
+	blockSize = 16
+)
+
+// Make returns the difference of value from base. It returns nil if that would exceed limit bytes, or if either value is not [InRange].
+// The time is linear in the sizes of the values.
+func Make(base, value []byte, limit int) []byte {
+	if !InRange(base) || !InRange(value) {
+		return nil
+	}
+	m := matcher{base: base, value: value, blocks: indexBlocks(base)}
+	out := binary.BigEndian.AppendUint32(make([]byte, 0, 64), crc32.ChecksumIEEE(value))
+	for m.done < len(value) {
+		c := m.next(limit - len(out))
+		added := value[m.done:c.to]
+		if len(out)+len(added) > limit {
+			return nil
+		}
+		out = fields.Append(out, added)
+		out = binary.AppendUvarint(out, uint64(c.length))
+		out = binary.AppendVarint(out, int64(c.from-m.end))
+		m.done = c.to + c.length
+		m.end = c.from + c.length
+	}
+	if len(out) > limit {
+		return nil
+	}
+	return out
+}
+
+// A matcher finds the parts of a value that its base has too, from front to back.
+type matcher struct {
+	base, value []byte
+	blocks      index
+
+	// The previous match has ended at end in the base, and at done in the value.
+	end, done int
+}
+
+// A match says that the length bytes at base[from:] equal those at value[to:].
+type match struct{ from, to, length int }
+
+// next returns the next match within reach bytes, or else an empty one at the end of the value.
+func (m *matcher) next(reach int) match {
+	last := min(m.done+reach, len(m.value)-minCopy)
+	for at := m.done; at <= last; at += stride(at - m.done) {
+		if c := m.longest(at); c.length >= minCopy {
+			return m.extendBackward(c)
+		}
+	}
+	return match{from: m.end, to: len(m.value)}
+}
+
+// stride returns how far the search advances after so many new bytes. It grows, so that a wholly new value takes little time. It is odd, so
+// that the search meets the start of a block within blockSize steps.
+func stride(newBytes int) int { return newBytes/(4*blockSize) | 1 }
+
+// longest returns the longest of three candidates for a match at value[at:].
+func (m *matcher) longest(at int) (best match) {
+	rest := m.value[at:]
+	overwritten := min(m.end+at-m.done, len(m.base))
+	resized := m.end + max(bytes.Index(m.base[m.end:min(m.end+nearby, len(m.base))], rest[:minCopy]), 0)
+	moved := m.blocks.find(rest)
+	for _, from := range []int{overwritten, resized, moved} {
+		if length := commonPrefix(m.base[from:], rest); length > best.length {
+			best = match{from: from, to: at, length: length}
+		}
+	}
+	return best
+}
+
+// extendBackward adds the equal bytes before a match, which the search may have passed over.
+func (m *matcher) extendBackward(c match) match {
+	for c.from > 0 && c.to > m.done && m.base[c.from-1] == m.value[c.to-1] {
+		c = match{from: c.from - 1, to: c.to - 1, length: c.length + 1}
+	}
+	return c
+}
+
+func commonPrefix(a, b []byte) (length int) {
+	for length < len(a) && length < len(b) && a[length] == b[length] {
+		length++
+	}
+	return length
+}
+
+// An index is a hash table of the numbers of a base's blocks. Of those with the same hash, it has the first.
+type index []uint16
+
+func indexBlocks(base []byte) index {
+	count := len(base) / blockSize
+	x := make(index, 4*count)
+	for number := count - 1; number >= 0; number-- {
+		x[x.slot(base[number*blockSize:])] = uint16(number)
+	}
+	return x
+}
+
+// find returns an offset in the base at which b may begin.
+func (x index) find(b []byte) int {
+	if len(b) < blockSize {
+		return 0
+	}
+	return int(x[x.slot(b)]) * blockSize
+}
+
+func (x index) slot(block []byte) uint64 {
+	const odd = 0x9e3779b97f4a7c15
+	hash := (binary.LittleEndian.Uint64(block)*odd + binary.LittleEndian.Uint64(block[8:])) * odd
+	slot, _ := bits.Mul64(hash, uint64(len(x)))
+	return slot
+}

@@ -1,0 +1,129 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/nekton-go/nekton/types"
+)
+
+// A chain has the latest steps that have led to a key's entry, so that the store can pass them on. It is only a cache: without it, the
+// value is sent whole. It names its process and version, so it does no harm if it outlives the entry.
+type chain struct {
+	life    Life
+	version Version
+	steps   steps
+
+	// Gossip carries the steps after the version told. There are several if changes follow each other faster than rounds.
+	told Version
+
+	// The steps up to the version expiring were here at the last call of ExpireDiffs.
+	expiring Version
+}
+
+const (
+	// A chain takes at most 1/chainShare of the size of its value.
+	chainShare = 2
+
+	// Gossip carries steps of at most 1/gossipShare of the size of their value, because it takes several copies where a fetch takes one.
+	gossipShare = 4
+
+	// maxChainBytes limits all chains of a store together. Each counts with its key and chainOverhead bytes.
+	maxChainBytes = 16 << 20
+	chainOverhead = 256
+)
+
+func (c *chain) add(next step) {
+	c.steps = c.steps.with(next)
+	c.version = next.version
+}
+
+// chains holds the chains of a store.
+type chains struct {
+	byKey map[chainKey]chain
+	bytes int
+}
+
+type chainKey struct {
+	id  types.NodeId
+	key types.StoreKey
+}
+
+func (k chainKey) sizeWith(c chain) int { return len(k.key) + cap(c.steps) + chainOverhead }
+
+// of returns the chain that leads to an entry of r. It may have no steps.
+func (cs *chains) of(r *record, e *entry) chain {
+	if c := cs.byKey[chainKey{r.id, e.key}]; c.life == r.life && c.version == e.version {
+		return c
+	}
+	return chain{life: r.life, version: e.version, told: e.version}
+}
+
+// continued returns a copy of the chain of an entry that is about to be replaced.
+func (cs *chains) continued(r *record, e *entry) chain {
+	c := cs.of(r, e)
+	c.steps = slices.Clip(c.steps)
+
+	// An entry that was transmitted once has not been through a round either: that copy may have found no room.
+	isUntold := slices.ContainsFunc(r.news[:min(2, len(r.news))], func(told history) bool { return told.Has(e) })
+	if !isUntold {
+		c.told = e.version
+	}
+	return c
+}
+
+// keep stores the newest steps of a chain, unless r has not taken the change that it leads to.
+func (cs *chains) keep(r *record, key types.StoreKey, c chain) {
+	e := r.find(string(key))
+	if e == nil || e.version != c.version {
+		return
+	}
+	for count := c.steps.count(); count > maxSteps || len(c.steps) > len(e.value)/chainShare; count-- {
+		_, c.steps = c.steps.cut()
+	}
+	cs.put(chainKey{r.id, e.key}, c)
+}
+
+// put replaces a chain. It drops one that has no steps, or exceeds maxChainBytes.
+func (cs *chains) put(k chainKey, c chain) {
+	if old, ok := cs.byKey[k]; ok {
+		cs.bytes -= k.sizeWith(old)
+		delete(cs.byKey, k)
+	}
+	c.steps = slices.Clone(c.steps) // this frees the steps that were cut off
+	if len(c.steps) == 0 || cs.bytes+k.sizeWith(c) > maxChainBytes {
+		return
+	}
+	if cs.byKey == nil {
+		cs.byKey = map[chainKey]chain{}
+	}
+	cs.byKey[k] = c
+	cs.bytes += k.sizeWith(c)
+}
+
+// ExpireDiffs frees the differences that the store already kept at the previous call. Call it every few seconds.
+func (s *Store) ExpireDiffs() {
+	old := s.chains
+	s.chains = chains{} // a map never shrinks
+	for k, c := range old.byKey {
+		c.steps = c.steps.after(c.expiring)
+		c.expiring = c.version
+		s.chains.put(k, c)
+	}
+}
+
+// since is the form of an entry for a replica that is complete up to the version whole.
+func (cs *chains) since(r *record, e *entry, whole Version) entry {
+	needed := cs.of(r, e).steps.after(whole)
+	if first, _ := needed.cut(); len(needed) == 0 || first.base > whole {
+		return *e
+	}
+	return entry{key: e.key, version: stepsVersion, value: needed}
+}
+
+// asNews is the form of an entry for gossip, whose receivers probably hold what was gossiped before.
+func (cs *chains) asNews(r *record, e *entry, _ Version) entry {
+	if short := cs.since(r, e, cs.of(r, e).told); len(short.value) <= len(e.value)/gossipShare {
+		return short
+	}
+	return *e
+}
