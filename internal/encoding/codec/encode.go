@@ -7,6 +7,8 @@ import (
 	"runtime"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/nekton-go/nekton/internal/encoding/diff"
 )
 
 // Encode encodes a value, and checks that peers can decode it. It turns panics of msgpack, for example on a uintptr, into errors.
@@ -31,6 +33,9 @@ func Encode(value any) (b []byte, err error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if diff.InRange(out.b) {
+		return sortMaps(out.b, reflect.ValueOf(value)), nil
 	}
 	return out.b, nil
 }

@@ -6,9 +6,6 @@ import (
 	"io"
 	"math/bits"
 	"reflect"
-
-	"github.com/vmihailenco/msgpack/v5"
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 // Equal reports whether two results of [Encode] are equal, ignoring the order of map entries. The keys 1 and "1" differ. It decodes them
@@ -27,18 +24,11 @@ func Equal(a, b []byte) bool {
 
 // checksum does not depend on the order of map entries. It covers b as far as that is well formed.
 func checksum(b []byte) uint64 {
-	r := bytes.NewReader(b)
-	s := summer{b: b, r: r, d: msgpack.NewDecoder(r)}
+	s := summer{newCursor(b)}
 	return s.value(0)
 }
 
-// A summer walks over b, which d reads through r.
-type summer struct {
-	b   []byte
-	r   *bytes.Reader
-	d   *msgpack.Decoder
-	err error
-}
+type summer struct{ cursor }
 
 func (s *summer) value(depth int) (sum uint64) {
 	code, err := s.d.PeekCode()
@@ -61,19 +51,6 @@ func (s *summer) value(depth int) (sum uint64) {
 		sum = uint64(crc32.ChecksumIEEE(s.scalar(code)))
 	}
 	return extend(sum, uint64(code))
-}
-
-// scalar returns the encoding of the next value.
-func (s *summer) scalar(code byte) []byte {
-	rest := s.b[len(s.b)-s.r.Len():]
-	if msgpcode.IsString(code) || msgpcode.IsBin(code) { // Skip would copy it
-		var size int
-		size, s.err = s.d.DecodeBytesLen()
-		_, _ = s.r.Seek(int64(max(size, 0)), io.SeekCurrent) // it cannot fail
-	} else {
-		s.err = s.d.Skip()
-	}
-	return rest[:len(rest)-s.r.Len()]
 }
 
 // extend mixes x into a sum, so that the order matters.

@@ -1,10 +1,8 @@
 package codec
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
-	"strings"
 
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
@@ -32,13 +30,7 @@ type scale struct {
 	left     int
 	err      error // from d: the value does not match the type
 	overflow error // an integer overflows its type
-	structs  map[reflect.Type]fields
-}
-
-// fields holds the field types of a struct, by msgpack name and in declaration order.
-type fields struct {
-	named map[string]reflect.Type
-	list  []reflect.Type
+	structs  structs
 }
 
 // take counts n elements of the given size.
@@ -116,8 +108,8 @@ func (s *scale) list(t reflect.Type) {
 	}
 	for i := 0; i < n && !s.done(); i++ {
 		if t.Kind() == reflect.Struct {
-			if elem = nil; i < len(s.fieldsOf(t).list) {
-				elem = s.fieldsOf(t).list[i]
+			if elem = nil; i < len(s.structs.fieldsOf(t).list) {
+				elem = s.structs.fieldsOf(t).list[i].Type
 			}
 		}
 		s.value(elem)
@@ -155,26 +147,5 @@ func (s *scale) field(t reflect.Type, name string) reflect.Type {
 	if f, found := t.FieldByName(name); found && f.IsExported() && f.Tag.Get("msgpack") == "" { // fast path for the common case
 		return f.Type
 	}
-	return s.fieldsOf(t).named[name]
-}
-
-func (s *scale) fieldsOf(t reflect.Type) fields {
-	f, known := s.structs[t]
-	if known {
-		return f
-	}
-	f.named = map[string]reflect.Type{}
-	for _, field := range reflect.VisibleFields(t) { // with those of embedded structs
-		if name, _, _ := strings.Cut(field.Tag.Get("msgpack"), ","); field.IsExported() && name != "-" {
-			f.named[cmp.Or(name, field.Name)] = field.Type
-			if !field.Anonymous {
-				f.list = append(f.list, field.Type)
-			}
-		}
-	}
-	if s.structs == nil {
-		s.structs = map[reflect.Type]fields{}
-	}
-	s.structs[t] = f
-	return f
+	return s.structs.fieldsOf(t).named[name].Type
 }
