@@ -41,7 +41,8 @@ func (n *Node) set(key string, value any) error {
 	if was, _ := self.values.Get(types.StoreKey(key)); n.CloseCause() == nil && codec.Equal(was, b) {
 		return nil
 	}
-	return n.change("set", key, func(values *store.Store) error { return values.Set(time.Now(), types.StoreKey(key), b) })
+	set := self.values.Prepare(types.StoreKey(key), b)
+	return n.change("set", key, func(values *store.Store) error { return set(values, time.Now()) })
 }
 
 // Delete removes a key from this node's metadata. Deleting a missing key is not an error. The error wraps [ErrReservedKey] or

@@ -22,6 +22,7 @@ import (
 func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer swim.Frame, more bool) {
 	view := n.core.View()
 	before := view.Fingerprint()
+	n.values.BeginMessage()
 
 	// Membership comes first, because metadata is accepted only for listed processes.
 	answer, accepted := n.core.Frame(now, dial, f)

@@ -8,6 +8,9 @@ import (
 	"github.com/nekton-go/nekton/swim"
 )
 
+// BatchLimits adapt the batches of metadata to a long GossipInterval.
+type BatchLimits = batch.Limits
+
 // Publish spreads the changes that the caller has made to this node's map in Values.
 func (n *Node) Publish() {
 	if n.open && !n.memberlist {
@@ -28,6 +31,15 @@ func (n *Node) spreadOwn() values.Outcome {
 	n.batches.Withdraw()
 	return n.values.Publish()
 }
+
+// ReadsDiffs is part of [values.DiffReaders].
+func (a *announcements) ReadsDiffs(name string, mark uint32) bool {
+	k := a.of(name)
+	return k.parts&readsDiffs != 0 && swim.Mark(name, k.life) == mark
+}
+
+// AllReadDiffs is part of [values.DiffReaders].
+func (a *announcements) AllReadDiffs() bool { return a.allHave(readsDiffs) }
 
 // usesBatches is false under the rules of the papers, which the simulator can run.
 func (n *Node) usesBatches() bool {

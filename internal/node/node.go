@@ -63,6 +63,8 @@ type Config struct {
 	NoReconnects  bool // leave it to the application to reconnect to failed members
 	Parts         Part // features of the owner, which the node announces with its own
 
+	BatchLimits BatchLimits // only with the feature Batches
+
 	// On memberlist's wire protocol:
 	Suffix   string  // is appended to the application's ID to form a member's name
 	Meta     []byte  // this node's metadata
@@ -73,7 +75,7 @@ type Config struct {
 func (c *Config) parts(wire Wire) Part {
 	parts := c.Parts | ours
 	if parts&Batches != 0 {
-		parts |= largeBatches
+		parts |= largeBatches | readsDiffs
 	}
 	if !c.keepsIdleStreams(wire) {
 		parts &^= idleStreams | farStreams

@@ -63,7 +63,7 @@ func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 		n.rollCall = n.newRollCall(cfg)
 	}
 	n.announced = newAnnouncements(view, parts, n.cfg.Release, n.cfg.Zone)
-	n.values = values.New(cfg, n.Values)
+	n.values = values.New(cfg, n.Values, &n.announced)
 	n.batches = batch.New(batch.Config{
 		Protocol:   cfg,
 		MaxPiece:   n.room - entries.PieceOverhead,
@@ -75,6 +75,9 @@ func (n *Node) openParts(now time.Duration, cfg swim.Config) {
 
 		SupportsLarge:   n.announced.having(largeBatches),
 		AllSupportLarge: func() bool { return n.announced.allHave(largeBatches) },
+		ReadsDiffs:      n.announced.having(readsDiffs),
+		AllReadDiffs:    n.announced.AllReadDiffs,
+		Limits:          n.cfg.BatchLimits,
 	})
 	n.broadcasts = broadcast.New(now, broadcast.Config{
 		Protocol:     cfg,

@@ -21,6 +21,7 @@ func (n *Node) Receive(now time.Duration, from netip.AddrPort, p *swim.Packet) {
 		n.receiveMemberlist(now, from, p)
 		return
 	}
+	n.values.BeginMessage()
 	n.receiveRoll(now, from, p) // this comes first, because the core drops the pieces that are not bound to this process
 	told := n.announced.unpack(&p.Probe, from.Addr().Zone())
 	n.core.Receive(now, from, p)

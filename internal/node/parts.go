@@ -31,6 +31,7 @@ const (
 	rollCalls          Part = 1 << 8  // takes part in roll calls, as its quorum provider requires: see package rollcall
 	largeBatches       Part = 1 << 9  // with Batches: also accepts large changes, and more batches per interval
 	Forgets            Part = 1 << 10 // forgets the failed processes that peers name: see forget_spread.go
+	readsDiffs         Part = 1 << 11 // reads a large value as its difference from an earlier version: see package store
 )
 
 // These features came with release 0.3, as broadcastSequences did, and share its bit.

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"time"
 
@@ -53,6 +54,22 @@ type Config struct {
 	// These are Supports and AllSupport for large changes and the higher rate of batches.
 	SupportsLarge   func(name string) bool
 	AllSupportLarge func() bool
+
+	// These are Supports and AllSupport for the differences of large values.
+	ReadsDiffs   func(name string) bool
+	AllReadDiffs func() bool
+
+	Limits
+}
+
+// Limits adapt batches to a long GossipInterval. A field that is zero sets no limit.
+type Limits struct {
+	// MinMembers is the number of live members from which this node collects.
+	MinMembers int
+	// MaxInterval takes the place of a longer GossipInterval in this package.
+	MaxInterval time.Duration
+	// MaxShared takes the place of maxSharedBody in this node's own batches.
+	MaxShared int
 }
 
 // An Outcome is what the caller has to do.
@@ -86,7 +103,8 @@ var errMalformed = errors.New("malformed batch of metadata")
 
 // New returns a Batcher for a cluster that is not busy.
 func New(cfg Config) *Batcher {
-	interval := cfg.Protocol.GossipInterval
+	interval := min(cfg.Protocol.GossipInterval, cmp.Or(cfg.MaxInterval, member.Never))
+	cfg.MaxShared = cmp.Or(cfg.MaxShared, maxSharedBody)
 	b := &Batcher{cfg: cfg, view: cfg.View, self: cfg.Protocol.Self.Name, interval: interval, gap: interval / batchesPerInterval}
 	b.owners.view = cfg.View
 	return b
@@ -155,7 +173,9 @@ func (b *Batcher) isPeer(m member.Member) bool {
 }
 
 // canRead reports whether a member would accept a batch.
-func (b *Batcher) canRead(name string, l *slot) bool { return !l.isLarge || b.cfg.SupportsLarge(name) }
+func (b *Batcher) canRead(name string, l *slot) bool {
+	return (!l.isLarge || b.cfg.SupportsLarge(name)) && (!l.hasDiffs || b.cfg.ReadsDiffs(name))
+}
 
 // maxChange returns the size of the largest delta that batches can take to all members.
 //

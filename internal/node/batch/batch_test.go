@@ -55,6 +55,7 @@ func newNode(t testing.TB, members int) testNode {
 		MaxPiece: 1350, View: n.table.View(), Store: newStore(t, self),
 		Supports: func(string) bool { return true }, AllSupport: func() bool { return true }, RoundTrip: func(string) time.Duration { return 0 },
 		SupportsLarge: func(string) bool { return true }, AllSupportLarge: func() bool { return true },
+		ReadsDiffs: func(string) bool { return true }, AllReadDiffs: func() bool { return true },
 	})
 	for i := range members {
 		n.list(fmt.Sprint("n", i))

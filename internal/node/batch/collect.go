@@ -140,7 +140,7 @@ func (b *Batcher) candidacy() (rank int, mayCollect bool) {
 		switch m := ring.At(i); {
 		case m.State != member.Alive:
 		case m.Name == b.self:
-			return rank, b.view.Others() > b.cfg.Protocol.GossipNodes && b.cfg.AllSupport()
+			return rank, b.view.Others() > b.cfg.Protocol.GossipNodes && b.view.Live() >= b.cfg.MinMembers && b.cfg.AllSupport()
 		default:
 			rank++
 		}
@@ -162,13 +162,16 @@ func (b *Batcher) collect(now time.Duration, delta []byte) error {
 	if o == nil || o.process != p || submitted.to <= o.collected || len(delta) > b.maxChange() {
 		return nil
 	}
+	if submitted.hasDiffs() && !b.cfg.AllReadDiffs() {
+		return nil // A member that has just joined would miss the other changes of that batch too.
+	}
 	o.collected = submitted.to
 	c.support++
 	// Submissions are cumulative, so this one replaces any earlier one of its owner.
 	c.queue = slices.DeleteFunc(c.queue, func(q change) bool { return q.owner == submitted.owner })
 	isLarge := len(delta) > maxSmallChange
 	switch {
-	case !isLarge && len(pack(append(c.queue, submitted))) <= maxSharedBody:
+	case !isLarge && len(pack(append(c.queue, submitted))) <= b.cfg.MaxShared:
 		c.queue = append(c.queue, submitted)
 	case c.sent.level(now) > b.interval:
 		b.closeSeries(now) // The collector is overloaded, and changes would have to wait.

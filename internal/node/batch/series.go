@@ -53,6 +53,8 @@ type slot struct {
 	isForwarded bool
 	// isLarge says that the body or one of its changes is large, so that not every member can read it.
 	isLarge bool
+	// hasDiffs says that a change has differences, which not every member can read either.
+	hasDiffs bool
 	// unknownOwners has the marks in the body that matched no member when the batch arrived.
 	unknownOwners []uint32
 }
@@ -199,6 +201,7 @@ func (b *Batcher) accept(now time.Duration, s *series, l *slot, body []byte) err
 	b.out.Changes = slices.Grow(b.out.Changes, len(changes))
 	for i := range changes {
 		l.isLarge = l.isLarge || changes[i].isLarge()
+		l.hasDiffs = l.hasDiffs || changes[i].hasDiffs()
 		b.countChange(now)
 		b.deliver(now, l, &changes[i], source)
 	}

@@ -116,7 +116,7 @@ func (b *Batcher) accompanyGossip(now time.Duration, s *series, collector member
 	if s == nil || b.submitter.mode != bypassing {
 		return
 	}
-	delta := b.cfg.Store.AppendDelta(nil, types.NodeId(b.self), b.submitter.base)
+	delta := b.unconfirmed()
 	own, _, ok := parseDelta(delta)
 	if !ok || len(delta) > b.maxChange() {
 		return
@@ -148,7 +148,7 @@ func (b *Batcher) fallBack(now time.Duration) {
 func (b *Batcher) submit(now time.Duration, to member.Member) {
 	u := &b.submitter
 	self := types.NodeId(b.self)
-	delta := b.cfg.Store.AppendDelta(nil, self, u.base)
+	delta := b.unconfirmed()
 	if len(delta) == 0 { // The application has deleted a key that did not exist.
 		u.fresh = none
 		u.pending = nil

@@ -36,6 +36,7 @@ const (
 	Roll       Kind = 13 // rollcall: a call or its reply
 	Forgotten  Kind = 14 // node: the failed processes that an operator has forgotten
 	Forget     Kind = 15 // engine: an operator's request to forget members, or its response
+	Whole      Kind = 16 // values: the Wants of this frame ask for whole values, not for differences
 )
 
 // An Entry is one part of a state. Its slices point into the state.

@@ -158,6 +158,7 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 		rows = append(slices.Clip(rows), f.From)
 	}
 	sizes := parseSizes(f.State)
+	takesDiffs := r.takesDiffs(f)
 	var offers []offer
 	for i := range rows {
 		row := &rows[i]
@@ -175,7 +176,7 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 			r.request(answer, row.Name)
 			requested = true
 		case order > 0: // this node is ahead
-			r.addDelta(answer, id, row.Values)
+			r.addDelta(answer, id, row.Values, takesDiffs)
 		}
 	}
 	batch := r.pull.nextBatch(now, dial.To, offers)
@@ -193,6 +194,9 @@ func (r *Replicator) reconcile(now time.Duration, dial *swim.Dial, f, answer *sw
 // request asks the peer for what this node lacks of a member's metadata.
 func (r *Replicator) request(answer *swim.Frame, owner string) {
 	answer.State = entries.AppendWant(answer.State, owner, r.store.AppendDigest(nil, types.NodeId(owner)))
+	if r.diffs.failed[owner] {
+		answer.State = entries.Append(answer.State, entries.Whole, nil)
+	}
 }
 
 // offerUnlisted adds the metadata of the members in the answer for which the peer has sent no row.
@@ -203,15 +207,19 @@ func (r *Replicator) offerUnlisted(f, answer *swim.Frame) {
 	}
 	for i := range answer.Rows {
 		if name := answer.Rows[i].Name; !listed[name] {
-			r.addDelta(answer, types.NodeId(name), nil)
+			r.addDelta(answer, types.NodeId(name), nil, false)
 		}
 	}
 }
 
 // addDelta adds what a peer with that digest lacks of a member's metadata. A large delta that was not requested is only announced,
 // because the peer may be fetching it from another member.
-func (r *Replicator) addDelta(answer *swim.Frame, id types.NodeId, digest []byte) {
-	delta := r.store.AppendDelta(nil, id, digest)
+func (r *Replicator) addDelta(answer *swim.Frame, id types.NodeId, digest []byte, takesDiffs bool) {
+	appendDelta := r.store.AppendDelta
+	if takesDiffs {
+		appendDelta = r.store.AppendDeltaDiffs
+	}
+	delta := appendDelta(nil, id, digest)
 	if answer.Kind == swim.FrameRest && len(delta) > largeValue {
 		delta = r.store.AppendNotice(nil, id, math.MaxInt)
 	}
@@ -228,6 +236,7 @@ func (r *Replicator) mergeState(now time.Duration, view member.View, f, answer *
 		kind entries.Kind
 		name string
 	}
+	takesDiffs := r.takesDiffs(f)
 	done := map[key]bool{}
 	for e := range entries.All(f.State) {
 		var name []byte
@@ -244,7 +253,9 @@ func (r *Replicator) mergeState(now time.Duration, view member.View, f, answer *
 			return
 		case done[key{e.Kind, string(name)}]: // a repetition
 		case e.Kind == entries.Want:
-			r.addDelta(answer, types.NodeId(name), e.Digest)
+			r.addDelta(answer, types.NodeId(name), e.Digest, takesDiffs)
+		case f.Kind == swim.FrameState:
+			r.diffs.noteFetched(r.merge(now, view, f.From.Name, e.Body, forward))
 		default:
 			r.merge(now, view, f.From.Name, e.Body, forward)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/types"
 )
 
 // Gossip reaches every member only if each sends a change to all of its successors in the graph (package swim/gossip). So a change is
@@ -110,7 +109,7 @@ func (r *Replicator) FillRound(now time.Duration, view member.View, packets []sw
 	for len(r.fresh.names) > 0 {
 		name := r.fresh.names[0]
 		room := sharedRoom(round)
-		piece := r.store.AppendNews(nil, types.NodeId(name), copies, whole)
+		piece := r.news(name, copies, whole, round...)
 		if len(piece) == 0 {
 			r.endFresh(now, view) // Piggyback waits for an emptier packet, or sends a notice
 			continue
@@ -121,7 +120,7 @@ func (r *Replicator) FillRound(now time.Duration, view member.View, packets []sw
 		}
 		entries.AddPiece(round[0], piece)
 		for _, p := range round[1:] {
-			if again := r.store.AppendNews(nil, types.NodeId(name), copies, room); len(again) > 0 { // the store counts each copy
+			if again := r.news(name, copies, room, round...); len(again) > 0 { // the store counts each copy
 				piece = again
 			}
 			entries.AddPiece(p, piece)

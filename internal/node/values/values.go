@@ -6,6 +6,7 @@
 //	batched.go   frequent changes are left to package batch
 //	exchange.go  a push-pull over TCP repairs what gossip has missed
 //	pull.go      large values are fetched in batches
+//	diffs.go     their changes travel as differences, to the members that read those
 //	early.go     metadata that arrives before its member is listed is kept
 //	arrival.go   a new member is reported only when its metadata is here
 //	leave.go     a leave is reported only when the member's final metadata is here
@@ -13,6 +14,7 @@
 package values
 
 import (
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -36,6 +38,7 @@ type Replicator struct {
 	unsent     int                   // bytes of the peers' changes that were queued since the last round
 	early      early
 	pull       pull
+	diffs      diffs
 	arrivals   map[string]*arrival   // nil when empty, because a map never shrinks
 	departures map[string]*departure // nil when empty
 	handover   handover
@@ -75,10 +78,11 @@ type Update struct {
 }
 
 // New returns a Replicator for the node cfg.Self, with the gossip settings and the random source of cfg.
-func New(cfg swim.Config, s *store.Store) *Replicator {
+func New(cfg swim.Config, s *store.Store, readers DiffReaders) *Replicator {
 	return &Replicator{
 		cfg: cfg, self: cfg.Self.Name, store: s, rng: cfg.Rand, queue: gossip.NewQueue[string](cfg.RetransmitMult, cfg.GossipNodes),
 		early: early{pieces: map[string][]earlyPiece{}}, pull: pull{batch: 4 * minBatch},
+		diffs: diffs{readers: readers, failed: map[string]bool{}},
 	}
 }
 
@@ -130,23 +134,24 @@ func (r *Replicator) noteUpdate(u Update, forward bool) {
 const spareChanges = 6
 
 // merge applies a delta that the member from has sent. forward says that other members may lack it.
-func (r *Replicator) merge(now time.Duration, view member.View, from string, delta []byte, forward bool) {
+func (r *Replicator) merge(now time.Duration, view member.View, from string, delta []byte, forward bool) store.Merged {
 	id, life, ok := store.About(delta)
 	if !ok {
-		return
+		return store.Merged{}
 	}
 	m := view.Get(string(id))
 	switch order := life.Compare(m.Stamp.Life); {
 	case !r.isReplicated(&m) || order > 0: // that process is not listed yet
 		r.early.keep(string(id), earlyPiece{from: from, piece: delta, forward: forward, since: now})
-		return
+		return store.Merged{}
 	case order < 0: // a delayed delta of an earlier process
-		return
+		return store.Merged{}
 	}
 	isFirst := r.store.Hash(types.NodeId(m.Name)) == 0
-	merged, err := r.store.Merge(delta, forward)
+	merged, err := r.store.MergeDiffs(delta, forward, &r.diffs.budget)
 	if err != nil {
 		r.out.Updates = append(r.out.Updates, Update{Name: string(merged.ID), Err: err})
+		r.diffs.failed[m.Name] = true
 	}
 	r.out.Renew = r.out.Renew || merged.Invented
 	switch sender, d := view.Get(from), r.departures[m.Name]; {
@@ -175,6 +180,7 @@ func (r *Replicator) merge(now time.Duration, view member.View, from string, del
 			r.store.Retire(merged.ID)
 		}
 	}
+	return merged
 }
 
 // retention is how long the metadata of a member is kept after it has failed or left.
@@ -184,6 +190,8 @@ const retention = time.Minute
 // is true for them. It returns the names of those members. It looks at all members, so call it only every few seconds.
 func (r *Replicator) Forget(now time.Duration, view member.View, keep func(types.NodeId) bool) (dropped []types.NodeId) {
 	r.early.expire(now)
+	r.store.ExpireDiffs()
+	maps.DeleteFunc(r.diffs.failed, func(name string, _ bool) bool { return !r.store.Lacks(types.NodeId(name)) })
 	r.handover.expireInherited(now, view)
 	for id := range r.store.EachID() {
 		m := view.Get(string(id))

@@ -1,0 +1,124 @@
+package values
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/node/entries"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
+	"github.com/nekton-go/nekton/types"
+)
+
+// readers are the first processes of all members except old.
+type readers struct{ old string }
+
+func (r readers) ReadsDiffs(name string, mark uint32) bool {
+	return name != r.old && mark == firstMark(name)
+}
+func (r readers) AllReadDiffs() bool { return r.old == "" }
+
+func firstMark(name string) uint32 { return swim.Mark(name, claimOf(name).Stamp.Life) }
+
+// changedPeer returns a peer whose value has changed a few times since the reader got it.
+func changedPeer(t *testing.T, reader *peer, name string, size, changes int) *peer {
+	owner := newPeer(t, name, size)
+	reader.list(0, name)
+	reader.Receive(0, reader.view, name, owner.ownDelta())
+	for i := range changes {
+		value := make([]byte, size)
+		copy(value, fmt.Sprint("change ", i))
+		if err := owner.store.Map(types.NodeId(name)).Prepare("k", value)(owner.store, time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return owner
+}
+
+// ask returns the entries with which an owner answers a request for its metadata.
+func (p *peer) ask(owner *peer) []byte {
+	rest := swim.Frame{Kind: swim.FrameRest, From: repair.Row{Claim: claimOf(p.self)}}
+	p.request(&rest, owner.self)
+	var answer swim.Frame
+	owner.Frame(0, owner.view, nil, &rest, &answer)
+	return answer.State
+}
+
+func (p *peer) receiveState(state []byte) {
+	p.BeginMessage()
+	p.Frame(0, p.view, nil, &swim.Frame{Kind: swim.FrameState, State: state}, new(swim.Frame))
+}
+
+func TestAFailedDifferenceIsFollowedByTheWholeValue(t *testing.T) {
+	for _, isGossiped := range []bool{true, false} {
+		a := newPeer(t, "a", 10)
+		b := changedPeer(t, a, "b", 4000, 1)
+		corrupt := bytes.Replace(a.ask(b), []byte("change"), []byte("damage"), 1)
+		if delta, _ := entries.Find(corrupt, entries.Delta); isGossiped {
+			a.BeginMessage()
+			a.Receive(0, a.view, "b", delta)
+		} else {
+			a.receiveState(corrupt)
+		}
+		if value, _ := a.store.Get("b", "k"); value[0] != 0 || !a.store.Lacks("b") {
+			t.Fatalf("after a wrong checksum, the value begins with %.8q", value)
+		}
+		state := a.ask(b)
+		a.receiveState(state)
+		if len(state) < 4000 || a.store.Hash("b") != b.store.Hash("b") || len(a.diffs.failed) > 0 {
+			t.Errorf("the next fetch brings %d bytes, and leaves the failures %v", len(state), a.diffs.failed)
+		}
+	}
+}
+
+func TestTheDeltasOfAFrameShareOneBudget(t *testing.T) {
+	const size, changes = 64 << 10, store.MaxDelta / (64 << 10)
+	a := newPeer(t, "a", 10)
+	b, c := changedPeer(t, a, "b", size, changes), changedPeer(t, a, "c", size, changes)
+	a.receiveState(slices.Concat(a.ask(b), a.ask(c)))
+	if a.store.Lacks("b") || !a.store.Lacks("c") {
+		t.Errorf("the node lacks %v, want only c", slices.Collect(a.store.Lacking()))
+	}
+	if size := len(a.ask(c)); size < 64<<10 {
+		t.Errorf("the next fetch brings only %d bytes", size)
+	}
+}
+
+func TestDifferencesGoOnlyToProcessesThatReadThem(t *testing.T) {
+	for name, c := range map[string]struct {
+		old                 string
+		mark                uint32
+		inPacket, inAnswers bool
+	}{
+		"all read them":                 {"", firstMark("a"), true, true},
+		"the receiver does not":         {"a", firstMark("a"), false, false},
+		"another member does not":       {"c", firstMark("a"), false, true},
+		"the packet is for a successor": {"", firstMark("a") + 1, false, true},
+	} {
+		a := newPeer(t, "a", 10)
+		b := changedPeer(t, a, "b", 4000, 1)
+		b.diffs.readers = readers{c.old}
+		p := swim.Packet{To: probe.Peer{Name: "a"}, For: c.mark, Room: 1400}
+		b.Piggyback(0, b.view, &p, nil)
+		inPacket, inAnswers := bytes.Contains(p.Pieces[0], []byte("change")), len(a.ask(b)) < 4000
+		if inPacket != c.inPacket || inAnswers != c.inAnswers {
+			t.Errorf("%s: there is a difference in a packet: %v, and in an answer: %v", name, inPacket, inAnswers)
+		}
+	}
+}
+
+func TestDifferencesExpireWhenAValueStopsChanging(t *testing.T) {
+	a := newPeer(t, "a", 10)
+	b := changedPeer(t, a, "b", 4000, 1)
+	for range 2 {
+		b.Forget(0, b.view, func(types.NodeId) bool { return true })
+	}
+	if len(a.ask(b)) < 4000 {
+		t.Error("the difference is still kept")
+	}
+}
