@@ -49,6 +49,8 @@ type Node struct {
 	keyLog monitor.KeyLog
 	client atomic.Pointer[nekton.Config] // the Config for sending queries, with the same keys
 
+	decoders gobwire.Decoders
+
 	// Locks are acquired in the order in which they are declared.
 
 	phase        sync.Mutex // held by Start and Stop
@@ -139,6 +141,7 @@ func newNode(c Config, intervals types.GossipIntervals) *Node {
 	cfg := node.Config{
 		Name: string(c.Name), Domain: c.Domain, Protocol: node.Protocol(intervals),
 		Store: store.Config{MaxValue: maxRecord, MaxRecord: maxRecord},
+		Parts: node.Batches, BatchLimits: batchLimits(),
 	}
 	core, badName := node.New(cfg)
 	if badName != nil {

@@ -129,7 +129,7 @@ func (g *Node) decode(id types.NodeId, key types.StoreKey, value any) any {
 	if !ok {
 		return value
 	}
-	value, err := encoded.Decode()
+	value, err := encoded.Decode(&g.decoders)
 	if err != nil {
 		g.warn(string(id)+"/"+string(key), "cannot decode a peer's value; register its type with gob on all nodes",
 			"peer", id, "key", key, "error", err)
@@ -155,9 +155,11 @@ func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 		b, err = gobwire.EncodeValue(nil)
 	}
 	g.mu.Lock()
-	old, ok := g.node.Values.Get(g.self, key)
+	own := g.node.Values.Map(g.self)
 	g.mu.Unlock()
-	same := ok && equal(old, b) // without the lock, since it may call the application's decoder
+	old, ok := own.Get(key)
+	same := ok && g.equal(old, b) // without the lock, since it may call the application's decoder
+	set := own.Prepare(key, b)
 	g.do(func(_ time.Duration, n *node.Node) {
 		r := g.row(g.self)
 		r.values[key] = value
@@ -165,7 +167,7 @@ func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 		if same {
 			return // applications set their values periodically, and a new version would be gossiped each time
 		}
-		err = n.Values.Set(r.updated, key, b)
+		err = set(n.Values, r.updated)
 		if err != nil {
 			return // the value exceeds a limit, and peers keep the previous one
 		}
@@ -178,12 +180,12 @@ func (g *Node) UpdateSelf(key types.StoreKey, value interface{}) {
 }
 
 // equal reports whether two encodings decode to equal values. Equal maps can have different encodings.
-func equal(a, b []byte) bool {
+func (g *Node) equal(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	x, err := gobwire.DecodeValue(a)
-	y, err2 := gobwire.DecodeValue(b)
+	x, err := g.decoders.DecodeValue(a)
+	y, err2 := g.decoders.DecodeValue(b)
 	return err == nil && err2 == nil && reflect.DeepEqual(x, y)
 }
 
@@ -268,7 +270,7 @@ func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 		values[id] = types.StoreMap{}
 		held := g.observe(id).stored
 		for key, value := range info.Value {
-			values[id][key] = storedForm(value, held[key])
+			values[id][key] = g.storedForm(value, held[key])
 		}
 	}
 	g.mu.Lock()
@@ -291,13 +293,13 @@ func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 
 // storedForm encodes a peer's value, so that every reader gets a copy. It returns the held value if that is equal: each push-pull repeats
 // all values, and another encoding of the same map would cause an event.
-func storedForm(value, held any) any {
+func (g *Node) storedForm(value, held any) any {
 	b, err := gobwire.EncodeValue(value)
 	if err != nil {
 		return value
 	}
 	if old, ok := held.(*gobwire.Encoded); ok && len(old.Bytes) == len(b) {
-		if decoded, err := old.Decode(); err == nil && reflect.DeepEqual(decoded, value) {
+		if decoded, err := old.Decode(&g.decoders); err == nil && reflect.DeepEqual(decoded, value) {
 			return old
 		}
 	}

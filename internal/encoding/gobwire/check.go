@@ -3,6 +3,9 @@ package gobwire
 import (
 	"encoding/binary"
 	"math"
+	"slices"
+
+	"github.com/nekton-go/nekton/internal/encoding/diff"
 )
 
 // encoding/gob is not hardened against untrusted input. It allocates a map of the declared size before reading any entry, and recurses
@@ -59,28 +62,30 @@ type checker struct {
 	memory int // remaining memory budget, in bytes
 	bad    bool
 
+	// If sorts is set, the output has the entries of each map in order, and the type definitions too, since gob writes those as it meets them.
+	sorts            bool
+	definitionStarts []int
+
 	described []byte // output: the type definitions
 	value     []byte // output: the value
 }
 
 // check returns a stream that is equivalent to b and safe for gob to decode. ok is false if b is not exactly one well-formed value, or if
 // the decoded value would need more than memory bytes.
-func check(b []byte, memory int) (safe []byte, ok bool) {
-	c := checker{rest: b, types: map[int64]gobType{}, memory: memory, value: make([]byte, 0, len(b))}
+func check(b []byte, memory int) (safe stream, ok bool) { return new(checker).run(b, memory) }
+
+func (c *checker) run(b []byte, memory int) (safe stream, ok bool) {
+	c.rest = b
+	c.memory = memory
+	c.types = map[int64]gobType{}
+	c.value = make([]byte, 0, len(b))
 	c.single(c.typeID(false), 0)
 	if c.bad || len(c.b) > 0 || len(c.rest) > 0 {
-		return nil, false
+		return stream{}, false
 	}
-	return appendMessage(c.described, c.value), true
+	diff.SortParts(c.described, c.definitionStarts)
+	return stream{definitions: c.described, value: c.value, memory: memory - c.memory}, true
 }
-
-// appendMessage appends a length-prefixed message.
-func appendMessage(b, message []byte) []byte {
-	return append(binary.BigEndian.AppendUint32(append(b, longUint), uint32(len(message))), message...)
-}
-
-// longUint is gob's prefix for a four-byte unsigned integer.
-const longUint = 0xfc
 
 // charge deducts n elements of the given size from the memory budget, and fails the check if the budget is exceeded.
 func (c *checker) charge(n, size int) {
@@ -167,6 +172,9 @@ func (c *checker) typeID(within bool) int64 {
 			return id
 		}
 		c.define(-id)
+		if c.sorts {
+			c.definitionStarts = append(c.definitionStarts, len(c.described))
+		}
 		c.described, c.value = appendMessage(c.described, c.value[at:]), c.value[:at]
 		if len(c.b) > 0 {
 			if !within {
@@ -311,12 +319,7 @@ func (c *checker) readDescribed(t gobType, depth int) {
 			c.read(t.elem, depth)
 		}
 	case gobMap:
-		n := c.count(2)
-		c.charge(n, c.size(t.key)+c.size(t.elem))
-		for ; n > 0 && !c.bad; n-- {
-			c.read(t.key, depth)
-			c.read(t.elem, depth)
-		}
+		c.readMap(t, depth)
 	case gobStruct:
 		c.eachField(len(t.fields), func(field int) { c.read(t.fields[field-1], depth) })
 	case gobEncoder, binaryMarshaler, textMarshaler:
@@ -324,6 +327,20 @@ func (c *checker) readDescribed(t gobType, depth int) {
 	default:
 		c.bad = true // undefined type
 	}
+}
+
+func (c *checker) readMap(t gobType, depth int) {
+	n := c.count(2)
+	c.charge(n, c.size(t.key)+c.size(t.elem))
+	starts := make([]int, 0, 32) // usually on the stack
+	for ; n > 0 && !c.bad; n-- {
+		if c.sorts {
+			starts = append(starts, len(c.value))
+		}
+		c.read(t.key, depth)
+		c.read(t.elem, depth)
+	}
+	diff.SortParts(c.value, starts)
 }
 
 // readInterface reads an interface value: the name of the concrete type (empty for nil), any new type definitions, the type ID, and the
@@ -337,5 +354,10 @@ func (c *checker) readInterface(depth int) {
 	at := len(c.value)
 	c.value = append(c.value, longUint, 0, 0, 0, 0)
 	c.single(id, depth+1)
-	binary.BigEndian.PutUint32(c.value[at+1:], uint32(len(c.value)-at-5))
+	length := len(c.value) - at - 5
+	if c.sorts { // this output is sent, so a shorter length is worth moving the value
+		c.value = slices.Replace(c.value, at, at+5, appendLength(nil, length)...)
+	} else {
+		binary.BigEndian.PutUint32(c.value[at+1:], uint32(length))
+	}
 }

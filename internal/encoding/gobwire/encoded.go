@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// An Encoded is a value that may be read many times. Gob compiles a decoder for each value, which takes far longer than copying the
-// result, so the first result is cached, and readers get deep copies of it. An Encoded is safe for concurrent use.
+// An Encoded is a value that may be read many times. Decoding takes far longer than copying the result, so the first result is cached,
+// and readers get deep copies of it. An Encoded is safe for concurrent use.
 type Encoded struct {
 	Bytes []byte // from [EncodeValue]; they must not change
 
@@ -21,15 +21,15 @@ const maxExpansion = 16
 
 // Decode is like [DecodeValue], but uses the cache. The caller may modify the result. Errors are not cached, since the type may be
 // registered later.
-func (e *Encoded) Decode() (any, error) {
+func (e *Encoded) Decode(ds *Decoders) (value any, err error) {
 	if kept := e.kept.Load(); kept != nil {
 		return deepCopy(*kept), nil
 	}
-	value, err := DecodeValue(e.Bytes)
+	used, err := ds.decode("value", e.Bytes, MaxValueMemory, &value)
 	if err != nil || !isCopyable(reflect.ValueOf(value)) {
 		return value, err
 	}
-	if _, isCompact := check(e.Bytes, maxExpansion*len(e.Bytes)); isCompact {
+	if used <= maxExpansion*len(e.Bytes) {
 		kept := deepCopy(value)
 		e.kept.Store(&kept)
 	}

@@ -61,7 +61,7 @@ func TestReadersCannotChangeEachOthersValues(t *testing.T) {
 			go func() {
 				defer readers.Done()
 				for range 3 {
-					value, err := e.Decode()
+					value, err := e.Decode(new(Decoders))
 					if err != nil || !reflect.DeepEqual(value, want) {
 						t.Errorf("read %+v, %v; want %+v", value, err, want)
 						return
@@ -90,7 +90,7 @@ func TestOnlyCompactAndCopyableValuesAreKept(t *testing.T) {
 		{"many empty structs", nested{List: make([]nested, 10_000)}, false},
 	} {
 		e := encodedOf(t, tt.value)
-		if _, err := e.Decode(); err != nil {
+		if _, err := e.Decode(new(Decoders)); err != nil {
 			t.Fatal(err)
 		}
 		if isKept := e.kept.Load() != nil; isKept != tt.isKept {

@@ -52,7 +52,7 @@ func DecodeMeta(b []byte) (Meta, error) {
 		return Meta{}, fmt.Errorf("gobwire: node metadata is %d bytes, limit %d", len(b), MaxMeta)
 	}
 	var m bridgedMeta
-	if err := decode("meta", b, MaxValueMemory, &m); err != nil {
+	if _, err := new(Decoders).decode("meta", b, MaxValueMemory, &m); err != nil {
 		return Meta{}, err
 	}
 	return Meta{types.NodeMetaInfo{

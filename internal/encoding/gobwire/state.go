@@ -19,7 +19,7 @@ func EncodeState(nodes types.NodeInfoMap) ([]byte, error) {
 // an error.
 func DecodeState(b []byte, memory int) (types.NodeInfoMap, error) {
 	var nodes types.NodeInfoMap
-	if err := decode("state", b, memory, &nodes); err != nil {
+	if _, err := new(Decoders).decode("state", b, memory, &nodes); err != nil {
 		return nil, err
 	}
 	return nodes, nil

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/nekton-go/nekton/internal/encoding/diff"
 )
 
 // maxDepth limits the nesting depth of slices, maps, structs, pointers and interfaces in a value.
@@ -18,6 +20,8 @@ const MaxValueMemory = 32 << 20
 
 // EncodeValue encodes a value for [DecodeValue]. Its type must be a basic type, a slice of a basic type, or registered with gob.Register.
 // The value must not be modified during the call.
+//
+// If the value can travel as a difference, its maps are sorted. The result is never longer than gob's own, for which the limits are stated.
 func EncodeValue(v any) ([]byte, error) {
 	no := func(reason string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot encode %T for other nodes: %s", v, reason)
@@ -29,8 +33,15 @@ func EncodeValue(v any) ([]byte, error) {
 	if err != nil {
 		return no(err.Error())
 	}
-	if _, ok := check(b, MaxValueMemory); !ok {
+	c := checker{sorts: diff.InRange(b)}
+	checked, ok := c.run(b, MaxValueMemory)
+	if !ok {
 		return no("decoding it would exceed the memory limit")
+	}
+	if c.sorts {
+		if sorted := checked.bytes(); len(sorted) <= len(b) {
+			return sorted, nil
+		}
 	}
 	return b, nil
 }
@@ -44,13 +55,11 @@ func encode(v any) (_ []byte, err error) {
 }
 
 // DecodeValue decodes a value from untrusted input. The result does not alias b. An unregistered type is an error.
-func DecodeValue(b []byte) (v any, err error) {
-	err = decode("value", b, MaxValueMemory, &v)
-	return v, err
-}
+func DecodeValue(b []byte) (any, error) { return new(Decoders).DecodeValue(b) }
 
-// decode validates a gob stream, and decodes its single value into out. what names the payload in errors.
-func decode(what string, b []byte, memory int, out any) (err error) {
+// decode validates a gob stream, and decodes its single value into out. what names the payload in errors. used is how much of memory the
+// value is estimated to take.
+func (ds *Decoders) decode(what string, b []byte, memory int, out any) (used int, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("gobwire: malformed %s: %w", what, err)
@@ -59,9 +68,9 @@ func decode(what string, b []byte, memory int, out any) (err error) {
 	defer recoverAsError(&err)
 	safe, ok := check(b, memory)
 	if !ok {
-		return errors.New("not one complete value, or nested too deep, or too large when decoded")
+		return 0, errors.New("not one complete value, or nested too deep, or too large when decoded")
 	}
-	return gob.NewDecoder(bytes.NewReader(safe)).Decode(out)
+	return safe.memory, ds.decodeChecked(safe, out)
 }
 
 // recoverAsError converts a panic in a custom encoder or decoder into an error. It must be called with defer.

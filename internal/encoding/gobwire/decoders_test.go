@@ -1,0 +1,91 @@
+package gobwire
+
+import (
+	"bytes"
+	"encoding/gob"
+	"reflect"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/heartbeat"
+)
+
+// mixedRecord has a map with several types, which gob defines in the order in which it meets them.
+func mixedRecord(beat int) heartbeat.Record {
+	gob.Register(heartbeat.Record{})
+	gob.Register([2]int{})
+	gob.Register(map[int]any{})
+	r := heartbeat.New(1, beat, heartbeat.UsualDisks)
+	r.Details["array"] = [2]int{1, 2}
+	r.Details["map"] = map[int]any{1: []string{"one"}, 2: 2.0}
+	return r
+}
+
+func mustEncodeValue(t *testing.T, v any) []byte {
+	t.Helper()
+	b, err := EncodeValue(v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestALargeValueHasOneEncodingThatGobReads(t *testing.T) {
+	want := mixedRecord(1)
+	b := mustEncodeValue(t, want)
+	for range 50 {
+		if !bytes.Equal(b, mustEncodeValue(t, want)) {
+			t.Fatal("two encodings differ")
+		}
+	}
+	var got any
+	if err := gob.NewDecoder(bytes.NewReader(b)).Decode(&got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("gob reads %v, %v", got, err)
+	}
+}
+
+// A longer encoding could exceed a limit that gob's own fits.
+func TestSortingMakesNoValueLonger(t *testing.T) {
+	gob.Register([]any{})
+	gob.Register([2]int{})
+	for size := range 300 {
+		part := strings.Repeat("x", size)
+		var v any = []any{make([]byte, 2000), []any{part, [2]int{}, part}}
+		if own, _ := encode(&v); len(mustEncodeValue(t, v)) > len(own) {
+			t.Errorf("with parts of %d bytes, the encoding is longer than gob's", size)
+		}
+	}
+}
+
+func TestKeptDecodersSaveAllocations(t *testing.T) {
+	var ds Decoders
+	b := mustEncodeValue(t, mixedRecord(1))
+	fresh := testing.AllocsPerRun(5, func() { _, _ = DecodeValue(b) })
+	if kept := testing.AllocsPerRun(5, func() { _, _ = ds.DecodeValue(b) }); kept > fresh*2/3 {
+		t.Errorf("%v allocations, and %v with a new decoder", kept, fresh)
+	}
+}
+
+func TestDecodersAreSharedAndOutliveErrors(t *testing.T) {
+	var ds Decoders
+	var readers sync.WaitGroup
+	for beat := range 4 {
+		want := mixedRecord(beat)
+		good := mustEncodeValue(t, want)
+		unregistered := bytes.Replace(good, []byte("float64"), []byte("float65"), 1)
+		readers.Add(1)
+		go func() {
+			defer readers.Done()
+			for range 5 {
+				if _, err := ds.DecodeValue(unregistered); err == nil {
+					t.Error("an unregistered type is accepted")
+				}
+				if got, err := ds.DecodeValue(good); err != nil || !reflect.DeepEqual(got, want) {
+					t.Errorf("beat %d is read as %v, %v", beat, got, err)
+				}
+			}
+		}()
+	}
+	readers.Wait()
+}
