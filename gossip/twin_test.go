@@ -39,3 +39,24 @@ func TestAReplacementKeepsItsQuorum(t *testing.T) {
 		})
 	}
 }
+
+// The duplicate crashes before the older process has heard of it. That process is no seed, and the lists have the duplicate's address.
+func TestAProcessRejoinsAfterAShortLivedDuplicate(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for life := time.Duration(0); life < 40*time.Millisecond; life += 2 * time.Millisecond {
+		playSites(t, func(s *sites) {
+			s.name("e1", "e2", "e3")
+			s.start("e1", "e2", "e3")
+			s.cluster["e3"] = types.NodeUpdate{Addr: "e3-twin", ClusterDomain: "e", QuorumMember: true}
+			s.nodes["e1"].UpdateCluster(s.cluster)
+			s.nodes["e2"].UpdateCluster(s.cluster)
+			duplicate := s.launchTwin("e3", "e1", "e2")
+			time.Sleep(life)
+			s.must(duplicate.Stop(0))
+			time.Sleep(5 * time.Minute)
+			if isReplaced := s.nodes["e3"].GetSelfStatus() == down; !isReplaced {
+				s.allAreUp()
+			}
+		})
+	}
+}
