@@ -81,6 +81,7 @@ func (n *Node) emitMissed(names []string) {
 	for _, name := range names {
 		n.events = append(n.events, Event{Kind: Missed, Name: name})
 		n.reviewForgetting(name)
+		n.endMention(n.departures.missed[name])
 	}
 }
 

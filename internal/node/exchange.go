@@ -37,6 +37,9 @@ func (n *Node) Frame(now time.Duration, dial *swim.Dial, f *swim.Frame) (answer 
 	n.broadcasts.Contacted(now)
 	for i := range f.Rows {
 		n.noteGoodbye(now, &f.Rows[i].Claim)
+		if n.rollCall != nil {
+			n.rollCall.NoteRow(now, &f.Rows[i].Claim)
+		}
 	}
 
 	requested, out := n.values.Frame(now, view, dial, f, &answer)

@@ -45,7 +45,7 @@ func (n *Node) inactiveDomains() (domains []string) {
 	return slices.Compact(domains)
 }
 
-// misses reports whether a peer is alive on neither wire protocol, or does not seem to list this node.
+// misses reports whether a peer is not alive, or does not seem to list this node.
 func (n *Node) misses(name string) bool {
 	if m := n.core.View().Get(name); m.State.Live() {
 		return m.State == member.Suspect || !n.core.Lists(name)
@@ -69,6 +69,17 @@ func (n *Node) continueRollCall(now time.Duration, r *swim.Ready) {
 	}
 	if out.Recount {
 		n.recountAt = now
+	}
+}
+
+// endMention treats the departure of a peer that this node knew only from a member's list like any other, so a lost site has its probation.
+func (n *Node) endMention(d Departure) {
+	if n.rollCall == nil {
+		return
+	}
+	hasEnded := n.rollCall.EndMention(d.Since, d.Name)
+	if id := n.ID(d.Name); hasEnded && !n.Lives(id) {
+		n.Quorum.HandlePeerLeft(d.Since, id)
 	}
 }
 

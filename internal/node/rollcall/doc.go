@@ -34,10 +34,10 @@
 //
 // The argument needs no clock synchronization, and no agreement on the membership. It does not make quorum a lock: until a statement
 // arrives, A may show B as DOWN. That window is what keeps real failures fast. A statement counts only if its author was missed when it
-// made it, and a node with healthy links is missed only once it has stopped.
+// made it, and only for that absence, so a pause or a restart does not delay the report of a later failure.
 //
 // On a link that is barely good enough for a probe, a member fails and returns again and again. Calls therefore go on after its failure,
-// and a statement stays in force when its author returns.
+// and a statement stays in force if its author has returned from a failure within a statement's lifetime.
 //
 // # The alternative
 //

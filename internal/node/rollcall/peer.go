@@ -14,6 +14,12 @@ type peer struct {
 	// isRelayed says that a probe of the peer has needed a relay, and that the peer has not replied to a call since.
 	isRelayed bool
 
+	// recoversUntil is a statement's lifetime after the peer's process has returned from a failure.
+	recoversUntil time.Duration
+
+	// refusedAt is when the peer's process first seemed to refuse a connection, or member.Never.
+	refusedAt time.Duration
+
 	// listsUntil is when the peer's claim that it lists this node expires.
 	listsUntil time.Duration
 
@@ -21,6 +27,7 @@ type peer struct {
 	// back.
 	life   member.Life
 	number uint64
+	made   time.Duration
 }
 
 // transit is the most that a statement is assumed to spend on the network. If it takes longer, a stopped node may count as running.
@@ -28,15 +35,43 @@ const transit = time.Second
 
 func (p *peer) hasSeen(s *statement) bool { return s.life == p.life && s.number <= p.number }
 
-// followKnown makes the peers those that the application has named.
-func (p *Part) followKnown() {
+// hasExited reports whether the row of a peer shows that its process has ended. A firewall refuses connections too, so a refusal proves
+// nothing if the peer needs a relay, or has made a statement after an earlier refusal.
+func (p *peer) hasExited(m *member.Member) bool {
+	mayBeFirewall := p.isRelayed || p.made-transit > p.refusedAt
+	return m.State == member.Left || m.State == member.Dead && m.Refused && !mayBeFirewall
+}
+
+// report passes the state of a peer on to the owner.
+func (p *Part) report(peer *peer) {
+	r := peer.Report
+	r.RunsUntil = max(r.RunsUntil, p.mentions[peer.Name].until)
+	p.out.Reports = append(p.out.Reports, r)
+}
+
+// miss notes that this node misses a peer. Statements from an earlier absence, such as a pause or a restart, say nothing about this one.
+// They stay in force only soon after a failure, because a link that is barely good enough for a probe fails again and again.
+func (p *Part) miss(now time.Duration, peer *peer) {
+	if peer.missedSince != member.Never {
+		return
+	}
+	peer.missedSince = now
+	if now >= peer.recoversUntil {
+		peer.RunsUntil = 0
+		p.report(peer)
+	}
+}
+
+// FollowKnown makes the peers those that the application has named. Each turn calls it too.
+func (p *Part) FollowKnown() {
 	before := p.peers
 	p.peers = make(map[uint64]*peer, len(before))
 	for _, name := range p.cfg.Known() {
 		id := member.Hash(name)
 		p.peers[id] = before[id]
 		if before[id] == nil {
-			p.peers[id] = &peer{Report: Report{Name: name}, missedSince: member.Never}
+			p.peers[id] = &peer{Report: Report{Name: name}, missedSince: member.Never, refusedAt: member.Never}
+			p.report(p.peers[id])
 		}
 	}
 }
@@ -45,14 +80,28 @@ func (p *Part) followKnown() {
 func (p *Part) Follow(now time.Duration, c *member.Change) {
 	m := &c.Member
 	peer := p.peers[member.Hash(m.Name)]
+	if m.State != member.Alive {
+		p.EndMention(now, m.Name)
+	}
+	if peer == nil {
+		return
+	}
+	if c.Restarted {
+		peer.recoversUntil = 0
+		peer.refusedAt = member.Never
+	} else if c.Was == member.Dead && m.State.Live() {
+		peer.recoversUntil = now + p.lifetime()
+	}
+	if m.Refused {
+		peer.refusedAt = min(peer.refusedAt, now)
+	}
 	switch {
-	case peer == nil:
-	case m.State == member.Left, m.State == member.Dead && m.Refused: // the peer's process has ended
+	case peer.hasExited(m):
 		peer.missedSince = now
 		peer.RunsUntil = 0
-		p.out.Reports = append(p.out.Reports, peer.Report)
+		p.report(peer)
 	case m.State != member.Alive:
-		peer.missedSince = min(peer.missedSince, now)
+		p.miss(now, peer)
 		p.sweep.wake(now)
 	case !peer.isRelayed:
 		peer.missedSince = member.Never
@@ -80,7 +129,7 @@ func (p *Part) ListsUntil(name string) time.Duration {
 // IsHeardOf reports whether a peer counted as running at the latest turn.
 func (p *Part) IsHeardOf(name string) bool {
 	peer := p.peers[member.Hash(name)]
-	return peer != nil && p.sweep.last < peer.RunsUntil
+	return peer != nil && p.sweep.last < max(peer.RunsUntil, p.mentions[name].until)
 }
 
 // noteSender records what a roll shows about the link to its sender.
@@ -107,11 +156,12 @@ func (p *Part) noteStatement(s *statement) {
 		return
 	}
 	peer.life, peer.number = s.life, s.number
+	peer.made = s.made
 	peer.Inactive = s.inactive
 	if s.made-transit > peer.missedSince {
 		peer.RunsUntil = max(peer.RunsUntil, s.made+p.lifetime())
 	}
-	p.out.Reports = append(p.out.Reports, peer.Report)
+	p.report(peer)
 }
 
 // noteTraffic treats any message from a suspect as a statement. On a link that is too slow for a probe, the late ack is the first such
@@ -120,6 +170,6 @@ func (p *Part) noteTraffic(peer *peer) {
 	m := p.cfg.View.Get(peer.Name)
 	if until := m.Heard + p.lifetime(); m.State == member.Suspect && m.Heard > peer.missedSince && until > peer.RunsUntil {
 		peer.RunsUntil = until
-		p.out.Reports = append(p.out.Reports, peer.Report)
+		p.report(peer)
 	}
 }

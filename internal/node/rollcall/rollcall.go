@@ -35,11 +35,14 @@ type Part struct {
 	wants      map[uint32]interval
 	statements map[uint64]statement
 
+	// mentions includes nodes that are not known yet, since the application may name them after the join.
+	mentions map[string]interval
+
 	sweep sweep
 	out   Outcome
 }
 
-// An interval is the time for which this node holds a want.
+// An interval is the time for which this node holds a want or a mention.
 type interval struct{ since, until time.Duration }
 
 // A Report is the state of a known peer, for package quorum.
@@ -78,6 +81,7 @@ func New(cfg Config) *Part {
 	return &Part{
 		cfg: cfg, self: member.Hash(cfg.View.Self().Name),
 		peers: map[uint64]*peer{}, wants: map[uint32]interval{}, statements: map[uint64]statement{},
+		mentions: map[string]interval{},
 	}
 }
 
@@ -97,7 +101,7 @@ func (p *Part) lifetime() time.Duration { return max(minLifetime, p.span()) }
 func (p *Part) Ready(now time.Duration) Outcome {
 	if now >= p.sweep.due {
 		p.expire(now)
-		p.followKnown()
+		p.FollowKnown()
 		p.issueWants(now)
 		p.takeTurn(now)
 	}
@@ -107,9 +111,10 @@ func (p *Part) Ready(now time.Duration) Outcome {
 	return out
 }
 
-// expire drops the wants and statements whose time is over.
+// expire drops the wants, mentions and statements whose time is over.
 func (p *Part) expire(now time.Duration) {
 	maps.DeleteFunc(p.wants, func(_ uint32, held interval) bool { return held.until <= now })
+	p.expireMentions(now)
 	for _, author := range slices.Sorted(maps.Keys(p.statements)) {
 		if now < p.statements[author].made+p.lifetime() {
 			continue
@@ -117,7 +122,7 @@ func (p *Part) expire(now time.Duration) {
 		delete(p.statements, author)
 		if peer := p.peers[author]; peer != nil && peer.Inactive != nil {
 			peer.Inactive = nil
-			p.out.Reports = append(p.out.Reports, peer.Report)
+			p.report(peer)
 		}
 	}
 }
@@ -130,7 +135,7 @@ func (p *Part) issueWants(now time.Duration) {
 			peer.missedSince = member.Never
 			continue
 		}
-		peer.missedSince = min(peer.missedSince, now)
+		p.miss(now, peer)
 		lasts := min(firstWant+wantGrowth*(now-peer.missedSince), p.span())
 		p.holdWant(now, uint32(id), now+lasts)
 		p.noteTraffic(peer)
