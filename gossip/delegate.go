@@ -20,8 +20,8 @@ func (g *Node) encodeMeta() ([]byte, error) {
 const maxMetas = 1 << 12
 
 func (g *Node) decodeMeta(b []byte) (gobwire.Meta, error) {
-	g.wires.Lock()
-	defer g.wires.Unlock()
+	g.decoding.Lock()
+	defer g.decoding.Unlock()
 	if meta, known := g.metas[string(b)]; known {
 		return meta, nil
 	}
@@ -33,6 +33,15 @@ func (g *Node) decodeMeta(b []byte) (gobwire.Meta, error) {
 		g.metas[string(b)] = meta
 	}
 	return meta, err
+}
+
+// isOriginal reports whether a member runs libopenstorage/gossip. admit has put its metadata into the cache.
+func (g *Node) isOriginal(encoded []byte) bool {
+	if len(encoded) == 0 {
+		return false // only the member's leave is known
+	}
+	meta, _ := g.decodeMeta(encoded)
+	return meta.Bridge == ""
 }
 
 // admit rejects members of other clusters. Its error texts are sent to the rejected peer.
@@ -68,8 +77,9 @@ func (g *Node) state(bool) []byte {
 	for _, id := range g.node.Quorum.Nodes() {
 		info, _ := g.info(id)
 		_, _, ours := g.node.Values.Version(id)
+		on, m := g.node.Listing(id)
 		switch r := g.rows[id]; {
-		case id == g.self, ours && livesOn(g.node, string(id)):
+		case id == g.self, ours && on == g.node && m.State.Live():
 			info.Value = g.published(id)
 			info.LastUpdateTs = now
 		case r.values != nil:
@@ -88,6 +98,13 @@ func (g *Node) state(bool) []byte {
 		b, _ = gobwire.EncodeState(types.NodeInfoMap{g.self: nodes[g.self]})
 	}
 	return b
+}
+
+// takesRelayed reports whether a peer's values come from memberlist's protocol. Maps have no versions there, so they count only for a peer
+// on which that protocol decides, or of which only originals may know. It is called with mu held.
+func (g *Node) takesRelayed(id types.NodeId) bool {
+	on, m := g.node.Listing(id)
+	return on != g.node || m.State == member.Unknown && g.node.HasOriginals()
 }
 
 // merge stores the user state that a peer has sent.

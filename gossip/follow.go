@@ -1,7 +1,10 @@
 package gossip
 
 import (
+	"cmp"
 	"maps"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/inspect"
@@ -16,8 +19,9 @@ func (g *Node) follow(now time.Duration, n *node.Node, events []node.Event) {
 	for i := range events {
 		switch e := &events[i]; e.Kind {
 		case node.Changed:
-			g.followMember(n, e)
 			g.followProcess(n, e)
+			g.followListing(now, n.ID(e.Name))
+			g.followTombstone(n, e)
 		case node.Missed:
 			g.followMissed(now, n, e.Name)
 		case node.Published:
@@ -28,37 +32,63 @@ func (g *Node) follow(now time.Duration, n *node.Node, events []node.Event) {
 	}
 }
 
-// A listing is a member's latest state and the time of that change. While the member is live on one wire protocol, its departure from the
-// other is ignored.
+// A listing is the latest result of [node.Node.Listing] that has been logged and counted. It outlasts memberlist's protocol.
 type listing struct {
 	state member.State
 	since time.Time
+	addr  netip.AddrPort
+
+	// life is the process on nekton's protocol whose join or restart has been counted.
+	life member.Life
 }
 
-// followMember records a change of membership in g.members, and logs and counts it.
-func (g *Node) followMember(n *node.Node, e *node.Event) {
-	id := n.ID(e.Name)
-	m := e.Change.Member
-	wasLive := g.members[id].state.Live()
-	claim := m.Claim
-	claim.Name = string(id)
-	switch {
-	case n != g.node && (id == g.self || livesOn(g.node, claim.Name)):
-		return // nekton's protocol reports on this member
-	case n == g.node && !m.State.Live() && livesOn(g.beside, e.Name+g.meta.GossipVersion):
-		return // the member may have been rolled back to libopenstorage/gossip
-	case wasLive && e.Change.Restarted && id != g.self:
-		g.membership.NoteRestart(claim, e.Left)
+// followListings calls followListing for all members. A peer can join or depart without an event of its own, when the first original
+// arrives or the last one departs. It is called with mu held.
+func (g *Node) followListings(now time.Duration) {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(g.members)), maps.Keys(g.living()))
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		g.followListing(now, id)
 	}
-	g.membership.NoteState(wasLive, claim, inspect.Why(n, &m))
-	g.members[id] = listing{m.State, time.Now()}
+}
+
+// followListing makes a member's status, its values, the log and the counters agree with [node.Node.Listing]. It may be repeated.
+func (g *Node) followListing(now time.Duration, id types.NodeId) {
+	on, m := g.node.Listing(id)
+	l := g.members[id]
+	if !l.state.Live() && !m.State.Live() {
+		return
+	}
+	if m.State == member.Unknown { // only memberlist's protocol has listed the member
+		m.State, m.Addr = member.Dead, l.addr
+	}
+	if m.State.Live() != l.state.Live() {
+		why := inspect.Why(on, &m)
+		m.Name = string(id)
+		g.membership.NoteState(l.state.Live(), m.Claim, why)
+		g.node.FollowListing(now, id)
+		l = listing{since: time.Now()}
+	}
+	g.members[id] = listing{m.State, l.since, m.Addr, cmp.Or(l.life, m.Stamp.Life)}
+	if r := g.rows[id]; r != nil && r.isRelayed && on == g.node && m.State.Live() {
+		r.generation = m.Stamp.Generation
+		g.followValues(id) // a peer that returns does not send unchanged values again
+	}
+}
+
+// followTombstone notes a change of a member that has already departed, as when it was taken for failed and has left.
+func (g *Node) followTombstone(n *node.Node, e *node.Event) {
+	id := n.ID(e.Name)
+	if on, m := g.node.Listing(id); on == n && m.State != member.Unknown && !m.State.Live() {
+		g.members[id] = listing{state: m.State, since: time.Now(), addr: m.Addr}
+	}
 }
 
 // followMissed lists a departure that this node has learned from a peer.
 func (g *Node) followMissed(now time.Duration, n *node.Node, name string) {
 	id := n.ID(name)
 	if d, ok := n.Missed(name); ok && !g.members[id].state.Live() {
-		g.members[id] = listing{d.State, time.Now().Add(d.Since - now)}
+		g.members[id] = listing{state: d.State, since: time.Now().Add(d.Since - now), addr: d.Addr}
 	}
 }
 
@@ -69,11 +99,20 @@ func (g *Node) forgetDeparted() {
 	maps.DeleteFunc(g.members, func(_ types.NodeId, l listing) bool { return !l.state.Live() && l.since.Before(horizon) })
 }
 
-// followProcess updates the row of a peer that may have restarted.
+// followProcess notes that another process may have taken a member's name. Only nekton's protocol tells processes apart.
 func (g *Node) followProcess(n *node.Node, e *node.Event) {
 	id := n.ID(e.Name)
+	g.isReplaced = g.isReplaced || e.Change.Replaced
+	if n != g.node || id == g.self {
+		return
+	}
+	if l := g.members[id]; e.Change.Restarted && e.Change.Member.State.Live() && l.state.Live() && l.life == e.Change.Predecessor {
+		g.membership.NoteRestart(e.Change.Member.Claim, e.Left)
+		l.life = e.Change.Member.Stamp.Life
+		g.members[id] = l
+	}
 	r := g.rows[id]
-	if r == nil || n != g.node || id == g.self {
+	if r == nil || r.isRelayed {
 		return
 	}
 	r.generation = e.Change.Member.Stamp.Generation
@@ -86,8 +125,9 @@ func (g *Node) followProcess(n *node.Node, e *node.Event) {
 // followValues notes that a peer has published values, which replace any that this node has stored for it.
 func (g *Node) followValues(id types.NodeId) {
 	if r := g.rows[id]; r != nil && id != g.self {
-		r.values = nil // the owner's values replace those set by Update
-		r.updated = g.node.Values.Updated(id)
+		r.values = nil
+		r.isRelayed = false
+		r.updated = cmp.Or(g.node.Values.Updated(id), r.updated)
 		g.notify(id)
 	}
 }

@@ -61,8 +61,7 @@ type Node struct {
 
 	wires      sync.Mutex // guards the fields below; held while joining or leaving on memberlist's protocol
 	memberlist atomic.Pointer[engine.Engine]
-	wanted     time.Time               // when memberlist's protocol was last needed
-	metas      map[string]gobwire.Meta // cache of decoded metadata, keyed by its encoding
+	wanted     time.Time // when memberlist's protocol was last needed
 
 	mu      sync.Mutex // guards the fields below, and both nodes
 	node    *node.Node // on nekton's protocol; holds the statuses
@@ -78,15 +77,19 @@ type Node struct {
 
 	warned map[string]bool // warnings already logged
 	run
+
+	decoding sync.Mutex              // guards metas
+	metas    map[string]gobwire.Meta // cache of decoded metadata, keyed by its encoding
 }
 
 // A run is the state of a node from one Start to the next.
 type run struct {
-	ctx       context.Context // lasts until Stop; nil before the first Start
-	end       context.CancelFunc
-	stopped   bool // Stop has finished
-	hadQuorum bool
-	hasWaited bool // the node has started in an inactive domain, which is active now
+	ctx        context.Context // lasts until Stop; nil before the first Start
+	end        context.CancelFunc
+	stopped    bool // Stop has finished
+	hadQuorum  bool
+	isReplaced bool // another process has taken this node's name
+	hasWaited  bool // the node has started in an inactive domain, which is active now
 
 	provider   types.QuorumProvider
 	activeMap  types.ClusterDomainsActiveMap

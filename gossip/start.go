@@ -149,13 +149,17 @@ func noMessages(context.Context, engine.Request) ([]byte, error) {
 	return nil, errors.New("this program takes no messages")
 }
 
-// watch runs once per second until Stop: it passes the seeds to the protocols, restores overridden statuses, drops expired listings, makes
+// watch runs once per second until Stop: it passes the seeds to the protocols, reviews the listings, restores overridden statuses, makes
 // the protocols forget removed nodes that have failed, and logs changes of the node's own status.
 func (g *Node) watch() {
 	status := types.NODE_STATUS_NOT_IN_QUORUM
 	g.seeds.Watch(g.ctx, time.Second, g.joinState, func(found []netip.AddrPort) {
 		g.do(func(now time.Duration, _ *node.Node) {
+			if !g.runningLocked() {
+				return // Stop is closing the protocols, and leaves the statuses as they are
+			}
 			g.found = found
+			g.followListings(now)
 			g.restoreStatuses(now)
 			g.forgetDeparted()
 			g.forgetRemoved()

@@ -25,7 +25,8 @@ type row struct {
 
 	// values holds this node's own values, or a peer's from memberlist's protocol or from Update. If it is nil, the values from nekton's
 	// protocol apply.
-	values types.StoreMap
+	values    types.StoreMap
+	isRelayed bool // values is from memberlist's protocol
 
 	// published caches the values from nekton's protocol as last read, so that an unchanged value is not decoded again.
 	published types.StoreMap
@@ -262,8 +263,6 @@ func (g *Node) Update(newData types.NodeInfoMap) { g.take(newData, false) }
 
 // take stores peer values from the application or from another node, if they are newer than the local copy. As in the
 // original, the publishers' wall clocks decide which is newer.
-//
-// Updates received over memberlist's protocol are ignored for members that are also alive on nekton's protocol.
 func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 	values := map[types.NodeId]types.StoreMap{}
 	for id, info := range nodes {
@@ -277,7 +276,7 @@ func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 	defer g.mu.Unlock()
 	for id, info := range nodes {
 		held, known := g.node.Quorum.Node(id)
-		if !known || id == g.self || info.Id != id || fromMemberlist && livesOn(g.node, string(id)) {
+		if !known || id == g.self || info.Id != id || fromMemberlist && !g.takesRelayed(id) {
 			continue
 		}
 		r := g.row(id)
@@ -286,6 +285,7 @@ func (g *Node) take(nodes types.NodeInfoMap, fromMemberlist bool) {
 			r.said = info.LastUpdateTs
 			r.generation = info.GenNumber
 			r.values = values[id]
+			r.isRelayed = fromMemberlist
 			g.notify(id)
 		}
 	}

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -47,14 +46,14 @@ func (g *Node) openMemberlist() *engine.Engine {
 	g.mu.Lock()
 	targets := g.targets()
 	own := g.engine
-	if own == nil {
+	if own == nil || g.isReplaced {
 		g.mu.Unlock()
-		return nil // not started yet, or stopped already
+		return nil
 	}
 	at := g.node.Core().View().Self().Addr
 	g.beside = g.node.Beside(node.Config{
 		Name: string(g.self) + g.meta.GossipVersion, Suffix: g.meta.GossipVersion, Protocol: node.Protocol(g.intervals),
-		Meta: meta,
+		Meta: meta, IsOriginal: g.isOriginal,
 	})
 	n := g.beside
 	g.mu.Unlock()
@@ -76,7 +75,6 @@ func (g *Node) closeMemberlist() {
 		_ = e.Close(false) // not a leave: the node may still be in the cluster
 		g.mu.Lock()
 		g.beside = nil
-		maps.DeleteFunc(g.members, func(id types.NodeId, l listing) bool { return l.state.Live() && !g.node.Lives(id) })
 		g.mu.Unlock()
 	}
 }
@@ -88,7 +86,12 @@ func (g *Node) settle() {
 	targets := g.targets()
 	onNekton := others(g.node)
 	onMemberlist := others(g.beside)
+	isReplaced := g.isReplaced
 	g.mu.Unlock()
+	if isReplaced {
+		g.closeMemberlist() // a leave would also apply to the successor, which has the same name
+		return
+	}
 	originals, bridges := g.splitByLibrary(onMemberlist)
 
 	// An original would hang up on nekton's protocol. A bridge supports it, but may so far have met this node only through an original.
@@ -121,8 +124,7 @@ func (g *Node) settle() {
 // splitByLibrary divides members of memberlist's protocol into the originals, and the bridges, which support both protocols.
 func (g *Node) splitByLibrary(members []member.Member) (originals, bridges []member.Member) {
 	for _, m := range members {
-		meta, _ := g.decodeMeta(m.Meta) // admit has checked it
-		if meta.Bridge == "" {
+		if g.isOriginal(m.Meta) {
 			originals = append(originals, m)
 		} else {
 			bridges = append(bridges, m)
@@ -193,16 +195,14 @@ func others(n *node.Node) (list []member.Member) {
 	return list
 }
 
-func livesOn(n *node.Node, name string) bool {
-	return n != nil && n.IsOpen() && n.Core().View().Get(name).State.Live()
-}
-
 // living returns the addresses of all live members, including this node. It is called with mu held.
 func (g *Node) living() map[types.NodeId]netip.AddrPort {
 	living := map[types.NodeId]netip.AddrPort{}
 	for _, n := range []*node.Node{g.beside, g.node} {
 		for _, m := range others(n) {
-			living[n.ID(m.Name)] = m.Addr
+			if id := n.ID(m.Name); g.node.Lives(id) {
+				living[id] = m.Addr
+			}
 		}
 	}
 	if g.node.IsOpen() {

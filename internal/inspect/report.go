@@ -26,7 +26,7 @@ const maxSummary = 20
 func (in *Inspector) Report(q report.Question) report.Answer {
 	var a report.Answer
 	in.engine.Read(func(now time.Duration, n *node.Node) { a = in.snapshot(now, n) })
-	foreign := in.foreignMembers(a.Members)
+	foreign := in.foreignMembers()
 	a.Members = slices.DeleteFunc(a.Members, func(m report.Member) bool { // it was rolled back to libopenstorage/gossip
 		return !isLive(&m) && slices.ContainsFunc(foreign, func(f report.Member) bool { return f.Name == m.Name })
 	})
@@ -115,21 +115,16 @@ func Voters(n *node.Node) (all, missing []string) {
 
 func isLive(m *report.Member) bool { return m.State == report.Alive || m.State == report.Suspect }
 
-// foreignMembers returns the members that speak only memberlist's wire protocol. They are not listed, or not as live.
-func (in *Inspector) foreignMembers(listed []report.Member) (foreign []report.Member) {
+// foreignMembers returns the members on which memberlist's wire protocol decides: see [node.Node.Listing].
+func (in *Inspector) foreignMembers() (foreign []report.Member) {
 	other := in.engine.Sibling()
 	if other == nil {
 		return nil
 	}
-	livesHere := map[string]bool{} // has an entry for each listed member
-	for i := range listed {
-		livesHere[listed[i].Name] = isLive(&listed[i])
-	}
 	other.Read(func(now time.Duration, n *node.Node) {
 		for m := range n.Core().View().All() {
 			name := string(n.ID(m.Name))
-			lives, isListed := livesHere[name]
-			if !isListed && !n.IsForgotten(m.Name) || !lives && m.State == member.Alive {
+			if on, _ := n.Listing(n.ID(m.Name)); on == n && !n.IsForgotten(m.Name) {
 				r := in.describeMember(now, n, &m)
 				r.Name, r.Foreign, r.Path = name, true, ""
 				foreign = append(foreign, r)

@@ -43,9 +43,6 @@ type Event struct {
 	Count  uint64
 	Err    error
 	By     netip.AddrPort // the client or peer that has asked; not valid for the application
-
-	// overtakesLeave says that the member has rejoined before its leave was reported as a Changed event.
-	overtakesLeave bool
 }
 
 // followCore applies the membership changes of the last input to the other parts. Call it before merging that input's metadata.
@@ -91,7 +88,7 @@ func (n *Node) followChange(now time.Duration, c member.Change) {
 	if overtakesLeave {
 		c.Was = member.Alive // the state that the owner saw last
 	}
-	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c, overtakesLeave: overtakesLeave})
+	n.emit(now, Event{Kind: Changed, Name: m.Name, Change: c})
 	if begins {
 		n.batches.Listed(now, &m)
 		n.applyValues(now, n.values.Begin(now, n.core.View(), &m, c.Restarted && c.Was.Live()))
@@ -134,10 +131,7 @@ func (n *Node) emit(now time.Duration, e Event) {
 	switch {
 	case m.Name == n.cfg.Name && e.Change.Replaced:
 		n.Quorum.HandleEvent(now, types.SELF_LEAVE)
-	case m.Name == n.cfg.Name:
-	case m.State.Live() && !e.Change.Was.Live(), e.overtakesLeave:
-		n.Quorum.HandlePeerAlive(now, id)
-	case !m.State.Live() && e.Change.Was.Live() && !n.Lives(id):
-		n.Quorum.HandlePeerLeft(now, id)
+	case m.Name != n.cfg.Name:
+		n.FollowListing(now, id)
 	}
 }

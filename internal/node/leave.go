@@ -47,9 +47,7 @@ func (n *Node) holdLeave(now time.Duration, name string) {
 		return
 	}
 	n.emit(now, Event{Kind: Leaving, Name: name})
-	if id := n.ID(name); !n.Lives(id) {
-		n.Quorum.HandlePeerLeft(now, id)
-	}
+	n.FollowListing(now, n.ID(name))
 	n.holdEvents(name)
 	n.values.BeginDeparture(now, name)
 }

@@ -69,6 +69,9 @@ type Config struct {
 	Suffix   string  // is appended to the application's ID to form a member's name
 	Meta     []byte  // this node's metadata
 	Versions [6]byte // lowest, highest and current version of memberlist's protocol and of the application's; zero: memberlist's default
+
+	// IsOriginal reports whether the member with this metadata speaks only memberlist's wire protocol. Only Beside needs it.
+	IsOriginal func(meta []byte) bool
 }
 
 // parts returns the features that a node announces.
@@ -147,22 +150,6 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	return &Node{Quorum: machine, Values: s, cfg: cfg, Voting: voters.New(cfg.Name)}, nil
-}
-
-// Beside creates a second node for this process, which runs on the other wire protocol at the same time. Both share metadata and statuses,
-// so the owner must guard them with one lock. A peer is alive while it is alive on either protocol.
-func (n *Node) Beside(cfg Config) *Node {
-	n.beside = &Node{Quorum: n.Quorum, Values: n.Values, cfg: cfg, beside: n, Voting: voters.New(cfg.Name)}
-	return n.beside
-}
-
-// Lives reports whether a peer is alive or suspect, on the wire protocol of this node or of the one from Beside.
-func (n *Node) Lives(id types.NodeId) bool {
-	return n.listsAlive(id) || n.beside != nil && n.beside.listsAlive(id)
-}
-
-func (n *Node) listsAlive(id types.NodeId) bool {
-	return n.open && n.core.View().Get(string(id)+n.cfg.Suffix).State.Live()
 }
 
 // ID returns the application's name for a member.

@@ -15,9 +15,10 @@ func (n *Node) SetVoters(now time.Duration, voters map[types.NodeId]types.NodeUp
 	added := n.Quorum.UpdateCluster(now, voters)
 	n.recountAt = now
 	for _, id := range added {
-		if n.Lives(id) {
-			n.Quorum.HandlePeerAlive(now, id)
-		}
+		n.FollowListing(now, id)
+	}
+	if n.rollCall != nil {
+		n.rollCall.FollowKnown()
 	}
 }
 
@@ -121,14 +122,17 @@ func (n *Node) countVotes(now time.Duration) {
 // failed.
 func (n *Node) reachableUntil(now time.Duration, id types.NodeId) time.Duration {
 	until := member.Never
-	for _, on := range []*Node{n, n.beside} {
-		if on != nil && on.listsAlive(id) {
-			name := string(id) + on.cfg.Suffix
-			if end := min(on.core.View().ShortestDeadline(name), on.listedUntil(name)); now < end {
-				return end
-			}
-			until = now
+	first, second := n.wires()
+	for _, on := range []*Node{first, second} {
+		m := on.row(id)
+		if !m.State.Live() {
+			continue
 		}
+		end := min(on.core.View().ShortestDeadline(m.Name), on.listedUntil(m.Name))
+		if now < end && (on == first || n.HasOriginals()) { // see Listing
+			return end
+		}
+		until = now
 	}
 	return until
 }

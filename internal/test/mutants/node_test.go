@@ -82,7 +82,7 @@ var nodeMutants = []mutant{
 		"return members/2 + 1", "return (members + 1) / 2"},
 	{"votes of those who do not list us count", "quorum.TestWhoDoesNotListUsDoesNotVoteForUs", "quorum/count.go", " && !n.apart", ""},
 	{"quorum is not told who was lost", "perftest.TestSurvivorsOfAMajorityLeaveQuorum", "internal/node/event.go",
-		"	case !m.State.Live() && e.Change.Was.Live() && !n.Lives(id):", "	case m.State == member.Left && e.Change.Was.Live() && !n.Lives(id):"},
+		"	case m.Name != n.cfg.Name:", "	case m.Name != n.cfg.Name && m.State != member.Dead:"},
 	{"a voter change has no quiet period", "lease.TestVotersThatAreNewLendNothingAtFirst", "internal/node/voters/voters.go",
 		"v.stableSince = now", ""},
 	{"conflicting voter lists keep their quorum", "apitest.TestTwoVoterListsNeverBothKeepQuorum", "quorum/count.go", " && !m.rivaled", ""},
