@@ -30,8 +30,9 @@ picture: ## update the screenshot docs/internals/lab.png, with Chromium
 	go -C internal/lab/browser run . -out ../../../docs/internals/lab.png
 
 test: ## run all tests, also those that the README's short command leaves out
-	go test -tags examples $$(go list -tags examples ./cmd/... ./... ./memberlist/... ./metrics/... | grep -v /chaos$$)
+	go test -tags examples -skip ^TestSimulation$$ $$(go list -tags examples ./cmd/... ./... ./memberlist/... ./metrics/... | grep -v /chaos$$)
 	.ci/replay
+	PACKAGE=gossip .ci/replay -run Simulation
 
 # One thread, because the race detector crashes when two threads fire timers of one synctest bubble (golang/go#78156).
 # It finds races from the order that synchronization imposes, so it needs no parallel execution.

@@ -3,6 +3,7 @@
 package gossip
 
 import (
+	"log/slog"
 	"net/netip"
 	"sync/atomic"
 
@@ -26,6 +27,9 @@ func OnHost(host nekton.Network, g Gossiper) *Node {
 	n.network = host
 	return n
 }
+
+// LogTo gives a node of New a logger.
+func LogTo(logger *slog.Logger, g *Node) { g.logger = g.lines.Before(logger) }
 
 type counting struct {
 	transport.Transport

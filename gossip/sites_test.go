@@ -3,6 +3,7 @@
 package gossip_test
 
 import (
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -14,7 +15,13 @@ import (
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/transport/network"
 	"github.com/nekton-go/nekton/types"
+)
+
+const (
+	exclusive   = types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS
+	suspectDown = types.NODE_STATUS_SUSPECT_DOWN
 )
 
 // sites is a cluster of NewNode on the network of nektontest, with latency. A node's domain is the first letter of its name.
@@ -118,6 +125,38 @@ func (s *sites) allAreUp() {
 	for name, g := range s.nodes {
 		if got := g.Stats(); got.Status != up || got.Peers[up] != len(s.nodes)-1 {
 			s.Errorf("%s is %v, with the peers %v", name, got.Status, got.Peers)
+		}
+	}
+}
+
+func (s *sites) isUp(name string) bool {
+	return s.nodes[name] != nil && s.nodes[name].GetSelfStatus() == up
+}
+
+func (s *sites) shows(name, peer string) types.NodeStatus {
+	info, _ := s.nodes[name].GetLocalNodeInfo(types.NodeId(peer))
+	return info.Status
+}
+
+// splitBrain describes a node that is UP and shows as DOWN another one that is UP. It is empty if there is none.
+func (s *sites) splitBrain() string {
+	ups := slices.DeleteFunc(slices.Sorted(maps.Keys(s.nodes)), func(name string) bool { return !s.isUp(name) })
+	for _, a := range ups {
+		for _, b := range ups {
+			if s.shows(a, b) == down {
+				return fmt.Sprintf("%s is UP, and shows as DOWN %s, which is UP", a, b)
+			}
+		}
+	}
+	return ""
+}
+
+// refuse puts a firewall on a link that rejects connections, and drops everything else.
+func (s *sites) refuse(l nektontest.Link) (repair func()) {
+	repairs := []func(){s.Silence(l), s.Break(l, network.Fault{Refuse: true}), s.Break(l, network.Fault{Lose: 1, Only: nektontest.UDP})}
+	return func() {
+		for _, repair := range repairs {
+			repair()
 		}
 	}
 }

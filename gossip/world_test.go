@@ -3,25 +3,14 @@
 package gossip_test
 
 import (
-	"errors"
-	"log/slog"
 	"maps"
-	"net/netip"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/nekton-go/nekton/gossip"
-	"github.com/nekton-go/nekton/internal/encoding/gobwire"
-	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/leak"
-	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev1"
-	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )
@@ -135,115 +124,4 @@ func (w *world) up(ids ...string) {
 // value returns a value of one node as another one reads it.
 func (w *world) value(id, of string, key types.StoreKey) any {
 	return w.nodes[id].GetStoreKeyValue(key)[types.NodeId(of)].Value
-}
-
-// An original is a member as libopenstorage/gossip makes one: it speaks memberlist's wire, with the
-// payloads of that library, and knows nothing of ours.
-type original struct {
-	*engine.Engine
-	id string
-
-	mu     sync.Mutex
-	values types.NodeInfoMap
-}
-
-func (w *world) original(id string, seeds ...string) *original {
-	w.Helper()
-	o := &original{id: id, values: types.NodeInfoMap{}}
-	o.set("from", id)
-	meta, err := gobwire.EncodeMeta(gobwire.Meta{NodeMetaInfo: types.NodeMetaInfo{Id: types.NodeId(id), GossipVersion: w.version,
-		ClusterId: "cluster"}})
-	if err != nil {
-		w.Fatal(err)
-	}
-	i := usual()
-	n, err := node.New(node.Config{
-		Name: id + w.version, Suffix: w.version, Meta: meta,
-		Protocol: swim.Config{
-			ProbeInterval: i.ProbeInterval, ProbeTimeout: i.ProbeTimeout, SuspicionMult: i.SuspicionMult, IndirectProbes: 3,
-			GossipInterval: i.GossipInterval, GossipNodes: 3, RetransmitMult: 4, PushPullInterval: i.PushPullInterval,
-			HealInterval: time.Hour, TombstoneTTL: time.Hour, MaxMembers: 1000, Budget: 1400,
-		},
-	})
-	if err != nil {
-		w.Fatal(err)
-	}
-	carrier, err := w.network.Listen(at(id))
-	if err != nil {
-		w.Fatal(err)
-	}
-	layer, err := seal.V1(seal.Config{})
-	if err != nil {
-		w.Fatal(err)
-	}
-	o.Engine = engine.New(n, engine.Config{
-		Transport: carrier, Advertise: carrier.LocalAddr(), Layer: layer, Wire: wirev1.Wire{}, Logger: slog.Default(),
-		Follow: func(time.Duration, *node.Node, []node.Event) {}, Tried: func(netip.AddrPort, error) {},
-		Answer:  func(string, []byte) ([]byte, error) { return nil, errors.New("none") },
-		Program: engine.Program{State: o.state, Merge: o.merge},
-	})
-	o.Run()
-	var addrs []netip.AddrPort
-	for _, seed := range seeds {
-		addrs = append(addrs, netip.MustParseAddrPort(at(seed)))
-	}
-	o.Do(func(now time.Duration, n *node.Node) { n.Join(now, addrs) })
-	w.Cleanup(func() { _ = o.Close(false) })
-	return o
-}
-
-func (o *original) set(key types.StoreKey, value any) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	info := o.values[types.NodeId(o.id)]
-	if info.Value == nil {
-		info = types.NodeInfo{Id: types.NodeId(o.id), Value: types.StoreMap{}}
-	}
-	info.Value[key] = value
-	o.values[info.Id] = info
-}
-
-func (o *original) state(bool) []byte {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	own := o.values[types.NodeId(o.id)]
-	own.LastUpdateTs = time.Now()
-	o.values[own.Id] = own
-	b, err := gobwire.EncodeState(o.values)
-	if err != nil {
-		panic(err)
-	}
-	return b
-}
-
-func (o *original) merge(state []byte, join bool) {
-	nodes, err := gobwire.DecodeState(state, 1<<30)
-	if err != nil {
-		panic(err)
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for id, info := range nodes {
-		if id != types.NodeId(o.id) && !join && info.LastUpdateTs.After(o.values[id].LastUpdateTs) {
-			o.values[id] = info
-		}
-	}
-}
-
-func (o *original) value(of string, key types.StoreKey) any {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.values[types.NodeId(of)].Value[key]
-}
-
-// members returns the names of the members that it holds alive, itself included.
-func (o *original) members() (names []string) {
-	o.Do(func(_ time.Duration, n *node.Node) {
-		for m := range n.Core().View().All() {
-			if m.State.Live() {
-				names = append(names, m.Name)
-			}
-		}
-	})
-	return names
 }

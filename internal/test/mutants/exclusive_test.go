@@ -2,15 +2,15 @@ package mutants
 
 // Bugs in QUORUM_PROVIDER_EXCLUSIVE_DOMAINS. The random test notices each rule that is switched off.
 var exclusiveMutants = []mutant{
-	{"exclusive: a running peer is DOWN", "gossip.TestRandomFaultsOfSites/links", "quorum/exclusive.go",
+	{"exclusive: a running peer is DOWN", "gossip.TestSimulation/links", "quorum/exclusive.go",
 		"n.runsUntil = until", "n.runsUntil = 0"},
-	{"exclusive: a voter's map is ignored", "gossip.TestRandomFaultsOfSites/links", "quorum/count.go",
+	{"exclusive: a voter's map is ignored", "gossip.TestSimulation/links", "quorum/count.go",
 		" && !m.withholdsVote(n)", ""},
-	{"exclusive: a voter that lists this node does not count", "gossip.TestRandomFaultsOfSites/links", "internal/node/rollcall.go",
+	{"exclusive: a voter that lists this node does not count", "gossip.TestSimulation/links", "internal/node/rollcall.go",
 		"	return n.rollCall.ListsUntil(name)\n", "	return 0\n"},
-	{"exclusive: no call uses TCP", "gossip.TestRandomFaultsOfSites/links", "internal/node/rollcall/sweep.go",
+	{"exclusive: no call uses TCP", "gossip.TestSimulation/links", "internal/node/rollcall/sweep.go",
 		"	p.out.Dials = append(p.out.Dials, dial)\n", ""},
-	{"exclusive: no statement is passed on", "gossip.TestRandomFaultsOfSites/links", "internal/node/rollcall/rollcall.go",
+	{"exclusive: no statement is passed on", "gossip.TestSimulation/links", "internal/node/rollcall/rollcall.go",
 		"if isWanted || hasOtherMap {", "if isWanted && hasOtherMap {"},
 
 	{"rollcall: a relayed probe is no warning", "internal/node/rollcall.TestAPeerThatNeedsARelayIsMissedUntilItReplies",
