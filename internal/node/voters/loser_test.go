@@ -92,3 +92,30 @@ func TestWhenALoserThatReturnsStartsAnotherQuietPeriod(t *testing.T) {
 		}
 	}
 }
+
+// A member withholds its list until it lists the caller.
+func TestAListIsFetchedSoonAfterTwoMembersListEachOther(t *testing.T) {
+	for _, listsAt := range []time.Duration{5 * time.Millisecond, 100 * time.Millisecond, time.Minute} {
+		c := newCluster(map[string][]string{"a": {"a"}, "b": {"b"}})
+		a, b := c["a"], c["b"]
+		var now time.Duration
+		var asked int
+		for a.lists[b.version.Hash] == nil {
+			calls, next := a.Continue(now, a.view, nil)
+			if len(calls) == 0 {
+				now = next
+			}
+			for _, call := range calls {
+				asked++
+				var answer []byte
+				if now >= listsAt {
+					answer = b.HandlePing(now, b.view, call.First.State)
+				}
+				a.HandleAck(now, a.view, call.First.Seq, answer)
+			}
+		}
+		if now > min(2*listsAt, listsAt+retryDelay) || asked > 10+int(listsAt/retryDelay) {
+			t.Errorf("b lists a after %v, and a has its list after %v and %d calls", listsAt, now, asked)
+		}
+	}
+}

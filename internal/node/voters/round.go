@@ -42,6 +42,9 @@ const (
 
 	callTimeout = 3 * time.Second
 	retryDelay  = time.Second
+
+	// minRetryDelay is the shortest pause before a member that has just been listed is asked again.
+	minRetryDelay = 10 * time.Millisecond
 )
 
 // Continue returns the pings that are due, and when to call it again. The caller reports their results with [Voting.HandleAck] or
@@ -116,18 +119,24 @@ func (v *Voting) takeCall(seq uint32) (c call, ok bool) {
 	return c, ok
 }
 
-func (c call) retry(now time.Duration) {
+func (c call) retry(now, delay time.Duration) {
 	if c.giveUpAt == 0 || now < c.giveUpAt {
 		c.failed = append(c.failed, c.to)
-		c.retryAt = now + retryDelay
+		c.retryAt = now + delay
 	}
+}
+
+// listingDelay returns how long to wait for a member to list this node. Two members usually list each other within a round trip, and until
+// a voter has the member's list, it may grant a lease that is held under that list. So the delay begins short, and doubles with each call.
+func listingDelay(now time.Duration, m *member.Member) time.Duration {
+	return min(max(now-m.Came, minRetryDelay), retryDelay)
 }
 
 // CallFailed notes that a ping was not answered. It ignores pings that Continue has not returned.
 func (v *Voting) CallFailed(now time.Duration, seq uint32) {
 	c, ok := v.takeCall(seq)
 	if ok {
-		c.retry(now)
+		c.retry(now, retryDelay)
 	}
 }
 
@@ -143,7 +152,7 @@ func (v *Voting) HandleAck(now time.Duration, view member.View, seq uint32, stat
 	case answered && c.fetches:
 		v.storeList(p.names)
 	case !answered && c.state != nil && v.peerOf(&m).supports: // the member does not list this node yet
-		c.retry(now)
+		c.retry(now, listingDelay(now, &m))
 	case c.change == nil || c.change != v.change:
 	case answered && c.catchesUp() && p.kind == kindPromise && !slices.Equal(p.names, c.change.goal): // the late member had to promise first
 		c.state, c.pending = c.change.lastProposal(), slices.Insert(c.pending, 0, c.to)
