@@ -19,7 +19,8 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Config has the settings of [NewNode]. Only Name is required.
+// A Config has the settings of [NewNode]. Only Name is required. Before you embed a Config in a struct that is saved as JSON, read
+// [Config.MarshalJSON].
 type Config struct {
 	// Name is the node's ID, by which UpdateCluster names it: at most 255 bytes of printable UTF-8.
 	Name types.NodeId
@@ -71,8 +72,12 @@ func (c Config) Format(f fmt.State, _ rune) {
 func (c Config) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(c)) }
 
 // MarshalJSON returns an error if the Config has keys, and otherwise encodes its fields as usual. A JSON logger calls neither Format nor
-// LogValue for a Config within another value, and would write the keys. A struct that embeds a Config inherits this method, which omits
-// the struct's other fields, so give the field a name.
+// LogValue for a Config within another value, and would write the keys.
+//
+// A struct that embeds a Config inherits this method, and so silently loses its other fields in JSON. To keep them, and the format of the
+// file, embed a type without the method. That type also encodes and prints the keys, so keep it out of logs:
+//
+//	type Saved gossip.Config
 func (c Config) MarshalJSON() ([]byte, error) {
 	if slices.ContainsFunc(c.Keys, func(key []byte) bool { return len(key) > 0 }) {
 		return nil, errors.New("gossip: a Config with keys is not encoded, so that they do not leak; encode a copy without Keys")
@@ -125,10 +130,22 @@ func isPort(addr string) bool {
 }
 
 func canAdvertise(addr string) bool {
-	at, _ := netip.ParseAddrPort(carrier.WithPort(addr, carrier.DefaultPort)) // zero for a DNS name
-	ip := at.Addr().Unmap()
-	isNoHost := ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255})
-	return carrier.IsPeerAddress(addr) && !isPort(addr) && !isNoHost
+	return carrier.IsPeerAddress(addr) && !isPort(addr) && !ipOf(addr).IsUnspecified()
+}
+
+// warnOfAdvertise logs an Advertise that NewNode accepts although no host can have it.
+func (g *Node) warnOfAdvertise() {
+	ip := ipOf(g.advertise).Unmap()
+	if ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
+		g.logger.Warn("gossip: Config.Advertise is not the address of a host; set it to the address at which peers reach this node",
+			"addr", g.advertise)
+	}
+}
+
+// ipOf returns the IP address in "host" or "host:port". It is zero for a DNS name.
+func ipOf(addr string) netip.Addr {
+	at, _ := netip.ParseAddrPort(carrier.WithPort(addr, carrier.DefaultPort))
+	return at.Addr()
 }
 
 func checkNotNegative(i types.GossipIntervals) error {

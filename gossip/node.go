@@ -126,6 +126,7 @@ func NewNode(c Config) (*Node, error) {
 		return nil, fmt.Errorf("gossip: %w: %w", nekton.ErrConfig, err)
 	}
 	g.keyLog.NoteInitial(g.logger, c.Keys)
+	g.warnOfAdvertise()
 	return g, nil
 }
 

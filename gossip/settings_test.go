@@ -27,8 +27,8 @@ func TestAnErrorNamesItsSetting(t *testing.T) {
 		{gossip.Config{Name: "a", Cluster: strings.Repeat("x", 400)}, "Cluster"},
 		{gossip.Config{Name: "a", GossipVersion: strings.Repeat("x", 400)}, "GossipVersion"},
 		{gossip.Config{Name: "a", Keys: [][]byte{{1}}}, "Keys: "},
-		{gossip.Config{Name: "a", Advertise: "224.0.0.1"}, "Advertise"},
-		{gossip.Config{Name: "a", Advertise: "255.255.255.255:9002"}, "Advertise"},
+		{gossip.Config{Name: "a", Advertise: "0.0.0.0"}, "Advertise"},
+		{gossip.Config{Name: "a", Advertise: "9002"}, "Advertise"},
 		{gossip.Config{Name: "a", GossipInterval: 200}, "GossipInterval (200ns) is below"},
 		{gossip.Config{Name: "a", PushPullInterval: -time.Second, QuorumTimeout: 1}, "PushPullInterval (-1s) is negative"},
 		{gossip.Config{Name: "a", PushPullInterval: -time.Second, QuorumTimeout: 1}, "QuorumTimeout (1ns) is below"},
@@ -37,6 +37,20 @@ func TestAnErrorNamesItsSetting(t *testing.T) {
 		if _, err := gossip.NewNode(c.config); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %s", err, c.want)
 		}
+	}
+}
+
+// Release 0.7 runs with all of these addresses.
+func TestAnAdvertiseThatNamesNoHostIsOnlyLogged(t *testing.T) {
+	for advertise, want := range map[string]int{"239.1.1.1": 1, "255.255.255.255:9002": 1, "[::ffff:0.0.0.0]:7946": 1, "10.0.0.1": 0, "": 0} {
+		playSites(t, func(s *sites) {
+			_, err := gossip.NewNode(gossip.Config{Name: "e1", Advertise: advertise, Network: s.Host("e1"), Logger: s.config.Logger})
+			s.must(err)
+			time.Sleep(time.Second)
+			if got := strings.Count(s.log.String(), "Advertise is not the address of a host"); got != want {
+				s.Errorf("%q is logged %d times, want %d", advertise, got, want)
+			}
+		})
 	}
 }
 
@@ -83,6 +97,27 @@ func TestAConfigWritesNoKeyAsJSON(t *testing.T) {
 	want, _ := json.Marshal(plain(withoutKeys))
 	if got, err := json.Marshal(withoutKeys); err != nil || string(got) != string(want) {
 		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}
+
+// Release 0.7 writes the fields of an embedded Config beside those of the struct.
+func TestATypeWithoutMarshalJSONKeepsTheFormatOfAFile(t *testing.T) {
+	type Saved gossip.Config
+	type settings struct {
+		Saved
+		DataDir string
+	}
+	config := gossip.Config{Name: "a", Keys: [][]byte{testKey("a")}}
+	file, err := json.Marshal(settings{Saved(config), "data"})
+	if err != nil || !strings.HasPrefix(string(file), `{"Name":"a",`) {
+		t.Fatalf("got %s, %v", file, err)
+	}
+	var loaded struct {
+		gossip.Config
+		DataDir string
+	}
+	if err := json.Unmarshal(file, &loaded); err != nil || !reflect.DeepEqual(loaded.Config, config) || loaded.DataDir != "data" {
+		t.Errorf("%s is loaded as %v and %q, %v", file, loaded.Config, loaded.DataDir, err)
 	}
 }
 
