@@ -35,7 +35,7 @@ const (
 
 // Receivers ignore padding, both as a record of a packet and as an entry of a frame.
 const (
-	paddingRecord   = 2
+	paddingRecord   = entries.ItemPadding
 	framePadding    = 4 << 10 // bytes: several full TCP segments
 	paddingOverhead = 4       // bytes: the record's length and kind
 

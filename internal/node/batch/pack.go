@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 )
 
@@ -185,7 +186,7 @@ type entry struct {
 	value   []byte
 }
 
-const deltaByte = 'd'
+const deltaByte = entries.ItemDelta
 
 func readValue(r *fields.Reader, size uint64) []byte { return r.Take(max(size, 1) - 1) }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/multicast"
 )
 
@@ -26,7 +27,7 @@ type piece struct {
 }
 
 const (
-	firstByte = 4
+	firstByte = entries.ItemBatch
 	maxSeq    = 1 << 48 // No sum of numbers up to this overflows.
 
 	// batchHeader is the most bytes by which the piece of a batch with one change is longer than the delta of that change.

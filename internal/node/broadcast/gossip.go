@@ -23,7 +23,7 @@ type rumor struct {
 }
 
 const (
-	rumorKind = 1         // no delta of the store begins with this byte
+	rumorKind = entries.ItemRumor
 	rumorHead = 1 + 8 + 1 // bytes before the sender's name
 
 	// maxRumors limits this node's own rumors in flight, and separately the rumors of other members that it forwards.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/node/multicast"
 )
 
@@ -33,7 +34,7 @@ type piece struct {
 	expired  bool     // see floor
 }
 
-const sequenceKind = 3 // releases 0.1 and 0.2 skip a piece that begins with this byte
+const sequenceKind = entries.ItemSequence // releases 0.1 and 0.2 skip a piece that begins with this byte
 
 const (
 	kindData byte = iota

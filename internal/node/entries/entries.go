@@ -6,6 +6,8 @@
 //
 // Readers skip kinds that they do not know, so a new kind needs no capability. The package that is named with a kind defines its
 // body. https://github.com/nekton-go/nekton/blob/main/docs/internals/wire-v2.md has the layouts.
+//
+// items.go lists the types of the items of a packet.
 package entries
 
 import (

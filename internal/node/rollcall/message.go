@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
+	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -46,7 +47,7 @@ func (s *statement) isNewerThan(other *statement) bool {
 }
 
 const (
-	firstByte = 5
+	firstByte = entries.ItemRoll
 
 	replyFlag = 1 << 0
 	listsFlag = 1 << 1
