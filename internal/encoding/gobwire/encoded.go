@@ -3,6 +3,7 @@ package gobwire
 import (
 	"encoding"
 	"encoding/gob"
+	"maps"
 	"reflect"
 	"sync/atomic"
 	"time"
@@ -61,6 +62,9 @@ func isCopyable(v reflect.Value) bool {
 			}
 		}
 	case reflect.Map:
+		if isFlatMap(v.Type()) {
+			return true
+		}
 		for it := v.MapRange(); it.Next(); {
 			if !isCopyable(it.Key()) || !isCopyable(it.Value()) {
 				return false
@@ -125,6 +129,9 @@ func copyOf(v reflect.Value) reflect.Value {
 }
 
 func copyOfMap(v reflect.Value) reflect.Value {
+	if labels, ok := v.Interface().(map[string]string); ok { // the most common map, which the runtime copies without hashing
+		return reflect.ValueOf(maps.Clone(labels))
+	}
 	copied := reflect.MakeMapWithSize(v.Type(), v.Len())
 	key := reflect.New(v.Type().Key()).Elem()
 	element := reflect.New(v.Type().Elem()).Elem()

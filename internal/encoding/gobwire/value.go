@@ -107,6 +107,9 @@ func tooDeep(v reflect.Value, room int) bool {
 			}
 		}
 	case reflect.Map:
+		if room > 0 && isFlatMap(v.Type()) {
+			return false
+		}
 		for it := v.MapRange(); it.Next(); {
 			if tooDeep(it.Key(), room-1) || tooDeep(it.Value(), room-1) {
 				return true
@@ -121,6 +124,8 @@ func encodesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[gob.GobEncoder]()) || p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
 }
+
+func isFlatMap(t reflect.Type) bool { return flat(t.Key().Kind()) && flat(t.Elem().Kind()) }
 
 // flat reports whether a kind is a scalar, whose values cannot contain other values.
 func flat(k reflect.Kind) bool { return k <= reflect.Complex128 || k == reflect.String }
