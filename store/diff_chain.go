@@ -24,8 +24,9 @@ const (
 	// A chain takes at most 1/chainShare of the size of its value.
 	chainShare = 2
 
-	// Gossip carries steps of at most 1/gossipShare of the size of their value, because it takes several copies where a fetch takes one.
-	gossipShare = 4
+	// Gossip carries steps of at most 1/gossipShare of the size of their value. It takes several copies of every version, whereas a fetch
+	// takes one, and skips versions.
+	gossipShare = 8
 
 	// maxChainBytes limits all chains of a store together. Each counts with its key and chainOverhead bytes.
 	maxChainBytes = 16 << 20

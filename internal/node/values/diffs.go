@@ -30,13 +30,24 @@ type diffs struct {
 // BeginMessage renews the budget for differences. Call it for each packet and each frame.
 func (r *Replicator) BeginMessage() { r.diffs.budget = store.MaxDelta }
 
+// maxCrowdedDiffs is the size in bytes of the largest delta with differences in a crowded round. It is that of a few notices.
+const maxCrowdedDiffs = 200
+
 // news returns a member's queued changes for some packets. Gossip has differences only if all members read them, because any other member
 // would interrupt their way through the graph.
+//
+// In crowded rounds, a long difference would wait at every hop. A notice takes its place then, and one push-pull fetches many of them.
 func (r *Replicator) news(name string, copies, room int, packets ...*swim.Packet) []byte {
 	for _, p := range packets {
 		if !r.diffs.readers.AllReadDiffs() || !r.diffs.readers.ReadsDiffs(p.To.Name, p.For) {
 			return r.store.AppendNews(nil, types.NodeId(name), copies, room)
 		}
+	}
+	if r.fresh.isCrowded {
+		if others := r.store.AppendNews(nil, types.NodeId(name), copies, room); len(others) > 0 {
+			return others
+		}
+		room = min(room, maxCrowdedDiffs)
 	}
 	return r.store.AppendNewsDiffs(nil, types.NodeId(name), copies, room)
 }

@@ -122,3 +122,22 @@ func TestDifferencesExpireWhenAValueStopsChanging(t *testing.T) {
 		t.Error("the difference is still kept")
 	}
 }
+
+func TestCrowdedRoundsCarryOnlyShortDifferences(t *testing.T) {
+	for _, c := range []struct {
+		changes int
+		after   time.Duration
+		want    bool
+	}{{1, 0, true}, {20, 0, false}, {20, crowdedTime * time.Second, true}} {
+		b := changedPeer(t, newPeer(t, "a", 10), "b", 8000, c.changes)
+		b.fresh.fullRounds = crowdedRounds
+		b.fresh.checkLoad(0, time.Second)
+		b.fresh.fullRounds = 0
+		b.fresh.checkLoad(c.after, time.Second)
+		p := swim.Packet{To: probe.Peer{Name: "a"}, For: firstMark("a"), Room: 1400}
+		b.Piggyback(c.after, b.view, &p, nil)
+		if got := bytes.Contains(p.Pieces[0], []byte("change")); got != c.want {
+			t.Errorf("%d changes, %v after the full rounds: the packet has their differences: %v", c.changes, c.after, got)
+		}
+	}
+}

@@ -27,6 +27,10 @@ type fresh struct {
 
 	isOverloaded bool
 	retryAt      time.Duration
+
+	// While rounds are crowded, they carry no long differences: see Replicator.news.
+	isCrowded    bool
+	crowdedUntil time.Duration
 }
 
 // If changes come faster than rounds can carry them, they would wait at every hop. It is quicker then to give each target different
@@ -37,6 +41,10 @@ const (
 
 	// overloadTime is the number of gossip intervals for which an overloaded node treats no change as fresh.
 	overloadTime = 150
+
+	// After crowdedRounds full rounds, rounds count as crowded for crowdedTime gossip intervals.
+	crowdedRounds = 3
+	crowdedTime   = 5
 )
 
 func (f *fresh) checkLoad(now, interval time.Duration) {
@@ -44,6 +52,10 @@ func (f *fresh) checkLoad(now, interval time.Duration) {
 		f.retryAt = now + overloadTime*interval
 	}
 	f.isOverloaded = now < f.retryAt
+	if f.fullRounds >= crowdedRounds || f.isOverloaded {
+		f.crowdedUntil = now + crowdedTime*interval
+	}
+	f.isCrowded = now < f.crowdedUntil
 }
 
 func (f *fresh) has(name string) bool {
