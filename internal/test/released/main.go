@@ -1,6 +1,6 @@
 // Command released compares the source of a release with this tree, for .ci/released/run. It runs in the root of this tree.
 //
-//	released structs TREE              lists the structs of the release that had only exported fields, and now have an unexported one
+//	released types TREE                lists the types of the release that have gained a first unexported field, or a method like String
 //	released tests TREE OUT DIR...     writes the release's black-box tests of these packages to OUT
 //
 // The command tests also writes OUT/overlay.json, with which go test runs those tests in place of today's, and OUT/left-out, which says
@@ -22,10 +22,10 @@ func main() {
 
 func run(args []string) error {
 	switch {
-	case len(args) == 2 && args[0] == "structs":
-		return checkStructs(args[1], ".")
+	case len(args) == 2 && args[0] == "types":
+		return checkTypes(args[1], ".")
 	case len(args) > 3 && args[0] == "tests":
 		return writeTests(args[1], ".", args[2], args[3:])
 	}
-	return errors.New("usage: released structs TREE | released tests TREE OUT DIR")
+	return errors.New("usage: released types TREE | released tests TREE OUT DIR")
 }

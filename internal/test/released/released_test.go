@@ -45,7 +45,35 @@ func TestOnlyTheFirstUnexportedFieldIsABreak(t *testing.T) {
 		type New struct{ a int }`})
 	want := "example.org/p.Alias had only exported fields, and now has the field c\n" +
 		"example.org/p.Open had only exported fields, and now has the field b"
-	if err := checkStructs(release, today); err == nil || err.Error() != want {
+	if err := checkTypes(release, today); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestAMethodThatIsCalledImplicitlyIsABreak(t *testing.T) {
+	release := module(t, map[string]string{"p.go": `
+		type Kept int
+		func (Kept) String() string { return "" }
+		type Moved int
+		func (*Moved) Error() string { return "" }
+		type Number int
+		type Outer struct{}`})
+	today := module(t, map[string]string{"p.go": `
+		type Kept int
+		func (Kept) String() string { return "" }
+		func (Kept) Strings() {}
+		type Moved int
+		func (Moved) Error() string { return "" }
+		type Number int
+		func (*Number) UnmarshalText([]byte) error { return nil }
+		type Outer struct{ New }
+		type New int
+		func (New) MarshalJSON() ([]byte, error) { return nil, nil }`})
+	const reason = ", which encoders, fmt or slog call by themselves"
+	want := "example.org/p.Moved has gained the method Error" + reason + "\n" +
+		"example.org/p.Number has gained the method UnmarshalText" + reason + "\n" +
+		"example.org/p.Outer has gained the method MarshalJSON" + reason
+	if err := checkTypes(release, today); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
