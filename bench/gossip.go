@@ -40,10 +40,10 @@ func runVictim(setting string) error {
 }
 
 type gossipFigures struct {
-	usage
-	unchanged usage // once the records are no longer rewritten
-	delays    []float64
-	detected  [2]float64 // a killed and a frozen process
+	usage     [2]usage     // by the index of the gossipLoad
+	delays    [2][]float64 // likewise
+	unchanged usage        // once the random records are no longer rewritten
+	detected  [2]float64   // a killed and a frozen process
 }
 
 func (b *bench) gossipRows() {
@@ -51,77 +51,78 @@ func (b *bench) gossipRows() {
 		b.Skip("this group needs Linux: ", err)
 	}
 	slog.SetLogLoggerLevel(slog.LevelError)
-	f := [2]gossipFigures{b.measureGossipers(true), b.measureGossipers(false)}
+	var f [2]gossipFigures // of the stand-in, and of nekton
+	for i := range f {
+		b.measureGossipUsage(i == 0, &f[i])
+	}
+	// The times depend on timers, so their clusters can run side by side.
+	var measuring sync.WaitGroup
+	for i := range f {
+		measuring.Go(b.prepareDetection(i == 0, &f[i]))
+		for j, load := range gossipLoads() {
+			all, _ := b.startGossipers(i == 0)
+			measuring.Go(func() { f[i].delays[j] = b.measureGossipDelays(all, load) })
+		}
+	}
+	measuring.Wait()
+	b.check(nil)
+
 	b.figure("Package `gossip`: all peers show a process crash", duration, func(i int) float64 { return f[i].detected[0] })
 	b.figure("Package `gossip`: all peers show a frozen process", duration, func(i int) float64 { return f[i].detected[1] })
-	const what = "Package `gossip`, 12 nodes rewrite 2 kB every 2 s: "
-	b.percentiles(what+"delay", func(i int) []float64 { return f[i].delays })
-	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return f[i].bytes })
-	b.figure(what+"packets per node and second", plain, func(i int) float64 { return f[i].packets })
-	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return f[i].dials })
-	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return f[i].cpu })
+	for j, load := range gossipLoads() {
+		what := "Package `gossip`, 12 nodes " + load.label + " every 2 s: "
+		b.percentiles(what+"delay", func(i int) []float64 { return f[i].delays[j] })
+		b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return f[i].usage[j].bytes })
+		b.figure(what+"packets per node and second", plain, func(i int) float64 { return f[i].usage[j].packets })
+		b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return f[i].usage[j].dials })
+		b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return f[i].usage[j].cpu })
+	}
 	const unchanged = "Package `gossip`, 12 unchanged records of 2 kB: "
 	b.figure(unchanged+"bytes per node and second", bytes, func(i int) float64 { return f[i].unchanged.bytes })
 	b.figure(unchanged+"CPU time per node and second", duration, func(i int) float64 { return f[i].unchanged.cpu })
 }
 
-func (b *bench) measureGossipers(isStandIn bool) (f gossipFigures) {
-	c := gossiperConfig{IsStandIn: isStandIn, Addrs: b.freeAddrs(gossipers + 2), Intervals: sim.Original().GossipIntervals}
-	load := churn{members: gossipers, size: 2000, period: 2 * time.Second, span: b.size.window}
+// startGossipers starts a cluster. Its configuration has two further addresses, for victims.
+func (b *bench) startGossipers(isStandIn bool) (all []gossiper, c gossiperConfig) {
+	c = gossiperConfig{IsStandIn: isStandIn, Addrs: b.freeAddrs(gossipers + 2), Intervals: sim.Original().GossipIntervals}
 	if i := &c.Intervals; b.quick {
-		for _, d := range []*time.Duration{&i.GossipInterval, &i.PushPullInterval, &i.ProbeInterval, &load.period} {
+		for _, d := range []*time.Duration{&i.GossipInterval, &i.PushPullInterval, &i.ProbeInterval} {
 			*d /= 10
 		}
 	}
-	var all []gossiper
 	for c.Index = range gossipers {
 		g, err := c.start()
 		b.check(err)
-		defer g.stop()
 		all = append(all, g)
 	}
-	f.usage, f.delays = b.rewriteRecords(all, load)
-	time.Sleep(5 * load.period) // until the last changes have arrived
-	f.unchanged = b.usageDuring(load.span)
-
-	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
-	time.Sleep(3 * c.Intervals.ProbeInterval) // until they are no longer new
-	var detecting sync.WaitGroup
-	for i, signal := range []os.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
-		b.check(victims[i].Signal(signal))
-		detecting.Go(func() {
-			f.detected[i] = until(b.T, time.Now(), all, func(g gossiper) bool { return !g.isUp(name(gossipers + i)) })
-		})
-	}
-	detecting.Wait()
-	b.check(nil)
-	return f
+	return all, c
 }
 
-// rewriteRecords measures the usage first and then the delays, because polling for those takes CPU time.
-func (b *bench) rewriteRecords(all []gossiper, load churn) (usage, []float64) {
-	warmUp := 5 * load.period
-	f := newFreshness(load, warmUp+load.span)
-	stop := f.keepPublishing(func(i int, value string) { all[i].publish(value) })
-	defer stop()
-	time.Sleep(warmUp)
-	u := b.usageDuring(load.span)
-
-	var watchers []func(of, value string)
-	for range all {
-		watchers = append(watchers, f.watcher())
+func stopGossipers(all []gossiper) {
+	for _, g := range all {
+		g.stop()
 	}
-	stopPolling := repeat(len(all), 20*time.Millisecond, func(i int) {
-		for id, v := range all[i].records() {
-			if r, ok := v.Value.(record); ok && string(id) != name(i) {
-				watchers[i](string(id), r.Text)
+}
+
+// prepareDetection starts a cluster with two victims. The result kills one and freezes the other.
+func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures) (measure func()) {
+	all, c := b.startGossipers(isStandIn)
+	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
+	return func() {
+		defer stopGossipers(all)
+		time.Sleep(3 * c.Intervals.ProbeInterval) // until the victims are no longer new
+		var detecting sync.WaitGroup
+		for i, signal := range []os.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+			if err := victims[i].Signal(signal); err != nil {
+				b.Error(err)
+				break
 			}
+			detecting.Go(func() {
+				f.detected[i] = until(b.T, time.Now(), all, func(g gossiper) bool { return !g.isUp(name(gossipers + i)) })
+			})
 		}
-	})
-	defer stopPolling()
-	time.Sleep(load.span)
-	f.finish(b.T)
-	return u, f.delays
+		detecting.Wait()
+	}
 }
 
 // startVictim returns when all list the new process. It is killed at the end of the group.
@@ -141,10 +142,11 @@ func (b *bench) startVictim(c gossiperConfig, index int, all []gossiper) *os.Pro
 	return child.Process
 }
 
-// freeAddrs returns addresses below the ephemeral ports, which the nodes' own connections could take meanwhile.
+// freeAddrs returns addresses below the ephemeral ports, which the nodes' own connections could take meanwhile. It never returns a port
+// twice, because a cluster may still seek a member there.
 func (b *bench) freeAddrs(count int) (addrs []netip.AddrPort) {
-	for port := uint16(20_000); port < 21_000 && len(addrs) < count; port++ {
-		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
+	for ; b.triedPorts < 1000 && len(addrs) < count; b.triedPorts++ {
+		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), 20_000+b.triedPorts)
 		if l, err := net.Listen("tcp", addr.String()); err == nil {
 			b.check(l.Close())
 			addrs = append(addrs, addr)

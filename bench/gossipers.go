@@ -13,12 +13,13 @@ import (
 	memberlist2016 "hashicorp.example/memberlist2016"
 
 	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/heartbeat"
 	"github.com/nekton-go/nekton/types"
 )
 
 // A gossiper is a node of package gossip, or a stand-in for one of libopenstorage/gossip.
 type gossiper interface {
-	publish(value string)
+	publish(value any)
 	records() types.NodeValueMap
 	isUp(name string) bool
 	stop()
@@ -34,6 +35,7 @@ type gossiperConfig struct {
 
 func (c gossiperConfig) start() (gossiper, error) {
 	gob.Register(record{})
+	gob.Register(heartbeat.Record{})
 	if c.IsStandIn {
 		return startStandIn(c)
 	}
@@ -55,9 +57,7 @@ func (c gossiperConfig) start() (gossiper, error) {
 
 type ourGossiper struct{ gossip.Gossiper }
 
-func (g ourGossiper) publish(value string) {
-	g.UpdateSelf("key", record{Updated: time.Now(), Text: value})
-}
+func (g ourGossiper) publish(value any)           { g.UpdateSelf("key", value) }
 func (g ourGossiper) records() types.NodeValueMap { return g.GetStoreKeyValue("key") }
 func (g ourGossiper) stop()                       { _ = g.Stop(time.Second) } // the last one has no peer that acks
 
@@ -79,7 +79,7 @@ type standIn struct {
 func startStandIn(g gossiperConfig) (_ gossiper, err error) {
 	s := &standIn{id: types.NodeId(name(g.Index)), nodes: types.NodeInfoMap{}}
 	addr, i := g.Addrs[g.Index], g.Intervals
-	c := memberlist2016.DefaultLANConfig()
+	c := memberlist2016.DefaultLANConfig() // it compresses, and the original leaves that on
 	c.Name, c.Delegate, c.LogOutput = string(s.id), s, io.Discard
 	c.BindAddr, c.BindPort, c.AdvertisePort = addr.Addr().String(), int(addr.Port()), int(addr.Port())
 	c.GossipInterval, c.PushPullInterval = i.GossipInterval, i.PushPullInterval
@@ -96,11 +96,10 @@ func (s *standIn) isUp(name string) bool {
 	return slices.ContainsFunc(s.Members(), func(n *memberlist2016.Node) bool { return n.Name == name })
 }
 
-func (s *standIn) publish(value string) {
+func (s *standIn) publish(value any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	s.nodes[s.id] = types.NodeInfo{Id: s.id, LastUpdateTs: now, Value: types.StoreMap{"key": record{Updated: now, Text: value}}}
+	s.nodes[s.id] = types.NodeInfo{Id: s.id, LastUpdateTs: time.Now(), Value: types.StoreMap{"key": value}}
 }
 
 func (s *standIn) records() types.NodeValueMap {

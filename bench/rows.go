@@ -34,6 +34,8 @@ type bench struct {
 	size    sizes
 	out     *json.Encoder
 	hasPeer bool // unless both columns are nekton's
+
+	triedPorts uint16 // by freeAddrs
 }
 
 // measureGroup is the main function of a group's process. Virtual time is for tests only, so it runs as one.
