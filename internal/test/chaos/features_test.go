@@ -16,6 +16,7 @@ const (
 	seedless         feature = "seedless-first-node"
 	values           feature = "values"
 	steadyValues     feature = "steady-values"
+	steadyEdits      feature = "steady-edits"
 	broadcasts       feature = "broadcasts"
 	steadyBroadcasts feature = "steady-broadcasts"
 	newcomers        feature = "restarts-during-broadcasts"
@@ -62,7 +63,7 @@ const (
 func workloads() featureList {
 	return featureList{
 		staggeredStart, seedless, values, broadcasts, steadyBroadcasts, newcomers, bursts, requests, polling, holds, campaigns,
-		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads, steadyValues, forgets,
+		voterChanges, keyRotation, healthChecks, doctor, stalls, shortDeadlines, overloads, steadyValues, forgets, steadyEdits,
 	}
 }
 

@@ -233,6 +233,7 @@ func (w *world) checkValue(p *process, o *observer, v nekton.Value[value]) {
 	owner, version := w.processes[v.Value.Process], v.Value.Version
 	w.check(valuesMonotonic, owner.machine.name == v.Member.Name && version <= owner.version && version >= o.newest[owner.id],
 		"%s reads version %d of %s under the name %s, after version %d", p, version, owner, v.Member.Name, o.newest[owner.id])
+	w.checkPadding(p, v.Value)
 	now := p.valueOf(v.Member.Name)
 	w.check(valuesMonotonic, now.Version == 0 || now.Process != owner.id || now.Version >= version,
 		"%s gets an event with version %d of %s, and Member still has %d", p, version, owner, now.Version)
@@ -350,6 +351,7 @@ func (w *world) checkObserver(p *process, o *observer, order invariant) {
 }
 
 func (w *world) checkLatest(p, owner *process, v value) {
+	w.checkPadding(p, v)
 	if owner.version > 0 {
 		w.count(valuesConverge)
 	}

@@ -24,6 +24,7 @@ func (p *planner) workActivities() []activity {
 		{doctor, time.Minute, p.doctor},
 		{stalls, time.Minute, p.stall},
 		{shortDeadlines, 40 * time.Second, p.query},
+		{steadyEdits, 4 * time.Minute, p.editSteadily},
 	}
 }
 

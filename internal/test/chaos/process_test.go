@@ -102,6 +102,7 @@ func (n currentNode) valueOf(name string) value {
 // A value is what a process publishes.
 type value struct {
 	Process, Version int
+	Size             int // of the padding, before paddingOf edits it
 	Padding          []byte
 }
 
@@ -276,7 +277,9 @@ func (p *process) set(padding int) {
 
 func (p *process) setQuietly(padding int) {
 	p.locked(func() { p.version++ })
-	err := p.Set(valueKey, value{p.id, p.version, make([]byte, padding)})
+	v := value{Process: p.id, Version: p.version, Size: padding}
+	v.Padding = paddingOf(v)
+	err := p.Set(valueKey, v)
 	p.w.check(callsSucceed, err == nil, "%s: %v", p, err)
 }
 

@@ -1,0 +1,35 @@
+//go:build go1.25
+
+package chaos
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// editSteadily plans small changes of large values, which travel as differences: by gossip at the lower rates, and in batches at the
+// highest.
+func (p *planner) editSteadily(at time.Duration) time.Duration {
+	writers := p.shuffled()[:1+p.rand.IntN(len(p.machines))]
+	rate, size := pick(p, 2, 10, 50), pick(p, 1340, 2000, 4000) // the smallest values cross the lower limit of differences
+	return p.share(at, writers, rate, size, p.between(100*time.Second, 200*time.Second)/time.Duration(rate))
+}
+
+// paddingOf returns the padding of a value. Successive versions of the same size differ in two places, and in their length.
+func paddingOf(v value) []byte {
+	if v.Size == 0 {
+		return nil
+	}
+	padding := make([]byte, v.Size)
+	_, _ = rand.NewChaCha8([32]byte{byte(v.Process)}).Read(padding)
+	rng := rand.New(rand.NewPCG(uint64(v.Process), uint64(v.Version)))
+	return slices.Insert(padding, rng.IntN(v.Size), fmt.Appendf(nil, "%*d", rng.IntN(40), v.Version)...)
+}
+
+// checkPadding: a value that is read is byte for byte the one that was set.
+func (w *world) checkPadding(reader *process, v value) {
+	w.verify(valuesMonotonic, slices.Equal(v.Padding, paddingOf(v)),
+		"%s reads other bytes than process %d has set in version %d", reader, v.Process, v.Version)
+}
