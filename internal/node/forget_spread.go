@@ -16,7 +16,7 @@ import (
 // tombstone expires. It names the process by its mark, a four-byte hash of the name and the instance (swim.Mark). The same bytes serve as
 // a piece of a packet, and as the body of an entry in a frame:
 //
-//	forgottenPiece (1 byte) │ mark (4 bytes) │ mark (4 bytes) …
+//	ItemForgotten (1 byte) │ mark (4 bytes) │ mark (4 bytes) …
 //
 // A receiver forgets the named processes that it lists as failed, and ignores the other marks. So it stores nothing that could later
 // affect a live member. A node that was unreachable, or declares the failure late, catches up with its next probe. Announcing a leave for
@@ -25,8 +25,9 @@ type forgetting struct {
 	processes []forgottenProcess // oldest first
 	turn      int                // the index of the process that the next probe names first
 
-	// Until roundsTill, gossip rounds name the most recently forgotten processes.
+	// Until roundsTill, gossip rounds name the recent processes, which are those that were forgotten since the rounds began.
 	roundsTill time.Duration
+	recent     int
 
 	// failed maps the mark of each failed process that is not yet forgotten to its name. It is a cache: nil makes receiveForgotten rebuild
 	// it.
@@ -39,17 +40,19 @@ type forgottenProcess struct {
 }
 
 const (
-	forgottenPiece = 5 // the first byte of the piece
-	markSize       = 4
+	markSize = 4
 
 	// maxMarksInProbe limits the marks in one probe. Probes carry them for a day, and mostly reach members that have nothing left to forget,
 	// so the processes take turns.
 	maxMarksInProbe = 4
 
+	// maxMarksInRound is the size of the groups in which gossip rounds name the recent processes. A group passes an MTU black hole.
+	maxMarksInRound = 100
+
 	// maxMarksInFrame limits a frame to the most recently forgotten processes.
 	maxMarksInFrame = 1024
 
-	// forgetRounds is for how many gossip intervals a node runs rounds after it has forgotten a process.
+	// forgetRounds is for how many gossip intervals a node runs rounds for each of those groups, after it has last forgotten a process.
 	forgetRounds = 3
 )
 
@@ -99,7 +102,11 @@ func (n *Node) forgetAndSpread(now time.Duration, name string, by netip.AddrPort
 	mark := swim.Mark(name, failure.Life)
 	f.processes = append(f.processes, forgottenProcess{name, mark})
 	delete(f.failed, mark)
-	f.roundsTill = now + forgetRounds*n.cfg.Protocol.GossipInterval
+	if !f.wantsRounds(now) {
+		f.recent = 0
+	}
+	f.recent = min(f.recent+1, len(f.processes))
+	f.roundsTill = now + time.Duration(f.groups()*forgetRounds)*n.cfg.Protocol.GossipInterval
 	n.core.News()
 	n.events = append(n.events, Event{Kind: Forgotten, Name: name, By: by})
 }
@@ -120,7 +127,7 @@ func (n *Node) expireForgetting() {
 	f.processes = slices.DeleteFunc(f.processes, func(p forgottenProcess) bool { return !n.IsForgotten(p.name) })
 }
 
-func isForgottenPiece(piece []byte) bool { return len(piece) > 0 && piece[0] == forgottenPiece }
+func isForgottenPiece(piece []byte) bool { return len(piece) > 0 && piece[0] == entries.ItemForgotten }
 
 // receiveForgotten forgets the failed processes whose marks a live member has sent, and spreads those marks in turn. It skips the voters
 // of this node, as ForgetEverywhere does.
@@ -147,9 +154,20 @@ func (n *Node) receiveForgotten(now time.Duration, from string, piece []byte) {
 
 func (f *forgetting) wantsRounds(now time.Duration) bool { return now < f.roundsTill }
 
+func (f *forgetting) groups() int { return (f.recent + maxMarksInRound - 1) / maxMarksInRound }
+
+// nextGroup returns the index of the newest process in the group that a member gets in this round. Each member gets the groups in turn,
+// and begins elsewhere with each sender.
+func (n *Node) nextGroup(now time.Duration, to string) int {
+	f := &n.forgetting
+	turn := uint64(now/n.cfg.Protocol.GossipInterval) + member.Hash(n.cfg.Name+to)
+	group := int(turn % uint64(f.groups()))
+	return max(len(f.processes)-1-group*maxMarksInRound, 0)
+}
+
 // piece encodes the marks of up to count processes. It starts at index from, continues with older ones, and wraps around.
 func (f *forgetting) piece(from, count int) []byte {
-	b := []byte{forgottenPiece}
+	b := []byte{entries.ItemForgotten}
 	for i := range min(count, len(f.processes)) {
 		b = binary.BigEndian.AppendUint32(b, f.processes[(from+len(f.processes)-i)%len(f.processes)].mark)
 	}
@@ -157,7 +175,7 @@ func (f *forgetting) piece(from, count int) []byte {
 }
 
 // addForgotten adds marks to a packet, as far as there is room, if its recipient has announced the feature Forgets. A probe gets the next
-// few in rotation. A gossip packet gets the newest, and only until roundsTill.
+// few in rotation. A gossip packet gets a group of the recent ones, and only until roundsTill.
 func (n *Node) addForgotten(now time.Duration, p *swim.Packet) {
 	f := &n.forgetting
 	room := (p.Room - entries.PieceOverhead - 1) / markSize
@@ -167,7 +185,7 @@ func (n *Node) addForgotten(now time.Duration, p *swim.Packet) {
 		f.turn = (f.turn + maxMarksInProbe) % len(f.processes)
 		entries.AddPiece(p, f.piece(f.turn, min(room, maxMarksInProbe)))
 	case f.wantsRounds(now):
-		entries.AddPiece(p, f.piece(len(f.processes)-1, room))
+		entries.AddPiece(p, f.piece(n.nextGroup(now, p.To.Name), min(room, maxMarksInRound)))
 	}
 }
 

@@ -79,3 +79,16 @@ func TestOnlyAFreshRequestFromAMembersHostForgets(t *testing.T) {
 		}
 	})
 }
+
+// A sidecar delivers the connections of all hosts from a loopback address.
+func TestAClientBehindASidecarCannotForgetWithoutAKey(t *testing.T) {
+	behindSidecar := func(config *nekton.Config) {
+		config.Network = sidecar{Network: config.Network}
+		config.Join = nil
+	}
+	virtual(t, 1, behindSidecar, func(c *cluster) {
+		if _, err := c.requestForget("laptop", "n1"); !strings.Contains(fmt.Sprint(err), "a member's host") {
+			c.Errorf("the client gets %v", err)
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -184,6 +186,52 @@ func TestForgetRefusesWhatHasNotFailed(t *testing.T) {
 }
 
 // setKeys is one step of a key rotation.
+func TestANodeKeepsItsOwnVoterThatAPeerForgets(t *testing.T) {
+	withVoters := func(config *nekton.Config) {
+		if config.Name == "n0" {
+			config.Voters = []string{"n0", "n1", "n3"}
+		}
+	}
+	virtual(t, 4, withVoters, func(c *cluster) {
+		c.nodes[3].Kill()
+		c.await(20*time.Second, "all show the failure", allShowDown(c.nodes[:3], 1))
+		c.mustForget(c.nodes[1], c.nodes[3])
+		time.Sleep(10 * time.Second)
+		if !allShowDown(c.nodes[:1], 1)() || !allShowDown(c.nodes[1:3], 0)() {
+			c.Errorf("the node with that voter has %v as gone, and another node has %v", c.nodes[0].Gone(), c.nodes[2].Gone())
+		}
+	})
+}
+
+// Most nodes start after the failures and learn of them from a peer, which makes the test cheaper.
+func TestManyMembersAreForgottenWithin15Seconds(t *testing.T) {
+	testkit.SkipIfShort(t)
+	workers := 350
+	if os.Getenv("NEKTON_LONG") != "" {
+		workers = 1000
+	}
+	virtual(t, 2, nil, func(c *cluster) {
+		rest := slices.Clone(c.nodes)
+		for range workers {
+			worker := c.start(nil)
+			time.Sleep(time.Second)
+			worker.Kill()
+		}
+		c.await(time.Minute, "the first nodes show the failures", allShowDown(rest, workers))
+		for range 14 {
+			rest = append(rest, c.start(nil))
+		}
+		time.Sleep(30 * time.Second)
+		c.await(time.Minute, "all show the failures", allShowDown(rest, workers))
+
+		c.Delay(nektontest.Link{}, time.Millisecond, 20*time.Millisecond)
+		c.Drop(nektontest.Link{}, 0.02)
+		c.LimitMTU(nektontest.Link{To: "n1"}, 576)
+		c.mustForget(rest[0], c.nodes[2:2+workers]...)
+		c.await(15*time.Second, "all have forgotten them", allShowDown(rest, 0))
+	})
+}
+
 func (c *cluster) setKeys(nodes []*nekton.Node, keys ...[]byte) {
 	c.Helper()
 	for _, n := range nodes {

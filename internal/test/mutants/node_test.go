@@ -102,6 +102,8 @@ var nodeMutants = []mutant{
 	{"a holder counts every renewal of a restarted voter", "lease.TestAHolderCountsARestartedVoterOnlyIf", "lease/holder.go",
 		"!h.countsLocked(now, v)", "false"},
 	{"a restarted voter grants round 2", "lease.TestExhaustivelyOneHolder", "lease/lender.go", "r.Renewal &&", "r.Number != 0 &&"},
+	{"a client behind a sidecar may forget", "apitest.TestAClientBehindASidecar", "internal/engine/forget.go", "IsProxied(s) || ", ""},
+	{"a node forgets its own voter", "apitest.TestANodeKeepsItsOwnVoter", "internal/node/forget_spread.go", " && !n.isVoter(name)", ""},
 	{"a non-member changes the voters", "internal/node.TestOnlyAListedLiveMemberChangesVoters", "internal/node/exchange.go",
 		"	if sender.State.Live() {", "	if true {"},
 }
