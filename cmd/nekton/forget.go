@@ -19,7 +19,7 @@ them. It refuses a member that is alive, suspect, unknown or a voter, and forget
 
   nekton forget 10.0.0.7:7946 web-2 web-3
 
-It needs the cluster's own key file: a read-only key is refused. Without keys, run it on a member's host.
+In a cluster without keys, run it on a member's host.
 `
 
 var (
@@ -31,7 +31,8 @@ var (
 // forget is nekton forget.
 func forget(ctx context.Context, c *command) error {
 	want := fmt.Sprintf("HOST:PORT of any member and 1 to %d NAMEs of failed members", engine.MaxForgotten)
-	from, names, err := c.asking(ctx, forgetHelp, operands{fewest: 1, most: engine.MaxForgotten, want: want})
+	const whichKeys = "its own key file. A read-only key is refused"
+	from, names, err := c.askingWith(ctx, whichKeys, forgetHelp, operands{fewest: 1, most: engine.MaxForgotten, want: want})
 	if err != nil {
 		return err
 	}
@@ -68,9 +69,25 @@ func forget(ctx context.Context, c *command) error {
 }
 
 // forget sends the request to the node that the user has named.
+//
+// While encryption is being enabled or disabled, the key file begins with none, which selects plaintext. A node that has a key refuses
+// that, and then gets the request with the file's other keys. A node that has no key could not read those.
 func (s *source) forget(ctx context.Context, names []string) (reasons []string, err error) {
+	keys := s.cfg.Keys
+	reasons, err = s.requestForget(ctx, keys, names)
+	var refused *engine.RefusedError
+	if errors.As(err, &refused) && len(keys) > 1 && len(keys[0]) == 0 {
+		reasons, err = s.requestForget(ctx, keys[1:], names)
+	}
+	if errors.As(err, &refused) {
+		return nil, fmt.Errorf("refused: %s", logs.Sentence(refused.Reason))
+	}
+	return reasons, err
+}
+
+func (s *source) requestForget(ctx context.Context, keyList [][]byte, names []string) (reasons []string, err error) {
 	var keys seal.Keyring
-	if err := keys.SetList(s.cfg.Keys); err != nil {
+	if err := keys.SetList(keyList); err != nil {
 		return nil, err
 	}
 	client := inspect.Client{Dial: new(net.Dialer).DialContext, Layer: seal.ForOneQuery(&keys), Wire: wirev2.New(s.cfg.Cluster)}
@@ -78,9 +95,5 @@ func (s *source) forget(ctx context.Context, names []string) (reasons []string, 
 		reasons, err = engine.RequestForget(framing, client.Wire, names)
 		return err
 	})
-	var refused *engine.RefusedError
-	if errors.As(err, &refused) {
-		return nil, fmt.Errorf("refused: %s", logs.Sentence(refused.Reason))
-	}
 	return reasons, err
 }

@@ -66,3 +66,29 @@ func TestForgetNeedsAClusterKey(t *testing.T) {
 		return strings.Contains(log.String(), `member forgotten" member=b by=127.0.0.1:`)
 	})
 }
+
+// Disabling encryption takes the same steps in reverse. A node may be one step ahead of the file, or behind it.
+func TestForgetTakesTheKeyFileAtEachStepOfEnablingEncryption(t *testing.T) {
+	key := base64.StdEncoding.EncodeToString([]byte("0123456789abcdef"))
+	steps := []string{"none", "none\n" + key, key + "\nnone", key}
+	for _, c := range []struct{ file, node int }{{0, 0}, {1, 0}, {1, 1}, {1, 2}, {2, 1}, {2, 2}, {2, 3}, {3, 2}, {3, 3}} {
+		keys, err := nekton.ParseKeys([]byte(steps[c.node]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, err := nekton.Start(nekton.Config{Name: "a", Listen: "127.0.0.1:0", Keys: keys, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(n.Kill)
+		file := filepath.Join(t.TempDir(), "keys")
+		if err := os.WriteFile(file, []byte(steps[c.file]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		// The node judges a name only once it has accepted the client.
+		self, _ := n.Member("a")
+		if _, _, errs := runs(t, "forget", self.Addr.String(), "a", "-keys", file); !strings.Contains(errs, "it is alive") {
+			t.Errorf("at the steps %+v: %s", c, errs)
+		}
+	}
+}

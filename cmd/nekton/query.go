@@ -21,7 +21,7 @@ const queryTimeout = 5 * time.Second
 
 const askHelp = `
 HOST:PORT is the cluster address of any member; the port defaults to 7946. If the cluster is
-encrypted, pass -keys with its key file or with read-only keys from nekton keys.
+encrypted, pass -keys with %s.
 `
 
 // operands describes the words that a command takes after the address.
@@ -32,13 +32,18 @@ type operands struct {
 
 // asking reads the command line of a command that asks a running cluster: an address, and its operands.
 func (c *command) asking(ctx context.Context, help string, more operands) (from *source, words []string, err error) {
-	keys := c.String("keys", "", "`file` with the cluster's keys, or with read-only keys")
+	return c.askingWith(ctx, "its key file or with read-only keys from nekton keys", help, more)
+}
+
+// askingWith is asking for a command that says which keys it takes.
+func (c *command) askingWith(ctx context.Context, whichKeys, help string, more operands) (from *source, words []string, err error) {
+	keys := c.String("keys", "", "`file` with the keys for an encrypted cluster")
 	from = new(source)
 	c.Func("label", "the cluster's `label`; says that it uses memberlist's wire protocol, even if empty", func(label string) error {
 		from.label = &label
 		return nil
 	})
-	words, err = c.parse(help + askHelp)
+	words, err = c.parse(help + fmt.Sprintf(askHelp, whichKeys))
 	if err != nil {
 		return nil, nil, err
 	}
