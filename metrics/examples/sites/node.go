@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"time"
 
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/types"
@@ -27,6 +29,14 @@ func activeSites(sites ...string) types.ClusterDomainsActiveMap {
 		active[site] = types.CLUSTER_DOMAIN_STATE_ACTIVE
 	}
 	return active
+}
+
+// newNode returns a node that listens only at its address in the list, so that it notices the loss of that network.
+func newNode(id types.NodeId, cluster map[types.NodeId]types.NodeUpdate, keys [][]byte, logger *slog.Logger) (*gossip.Node, error) {
+	return gossip.NewNode(gossip.Config{
+		Name: id, Listen: cluster[id].Addr, Cluster: "storage", Keys: keys, Logger: logger,
+		ProbeInterval: time.Second, GossipInterval: 200 * time.Millisecond, // notices a lost site sooner than the defaults
+	})
 }
 
 // start joins the cluster. The caller ends the node with Stop.
