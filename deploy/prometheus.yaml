@@ -57,7 +57,10 @@ groups:
           ) == 0
         for: 15m
         annotations:
-          summary: 'the domain "{{ $labels.domain }}" of {{ $labels.job }} is active, but has no live node; restore or deactivate it'
+          summary: 'the domain "{{ $labels.domain }}" of {{ $labels.job }} is active, but has no live node'
+          description: >-
+            Restore it. Only if all missing voters are stopped, or can have no quorum by their own list and map and nobody takes this step
+            on their side: deactivate it.
 
       # Membership. A rolling restart changes the counts for seconds, and nodes are scraped at different times. So these rules compare
       # the most members that a node has listed in five minutes with the fewest that there were.
@@ -139,7 +142,8 @@ groups:
         annotations:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
           description: >-
-            If it is gone for good, run nekton forget, after ChangeVoters if it is a voter. In package gossip, call UpdateCluster without it.
+            Only if it is stopped for good, and no missing voter may be running behind a partition: run nekton forget, after ChangeVoters if
+            it is a voter, or in package gossip call UpdateCluster without it.
       # A failure counts if it is at least the third in 30 minutes and another came over 10 minutes earlier, so one partition or a short
       # crash loop does not. Nodes from 0.4 on also say whether one member has caused them. The alert outlasts the backoff between restarts.
       - record: job:nekton_repeated_failure:group

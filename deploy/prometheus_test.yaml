@@ -118,7 +118,11 @@ tests:
         alertname: NektonDomainDown
         exp_alerts:
           - exp_labels: {job: j, domain: west}
-            exp_annotations: {summary: 'the domain "west" of j is active, but has no live node; restore or deactivate it'}
+            exp_annotations:
+              summary: 'the domain "west" of j is active, but has no live node'
+              description: >-
+                Restore it. Only if all missing voters are stopped, or can have no quorum by their own list and map and nobody takes this
+                step on their side: deactivate it.
       - {eval_time: 32m, alertname: NektonDomainDown, exp_alerts: []}
 
   - name: a voter crashes and stays down
@@ -138,8 +142,8 @@ tests:
             exp_annotations:
               summary: a member of j has failed and was not restarted or replaced
               description: >-
-                If it is gone for good, run nekton forget, after ChangeVoters if it is a voter. In package gossip, call UpdateCluster
-                without it.
+                Only if it is stopped for good, and no missing voter may be running behind a partition: run nekton forget, after
+                ChangeVoters if it is a voter, or in package gossip call UpdateCluster without it.
       - {<<: *memberDown, eval_time: 23h}
       - eval_time: 26h
         alertname: NektonVoterDown

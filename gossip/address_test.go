@@ -58,3 +58,13 @@ func TestANodeOnTheWildcardLearnsItsAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeOnTheWildcardLearnsItsAddressFromAnOriginal(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name("e1", "e2")
+		o := s.launchOriginal("e1")
+		g := s.launchBridged("e2", "e2")
+		time.Sleep(2 * time.Minute)
+		s.expect(fmt.Sprint(g.GetSelfStatus(), g.GetNodes(), o.members()), "STATUS_UP", "!"+bridgeIP, "e2v1")
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/quorum"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/types"
 )
@@ -40,6 +41,10 @@ type listing struct {
 
 	// life is the process on nekton's protocol whose join or restart has been counted.
 	life member.Life
+
+	// Only after a departure that this node has witnessed:
+	wasOriginal bool
+	why         *report.Why
 }
 
 // followListings calls followListing for all members. A peer can join or depart without an event of its own, when the first original
@@ -69,7 +74,7 @@ func (g *Node) followListing(now time.Duration, id types.NodeId) {
 		g.node.FollowListing(now, id)
 		l = listing{since: time.Now()}
 	}
-	g.members[id] = listing{m.State, l.since, m.Addr, cmp.Or(l.life, m.Stamp.Life)}
+	g.members[id] = listing{state: m.State, since: l.since, addr: m.Addr, life: cmp.Or(l.life, m.Stamp.Life)}
 	if r := g.rows[id]; r != nil && r.isRelayed && on == g.node && m.State.Live() {
 		r.generation = m.Stamp.Generation
 		g.followValues(id) // a peer that returns does not send unchanged values again
@@ -80,7 +85,7 @@ func (g *Node) followListing(now time.Duration, id types.NodeId) {
 func (g *Node) followTombstone(n *node.Node, e *node.Event) {
 	id := n.ID(e.Name)
 	if on, m := g.node.Listing(id); on == n && m.State != member.Unknown && !m.State.Live() {
-		g.members[id] = listing{state: m.State, since: time.Now(), addr: m.Addr}
+		g.members[id] = listing{state: m.State, since: time.Now(), addr: m.Addr, wasOriginal: n != g.node, why: inspect.Why(n, &m)}
 	}
 }
 

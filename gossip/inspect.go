@@ -73,6 +73,7 @@ func (g *Node) completeReport(a report.Answer, q report.Question) report.Answer 
 	a.Domains = g.domains()
 	a.Members = g.addKnownFailures(a.Members)
 	a.PeersDown, a.PeersHeardOf = g.unreachedPeers()
+	a.PeersSuspectDown = g.suspectDownPeers()
 	_, _, a.VotersNeeded = g.node.Quorum.Count()
 	g.mu.Unlock()
 	if !q.NoValues {
@@ -90,21 +91,58 @@ func setOwnAddr(a *report.Answer, at netip.AddrPort) {
 	}
 }
 
+// suspectDownPeers returns the known peers that are SUSPECT_DOWN, sorted. It is called with mu held.
+func (g *Node) suspectDownPeers() (names []string) {
+	for _, id := range g.node.Quorum.Nodes() {
+		if peer, _ := g.node.Quorum.Node(id); peer.Status == types.NODE_STATUS_SUSPECT_DOWN {
+			names = append(names, string(id))
+		}
+	}
+	return names
+}
+
 // addKnownFailures completes a sorted member list with the known nodes that have failed. They may be missing because a summary omits old
-// failures, and every report omits the failures that this node has only learned from a peer. It is called with mu held.
+// failures, and every report omits the failures that this node has only learned from a peer. An original is missing once memberlist's
+// protocol has closed, or after a rollback has the row of its predecessor. It is called with mu held.
 func (g *Node) addKnownFailures(members []report.Member) []report.Member {
+	members = slices.DeleteFunc(members, func(m report.Member) bool {
+		_, isKnown := g.known[types.NodeId(m.Name)]
+		return isKnown && g.isFailedOriginal(types.NodeId(m.Name))
+	})
 	listed := report.Answer{Members: members}
 	for _, id := range g.node.Quorum.Nodes() {
-		failure, hasFailed := g.node.Failure(string(id))
-		if _, isListed := listed.Sees(string(id)); isListed || !hasFailed || !g.hasFailed(id) {
+		if _, isListed := listed.Sees(string(id)); isListed || !g.hasFailed(id) {
 			continue
 		}
-		members = append(members, report.Member{
-			Name: string(id), Addr: failure.Addr, State: report.Failed, Since: g.members[id].since, Instance: failure.Life.Boot,
-		})
+		l := g.members[id]
+		m := report.Member{Name: string(id), Addr: l.addr, State: report.Failed, Since: l.since, Foreign: l.wasOriginal}
+		if l.wasOriginal && l.why != nil {
+			why := *l.why // the caller owns the answer
+			why.Accusers = slices.Clone(why.Accusers)
+			m.Why = &why
+		}
+		if failure, hasFailed := g.node.Failure(m.Name); hasFailed && !l.wasOriginal {
+			m.Instance = failure.Life.Boot
+		}
+		members = append(members, m)
 	}
 	slices.SortFunc(members, func(a, b report.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return members
+}
+
+// isFailedOriginal is called with mu held.
+func (g *Node) isFailedOriginal(id types.NodeId) bool {
+	return g.hasFailed(id) && g.members[id].wasOriginal
+}
+
+// failedOriginal is [inspect.Inspector.FailedElsewhere].
+func (g *Node) failedOriginal(name string) netip.AddrPort {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if id := types.NodeId(name); g.isFailedOriginal(id) {
+		return g.members[id].addr
+	}
+	return netip.AddrPort{}
 }
 
 // reportedValues returns the values of a node, to be decoded on demand.

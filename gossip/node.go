@@ -75,6 +75,8 @@ type Node struct {
 	// observed holds the state of each node that the loops were last notified of. It is nil while there are no loops.
 	observed map[types.NodeId]observation
 
+	isUnlisted bool // the latest list of UpdateCluster has only other nodes
+
 	warned map[string]bool // warnings already logged
 	run
 

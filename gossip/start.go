@@ -120,6 +120,7 @@ func (g *Node) open() error {
 	likely := carrier.Likely(g.network, at)
 	var in *inspect.Inspector
 	in = inspect.New(func(q report.Question) report.Answer { return g.completeReport(in.Report(q), q) })
+	in.FailedElsewhere = g.failedOriginal
 	e := engine.New(g.node, engine.Config{
 		Transport: sockets, Advertise: at, Layer: seal.V2(&g.keys), Wire: g.wire(),
 		Generation: g.meta.GenNumber, Logger: g.logger, Lock: &g.mu,
@@ -150,7 +151,7 @@ func noMessages(context.Context, engine.Request) ([]byte, error) {
 }
 
 // watch runs once per second until Stop: it passes the seeds to the protocols, reviews the listings, restores overridden statuses, makes
-// the protocols forget removed nodes that have failed, and logs changes of the node's own status.
+// the protocols forget removed nodes that have failed, and logs warnings and changes of the node's own status.
 func (g *Node) watch() {
 	status := types.NODE_STATUS_NOT_IN_QUORUM
 	g.seeds.Watch(g.ctx, time.Second, g.joinState, func(found []netip.AddrPort) {
@@ -163,6 +164,8 @@ func (g *Node) watch() {
 			g.restoreStatuses(now)
 			g.forgetDeparted()
 			g.forgetRemoved()
+			g.warnOfWithheldVotes()
+			g.warnIfUnlisted()
 		})
 		g.settle()
 		if now := g.GetSelfStatus(); now != status {

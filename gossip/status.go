@@ -57,6 +57,8 @@ func (g *Node) RemoveNode(id types.NodeId) (err error) {
 func (g *Node) UpdateCluster(peers map[types.NodeId]types.NodeUpdate) {
 	g.do(func(now time.Duration, n *node.Node) {
 		n.SetVoters(now, peers)
+		_, hasSelf := peers[g.self]
+		g.isUnlisted = len(peers) > 0 && !hasSelf
 		maps.DeleteFunc(g.rows, func(id types.NodeId, _ *row) bool {
 			_, listed := peers[id]
 			return !listed && id != g.self

@@ -58,6 +58,8 @@ type Answer struct {
 	VotersNeeded int `json:"votersNeeded,omitempty"`
 	// PeersDown are the known peers that such a node shows as DOWN, sorted. Releases up to 0.7 report none.
 	PeersDown []string `json:"peersDown,omitempty"`
+	// PeersSuspectDown are those that it shows as SUSPECT_DOWN, sorted. Releases up to 0.8 report none.
+	PeersSuspectDown []string `json:"peersSuspectDown,omitempty"`
 	// PeersHeardOf are those that it shows as SUSPECT_DOWN and knows to run, under QUORUM_PROVIDER_EXCLUSIVE_DOMAINS, sorted.
 	PeersHeardOf []string `json:"peersHeardOf,omitempty"`
 

@@ -120,7 +120,7 @@ func askEach(ctx context.Context, from Source, members []Member, first *Answer) 
 // askMember asks a member through the first node, and then directly. A summary is relative to the first answer, so the full answer
 // is fetched if the member sees a different number of live members, or the first node does not see it as live.
 func askMember(ctx context.Context, from Source, m Member, first *Answer) Reply {
-	if m.Foreign {
+	if m.Foreign && m.isLive() {
 		return Reply{Answer: Answer{Name: m.Name, Addr: m.Addr}, Err: ErrWire}
 	}
 	q := Question{Summary: true, Try: true, NoValues: true, Of: m.Name}

@@ -73,6 +73,7 @@
 //   - "node failed": A known node failed before the queried node met it, so the cause is unknown. If the two have met, the finding is that
 //     of any member.
 //   - "node absent", a note: A known node has left, has never joined, or failed more than a day ago.
+//   - "node unlisted", a note: A member is running, and no peer has its name from UpdateCluster. Peers ignore its vote and its values.
 //
 // [nekton.Node]: https://pkg.go.dev/github.com/nekton-go/nekton#Node
 // [nekton.Config]: https://pkg.go.dev/github.com/nekton-go/nekton#Config

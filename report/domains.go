@@ -31,12 +31,7 @@ func (a *Answer) DomainOf(name string) Domain {
 	return Domain{Active: true}
 }
 
-const (
-	domainInactive = "domain inactive"
-
-	sameActiveMap = "call UpdateClusterDomainsActiveMap with the same map on every node"
-	sameCluster   = "call UpdateCluster with the same nodes on every node"
-)
+const domainInactive = "domain inactive"
 
 // isGossip reports whether a node of package gossip, of any release, has given the answer.
 func (a *Answer) isGossip() bool {
@@ -52,6 +47,13 @@ func (a *Answer) usesDomains() bool {
 }
 
 func (a *Answer) isDeactivated() bool { return !a.DomainOf(a.Name).Active }
+
+// withholdsVoteFrom reports whether the node is in contact with an observer, but has deactivated voters that the observer counts.
+func (a *Answer) withholdsVoteFrom(observer *Answer) bool {
+	isInactive := func(name string) bool { return !a.DomainOf(name).Active }
+	isInContact := !observer.seesFailed(a.Name) && !a.seesFailed(observer.Name)
+	return observer.isExclusive() && isInContact && slices.ContainsFunc(observer.activeVoters(), isInactive)
+}
 
 // needed returns the number of votes that the node needs for quorum.
 func (a *Answer) needed() int {
@@ -78,10 +80,7 @@ func (a *Answer) activeDomains() (names []string) {
 func (a *Answer) placement() string {
 	var parts []string
 	for _, d := range a.Domains {
-		voters := slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool {
-			_, votes := slices.BinarySearch(a.Voters, name)
-			return !votes
-		})
+		voters := slices.DeleteFunc(slices.Clone(d.Nodes), func(name string) bool { return !a.isVoter(name) })
 		if len(voters) > 0 {
 			parts = append(parts, d.Name+"{"+strings.Join(voters, ",")+"}")
 		}
@@ -169,7 +168,7 @@ func (s *survey) domainNotes() (notes []Finding) {
 		f := Finding{
 			Kind: domainInactive, Note: true, Members: d.Nodes,
 			What: fmt.Sprintf("Domain %s is inactive: %s %s no vote", logs.Word(d.Name), commaList(d.Nodes), verb(d.Nodes, "has", "have")),
-			Do:   "to reactivate it, call UpdateClusterDomainsActiveMap on the nodes of the active domains first, and then on its own",
+			Do:   "to reactivate it, call UpdateClusterDomainsActiveMap on all nodes of the active domains first, and only then on its own",
 		}
 		var closed, absent []string
 		for _, name := range d.Nodes {
@@ -196,23 +195,7 @@ func quorumLostByMap(g *group) Finding {
 	return Finding{
 		Kind: QuorumLost, Members: g.names,
 		What: fmt.Sprintf(what, commaList(g.names), verb(g.names, "it is", "they are"), logs.Sentence(g.first.activeMap())),
-		Do:   "run nekton doctor against a node of an active domain. If the map is wrong, " + sameActiveMap,
+		Do: "run nekton doctor against a node of an active domain. Do not activate this site here while such a node may be running " +
+			"with that map, or both sides can have quorum. If the map is wrong, call UpdateClusterDomainsActiveMap on those nodes first",
 	}
-}
-
-// gossipRemedy returns the remedy for nodes of package gossip that lack votes.
-func (s *survey) gossipRemedy(mayBePartitioned bool) string {
-	usesDomains := slices.ContainsFunc(s.Nodes, func(r Reply) bool { return r.usesDomains() })
-	switch {
-	case mayBePartitioned && usesDomains:
-		return "run nekton doctor against a missing voter. Deactivate their domains with UpdateClusterDomainsActiveMap only once they " +
-			"have stopped, or both sides would have quorum"
-	case mayBePartitioned:
-		return "run nekton doctor against a missing voter. Remove them with UpdateCluster only once they have stopped, or both sides " +
-			"would have quorum"
-	case usesDomains:
-		return "restore the missing voters. On every remaining node, UpdateClusterDomainsActiveMap deactivates a lost site, and " +
-			"UpdateCluster removes a node that is permanently gone"
-	}
-	return "restore the missing voters. If they are permanently gone, call UpdateCluster without them on every remaining node"
 }

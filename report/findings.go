@@ -60,6 +60,7 @@ const (
 	isRefused
 	isSilent // from here on, these are notes
 	isReplaced
+	isUnlisted
 	isAbsent
 )
 
@@ -146,8 +147,11 @@ func (s *survey) finding(signs []sign) Finding {
 	if d.detail != "" {
 		f.What += ". " + d.detail
 	}
-	if how := s.retirement(f.Members); how != "" && first > 0 && !f.Note {
-		f.Do += "; " + how
+	switch {
+	case d.kind == domainDown:
+		f.Do += ". " + s.adviseWithout(&s.Nodes[0].Answer, f.Members, "deactivate the domain with UpdateClusterDomainsActiveMap")
+	case d.kind == nodeAbsent || first > 0 && !f.Note:
+		f.Do += s.retirement(f.Members)
 	}
 	return f
 }
@@ -185,6 +189,7 @@ func (s *survey) signs(earlier *survey) (all []sign) {
 		}
 	}
 	s.checkExpected(down, note)
+	s.checkUnlisted(note)
 	s.checkPaths(earlier, down, note)
 	s.checkViews(note)
 	s.checkSettings(note)

@@ -123,7 +123,7 @@ func TestGeneratedKindsOfFindings(t *testing.T) {
 	}
 	kinds := []string{QuorumLost, Partition, QuorumAtRisk, Flapping, oneWayBlock, unresponsive, wrongAdvertise, Replaced, idleVoter,
 		NoOwner, OwnerUnavailable, StartsBlocked, StuckCall, FailingKey, ListsDiffer, groupRefused, hostUnreachable, nodeIsolated,
-		domainInactive, domainDown, nodeAbsent, queryFailed, addressReused, splitBrain, partlyConnected, mixedProviders}
+		domainInactive, domainDown, nodeAbsent, nodeUnlisted, queryFailed, addressReused, splitBrain, partlyConnected, mixedProviders}
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {

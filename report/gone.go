@@ -27,23 +27,26 @@ func (e *otherNodeError) diagnosis() diagnosis {
 		do: "if it should still run, start it at an address of its own", isGone: true}
 }
 
-// retirement returns how to remove failed members for good, which depends on the API that the cluster uses. It is empty if there is no way.
+// retirement continues a remedy with how to remove missing members for good, which depends on the API that the cluster uses. It is empty
+// if there is no way.
 func (s *survey) retirement(names []string) string {
 	first := &s.Nodes[0].Answer
-	isVoter := func(name string) bool {
-		return slices.ContainsFunc(s.Nodes, func(r Reply) bool { return slices.Contains(r.Voters, name) })
-	}
+	voters := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !slices.ContainsFunc(s.groups, func(g *group) bool { return g.first.isVoter(name) })
+	})
 	switch {
+	case first.isGossip() && len(voters) > 0:
+		return ". " + s.adviseWithout(first, voters, "to retire a node, call UpdateCluster without it on every node")
 	case first.isGossip() && slices.ContainsFunc(names, s.isKnown):
-		return removeIfGone
+		return "; if it is gone for good, call UpdateCluster without it on every node"
 	case first.isGossip():
 		return ""
 	case first.isDropIn():
-		return "if it is gone for good, use the application's force-leave, if it has one. This finding ends an hour after the failure"
-	case slices.ContainsFunc(names, isVoter):
-		return "if it is gone for good, call ChangeVoters without it, then run nekton forget"
+		return "; if it is gone for good, use the application's force-leave, if it has one. This finding ends an hour after the failure"
+	case len(voters) > 0:
+		return ". " + s.adviseWithout(first, voters, "to retire a voter, call ChangeVoters without it, then run nekton forget")
 	}
-	return "if it is gone for good, run nekton forget ADDRESS NAME"
+	return "; if it is gone for good, run nekton forget ADDRESS NAME"
 }
 
 // isKnown reports whether UpdateCluster has named a node, in any domain.

@@ -13,10 +13,9 @@ import (
 // run, however long ago they were last seen.
 
 const (
-	domainDown = "domain down"
-	nodeAbsent = "node absent"
-
-	removeIfGone = "if it is gone for good, call UpdateCluster without it on every node"
+	domainDown   = "domain down"
+	nodeAbsent   = "node absent"
+	nodeUnlisted = "node unlisted"
 )
 
 // expectedNodes returns the domain of each node that some answer knows in an active domain. The provider NOOP expects no node, and neither
@@ -63,10 +62,39 @@ func (s *survey) checkExpected(down map[string]bool, note noter) {
 		switch domain := s.expected[name]; {
 		case usesDomains && !hasLiveNode[domain]:
 			note(isDown, name, domainDown, diagnosis{kind: domainDown, before: logs.Word(domain) + " is active, but has no live node. Missing: ",
-				do: "start its nodes, or repair the network. If they have stopped, UpdateClusterDomainsActiveMap deactivates the domain"})
+				do: "start its nodes, or repair the network"})
 		case !s.isLive(name) && !down[name]:
-			note(isAbsent, name, "", diagnosis{kind: nodeAbsent, detail: "Named by UpdateCluster, but shut down or not started",
-				do: "start it, or read in its log why it does not join; " + removeIfGone})
+			note(isAbsent, name, "", diagnosis{kind: nodeAbsent, detail: "Named by UpdateCluster, but stopped, out of reach, or renamed",
+				do: "start it, or read in its log why it does not join"})
+		}
+	}
+}
+
+// checkUnlisted reports the running members that no peer knows. A node always knows itself, so its own answer proves nothing.
+func (s *survey) checkUnlisted(note noter) {
+	isListed := map[string]bool{}
+	var listers []string // the nodes that know a peer
+	for i := range s.Nodes {
+		r := &s.Nodes[i]
+		knowsPeer := false
+		for _, d := range r.Domains {
+			for _, name := range d.Nodes {
+				if name != r.Name {
+					isListed[name] = true
+					knowsPeer = true
+				}
+			}
+		}
+		if knowsPeer {
+			listers = append(listers, r.Name)
+		}
+	}
+	for i := range s.Nodes {
+		name := s.Nodes[i].Name
+		peerHasList := slices.ContainsFunc(listers, func(lister string) bool { return lister != name })
+		if peerHasList && !isListed[name] && s.isLive(name) {
+			note(isUnlisted, name, "", diagnosis{kind: nodeUnlisted, detail: "Running, but not named by UpdateCluster on any peer",
+				do: "compare its Config.Name with the list; stop it if it has been removed"})
 		}
 	}
 }
@@ -74,7 +102,7 @@ func (s *survey) checkExpected(down map[string]bool, note noter) {
 // expectedSign is the sign for an expected node that is down. Other members cannot replace it.
 func (s *survey) expectedSign(name string, d diagnosis, failed time.Duration) sign {
 	if seen, _ := s.Nodes[0].Sees(name); failed > 0 && seen.Heard.IsZero() && d.kind == queryFailed {
-		d = diagnosis{kind: "node failed", detail: "The queried node has never met it, and cannot test it", do: "check the host and the process"}
+		d = diagnosis{kind: "node failed", detail: "The queried node cannot tell the cause", do: "check the host and the process"}
 	}
 	return sign{isDown, name, "", d, failed}
 }

@@ -112,7 +112,7 @@ func (s *survey) checkSettings(note noter) {
 	if slices.ContainsFunc(s.Nodes, func(r Reply) bool { return r.isGossip() }) {
 		s.checkQuorumRules(note)
 	} else {
-		remedy := mismatch(correctVoters + "; votes count only between nodes with the same list")
+		remedy := mismatch(correctVoters + ". Votes count only between nodes with the same list")
 		s.compare(note, setting{name: "Voters", text: voterList, items: quotedVoters, diagnosis: remedy})
 	}
 	differ("the list of key fingerprints", "deploy the same key file to all nodes",

@@ -22,12 +22,10 @@ const (
 	QuorumAtRisk = "quorum at risk"
 )
 
-// correctVoters is the remedy for voter lists that differ. The setting comes first, because a node restarts with it.
-const correctVoters = "correct Config.Voters where it is wrong, and restart those nodes; or repeat an interrupted Node.ChangeVoters"
-
 // A group is a set of nodes that are on the same side of any partition, count the same voters, and agree on whether they have quorum.
 type group struct {
 	names            []string
+	answers          []*Answer
 	first            *Answer // of its first node
 	quorum           bool
 	side             int
@@ -37,27 +35,7 @@ type group struct {
 
 func (g *group) needed() int { return g.first.needed() }
 
-func (g *group) tally() string {
-	counted := slices.Concat(g.present, g.missing)
-	return fmt.Sprintf("%d of %d %s", len(g.present), len(counted), verb(counted, "voter", "voters"))
-}
-
-// Quorum returns a line that names the voters that form the quorum: "Quorum: a,b,c (3 of 5 voters)", or "Quorum: none" if no node that
-// answered has quorum. It is empty if none of them has voters.
-func (c *Cluster) Quorum() string { return quorumLine(c.groups(c.sides())) }
-
-func quorumLine(groups []*group) string {
-	if len(groups) == 0 {
-		return ""
-	}
-	var holders []string
-	for _, g := range groups {
-		if g.quorum {
-			holders = append(holders, fmt.Sprintf("%s (%s)", commaList(g.present), g.tally()))
-		}
-	}
-	return "Quorum: " + cmp.Or(strings.Join(holders, " and "), "none")
-}
+func (g *group) tally() string { return tally(g.present, g.missing) }
 
 // sides numbers the sides of a partition, starting with 0 for that of the first node.
 //
@@ -103,14 +81,14 @@ func (a *Answer) seesFailed(name string) bool {
 	return ok && m.State == Failed
 }
 
-// groups returns the nodes that answered and need votes, in groups.
-func (c *Cluster) groups(side map[string]int) (groups []*group) {
+// group returns the nodes that answered and need votes, in groups.
+func (c *Cluster) group(side map[string]int) (groups []*group) {
 	type key struct {
-		side        int
-		quorum      bool
-		voters      string
-		activeMap   string
-		deactivated bool
+		side          int
+		quorum        bool
+		voters        string
+		activeVoters  string
+		deactivatedBy string // the active map, if the own domain is inactive
 	}
 	byKey := map[key]*group{}
 	for i := range c.Nodes {
@@ -118,39 +96,25 @@ func (c *Cluster) groups(side map[string]int) (groups []*group) {
 		if r.Err != nil || len(r.Voters) == 0 || r.needed() == 0 {
 			continue
 		}
-		k := key{side[r.Name], r.Majority, strings.Join(r.Voters, "\n"), r.activeMap(), r.isDeactivated()}
+		k := key{side: side[r.Name], quorum: r.Majority, voters: strings.Join(r.Voters, "\n"), activeVoters: strings.Join(r.activeVoters(), "\n")}
+		if r.isDeactivated() {
+			k.deactivatedBy = r.activeMap()
+		}
 		if byKey[k] == nil {
 			g := &group{first: &r.Answer, quorum: r.Majority, side: k.side, voters: r.Voters, rival: r.ConflictingVoters}
 			g.present, g.missing = r.CountVoters()
 			byKey[k], groups = g, append(groups, g)
 		}
 		byKey[k].names = add(byKey[k].names, r.Name)
+		byKey[k].answers = append(byKey[k].answers, &r.Answer)
 	}
 	return groups
-}
-
-// CountVoters divides the voters into those that count for this node and those that do not. Not every node sends MissingVoters, so
-// the member list is consulted as well. The voters of inactive domains are in neither list.
-func (a *Answer) CountVoters() (present, missing []string) {
-	for _, name := range a.Voters {
-		if !a.DomainOf(name).Active {
-			continue
-		}
-		m, listed := a.Sees(name)
-		_, reported := slices.BinarySearch(a.MissingVoters, name)
-		if reported || listed && !m.isLive() || !listed && !a.Summary {
-			missing = append(missing, name)
-		} else {
-			present = append(present, name)
-		}
-	}
-	return present, missing
 }
 
 // quorumFindings returns the problems with quorum and partitions, the worst first, and the notes about quorum. Without voters, a
 // partition counts only if the earlier survey, if any, shows one too.
 func (s *survey) quorumFindings(earlier *survey) (problems, notes []Finding) {
-	groups := s.groups(s.side)
+	groups := s.groups
 	sidesWithQuorum := map[int]bool{}
 	for _, g := range groups {
 		if g.quorum {
@@ -187,7 +151,8 @@ func wrongListRemedy(g *group, groups []*group) string {
 	for _, other := range groups {
 		if other.quorum && other.side == g.side && !slices.Equal(other.voters, g.voters) {
 			if g.first.isGossip() {
-				return sameCluster
+				return fmt.Sprintf("call UpdateCluster on %s with the list that has quorum on %s. With any other, both sides can have quorum",
+					commaList(g.names), commaList(other.names))
 			}
 			return fmt.Sprintf("set Config.Voters on %s to the member names {%s}, which have quorum, and restart", commaList(g.names),
 				commaList(other.voters))
@@ -203,7 +168,7 @@ func (s *survey) quorumAtRisk(g *group) Finding {
 		f.What += ". Missing: " + s.explainMissing(g)
 		f.Do = "restore the missing voters, or replace them with Node.ChangeVoters"
 		if g.first.isGossip() {
-			f.Do = s.gossipRemedy(false)
+			f.Do = s.restoreVotes(g)
 		}
 	}
 	return f
@@ -239,21 +204,10 @@ func (s *survey) quorumLost(g *group, about []string) Finding {
 	if len(g.missing) > 0 {
 		f.What += ". Missing: " + s.explainMissing(g)
 	}
-	var unreachable []string
-	for _, name := range g.missing {
-		if s.whyMissing(g, name) == isUnreachable {
-			unreachable = append(unreachable, name)
-		}
+	if others := s.possibleQuorum(g.first); len(others) > 0 {
+		f.What += fmt.Sprintf(". If this is a network partition, {%s} may have quorum on the other side", commaList(others))
 	}
-	f.Do = "restore the missing voters. If they are permanently gone, call Node.SetVoters with the same list on every remaining node"
-	mayBePartitioned := len(unreachable) >= g.needed()
-	if mayBePartitioned {
-		f.What += fmt.Sprintf(". If this is a network partition, {%s} may have quorum on the other side", commaList(unreachable))
-		f.Do = "run nekton doctor against a missing voter. Do not call Node.SetVoters while they may be running: both sides would have quorum"
-	}
-	if g.first.isGossip() {
-		f.Do = s.gossipRemedy(mayBePartitioned)
-	}
+	f.Do = s.restoreVotes(g)
 	return f
 }
 
@@ -297,6 +251,8 @@ func (s *survey) partition(groups []*group) (f Finding, found bool) {
 	f.Do = "check firewalls and routes between the groups; UDP and TCP must be open in both directions"
 	if len(withoutQuorum) == 0 {
 		f.Members = outside
+	} else if slices.ContainsFunc(groups, func(g *group) bool { return g.quorum }) {
+		f.Do += fmt.Sprintf(". Do not lower the votes needed on %s, or both sides can have quorum", commaList(withoutQuorum))
 	}
 	return f, true
 }
@@ -306,14 +262,19 @@ func (s *survey) isSplit() bool {
 	return found
 }
 
-const isUnreachable = "unreachable"
+const (
+	isUnreachable = "unreachable"
+	isNoMember    = "not a member"
+)
 
-// whyMissing says in a few words why a voter does not count for a group.
-func (s *survey) whyMissing(g *group, name string) string {
+// whyMissing says in a few words why a voter does not count for an observer.
+func (s *survey) whyMissing(observer *Answer, name string) string {
 	r := s.replies[name]
 	switch {
-	case r != nil && r.Err == nil && !r.isGossip() && len(r.Voters) > 0 && !slices.Equal(r.Voters, g.voters):
+	case r != nil && r.Err == nil && !r.isGossip() && len(r.Voters) > 0 && !slices.Equal(r.Voters, observer.Voters):
 		return "different Voters"
+	case r != nil && r.Err == nil && r.withholdsVoteFrom(observer):
+		return "vote withheld: the active map there is " + logs.Sentence(r.activeMap())
 	case r != nil && r.Err == nil:
 		return "running, but disconnected"
 	case r != nil && s.hasExited(r):
@@ -325,7 +286,7 @@ func (s *survey) whyMissing(g *group, name string) string {
 	case len(s.views[name]) > 0: // AskAll asks every listed member that has not left
 		return "left"
 	}
-	return "not a member"
+	return isNoMember
 }
 
 // explainMissing returns "c,d (left); e (unreachable)".
@@ -333,7 +294,7 @@ func (s *survey) explainMissing(g *group) string {
 	var reasons []string
 	names := map[string][]string{}
 	for _, name := range g.missing {
-		why := s.whyMissing(g, name)
+		why := s.whyMissing(g.first, name)
 		if names[why] == nil {
 			reasons = append(reasons, why)
 		}

@@ -50,6 +50,7 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 		fault   func(*world)
 		outside bool     // the query reaches both sides
 		want    []string // the beginning of each finding, in order
+		advice  string   // a part of the first remedy
 		quorum  string
 		healthy bool
 	}{
@@ -68,13 +69,16 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 		{name: "a list is taken for one name", voters: []string{"n1,n2,n3"}, fault: leave(), quorum: "none",
 			want: []string{`Quorum lost on n1,n2,n3,n4,n5: 0 of 1 voter available, 1 needed. Missing: "n1,n2,n3" (not a member)`}},
 		{name: "a partition, seen from outside", voters: all, fault: split(all[3:]), outside: true, quorum: "n1,n2,n3 (3 of 5 voters)",
-			want: []string{"Network partition: {n1,n2,n3} cannot reach {n4,n5}. Quorum: n1,n2,n3 (3 of 5 voters)", "One more failure"}},
+			advice: "Do not lower the votes needed on n4,n5",
+			want:   []string{"Network partition: {n1,n2,n3} cannot reach {n4,n5}. Quorum: n1,n2,n3 (3 of 5 voters)", "One more failure"}},
 		{name: "a partition, seen from the minority", voters: all, fault: split(all[:2]), quorum: "none",
+			advice: ". Only if all missing voters (n3,n4,n5) are stopped: remove them",
 			want: []string{"Quorum lost on n1,n2: 2 of 5 voters available, 3 needed. Missing: n3,n4,n5 (unreachable). " +
 				"If this is a network partition, {n3,n4,n5} may have quorum", "Host unreachable: n3 (10.0.0.3:7946), n4 (10.0.0.4:7946), n5 ("}},
 		{name: "a partition into equal halves", voters: all[:4], outside: true, quorum: "none",
-			fault: func(w *world) { leave("n5")(w); w.Split(all[:2]) },
-			want:  []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
+			fault:  func(w *world) { leave("n5")(w); w.Split(all[:2]) },
+			advice: "(n3,n4) are stopped, or can have no quorum by their own list and nobody takes this step on their side: remove them",
+			want:   []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
 		{name: "equally long voter lists", voters: all[:2], quorum: "none",
 			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
 			want: []string{
@@ -119,6 +123,9 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 					found := now.Findings(nil)
 					if !slices.EqualFunc(found, c.want, func(f report.Finding, want string) bool { return strings.HasPrefix(f.String(), want) }) {
 						t.Errorf("got  %+v\nwant %q", found, c.want)
+					}
+					if len(found) > 0 && !strings.Contains(found[0].Do, c.advice) {
+						t.Errorf("the remedy is %q, want %q", found[0].Do, c.advice)
 					}
 					if got := strings.TrimPrefix(now.Quorum(), "Quorum: "); got != c.quorum {
 						t.Errorf("quorum is %q, want %q", got, c.quorum)

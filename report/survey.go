@@ -14,6 +14,7 @@ type survey struct {
 	replies  map[string]*Reply
 	views    map[string][]view // what the other nodes report about a member. A summary contributes only members that are not healthy
 	side     map[string]int    // see Cluster.sides
+	groups   []*group          // see Cluster.group
 	answered int               // number of replies without an error
 	inactive []Domain          // see Cluster.inactiveDomains
 	expected map[string]string // see Cluster.expectedNodes
@@ -53,6 +54,7 @@ func (c *Cluster) survey() *survey {
 			}
 		}
 	}
+	s.groups = c.group(s.side)
 	s.inactive = c.inactiveDomains()
 	s.expected = c.expectedNodes()
 	s.isolated = map[string]bool{}

@@ -18,6 +18,7 @@ const (
 // These are values of report.Finding.Kind.
 const (
 	nodeAbsent     = "node absent"
+	nodeUnlisted   = "node unlisted"
 	mixedProviders = "mixed providers"
 )
 
@@ -56,6 +57,8 @@ func (v *view) judge(latest, confirmed []report.Finding) verdict {
 		return verdict{warning, "A domain is inactive", ""}
 	case findKind(confirmed, report.Replaced) != nil:
 		return verdict{warning, "A failed member was replaced", ""}
+	case findKind(confirmed, nodeUnlisted) != nil:
+		return verdict{warning, "A running node is unlisted", ""}
 	case findKind(confirmed, nodeAbsent) != nil:
 		return verdict{warning, "A known node is absent", ""}
 	case findKind(confirmed, mixedProviders) != nil:

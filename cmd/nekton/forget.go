@@ -23,9 +23,10 @@ In a cluster without keys, run it on a member's host.
 `
 
 var (
-	errForgetInGossip = errors.New("this cluster uses package gossip: remove the node with UpdateCluster or RemoveNode on every node")
+	errForgetInGossip = errors.New("this cluster uses package gossip: only if the node is stopped, and not behind a partition, " +
+		"remove it with UpdateCluster or RemoveNode on every node")
 	errForgetInDropIn = errors.New("this cluster uses memberlist's wire protocol: use the application's own command, such as force-leave " +
-		"in serf, Consul and Nomad, with NEKTON_RECONNECT=0; in package gossip, use UpdateCluster")
+		"in serf, Consul and Nomad, with NEKTON_RECONNECT=0; in package gossip, only if the node is stopped, use UpdateCluster")
 )
 
 // forget is nekton forget.

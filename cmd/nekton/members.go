@@ -86,6 +86,10 @@ func printMembers(out io.Writer, a *report.Answer) error {
 	if hasDomains(a) {
 		header += "\tDOMAIN"
 	}
+	statuses := peerStatuses(a)
+	if len(statuses) > 0 {
+		header += "\tSTATUS"
+	}
 	anyFailures := slices.ContainsFunc(a.Members, func(m report.Member) bool { return m.Failures > 0 })
 	if anyFailures {
 		header += "\tFAILURES"
@@ -124,6 +128,9 @@ func printMembers(out io.Writer, a *report.Answer) error {
 		if hasDomains(a) {
 			cells = append(cells, logs.Word(a.DomainOf(m.Name).Name))
 		}
+		if len(statuses) > 0 {
+			cells = append(cells, statuses[m.Name])
+		}
 		if anyFailures {
 			cells = append(cells, failures(m))
 		}
@@ -150,6 +157,18 @@ func absentNodes(a *report.Answer) (rows []report.Member) {
 		}
 	}
 	return rows
+}
+
+// peerStatuses returns the statuses of the peers that a node of package gossip does not show as UP.
+func peerStatuses(a *report.Answer) map[string]string {
+	statuses := map[string]string{}
+	for _, name := range a.PeersDown {
+		statuses[name] = "DOWN"
+	}
+	for _, name := range slices.Concat(a.PeersSuspectDown, a.PeersHeardOf) { // release 0.8 reports only the latter
+		statuses[name] = "SUSPECT_DOWN"
+	}
+	return statuses
 }
 
 // hasDomains reports whether the answer is from a node of package gossip that has named cluster domains.

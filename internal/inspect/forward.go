@@ -50,6 +50,11 @@ func (in *Inspector) forward(ctx context.Context, q report.Question) ([]byte, er
 	q.Of = ""
 	f := swim.Frame{Kind: swim.FramePing, Name: name, State: appendQuery(nil, q), From: in.engine.Self()}
 	m := in.member(name)
+	if !m.State.Live() && in.FailedElsewhere != nil {
+		if addr := in.FailedElsewhere(name); addr.IsValid() { // it answers no query, but the error tells why it has failed
+			m.State, m.Addr = member.Dead, addr
+		}
+	}
 	switch m.State {
 	case member.Unknown:
 		return nil, errors.New("the queried node knows no member of that name")

@@ -10,6 +10,7 @@
 package inspect
 
 import (
+	"net/netip"
 	"sync"
 	"time"
 
@@ -22,6 +23,10 @@ import (
 
 // An Inspector diagnoses one node. Pass it to engine.New as Config.Inspector. It is safe for concurrent use.
 type Inspector struct {
+	// FailedElsewhere returns the address of a member that this node has seen fail on another wire protocol, or the zero value. It is
+	// optional, is set before the engine runs, and is called without any lock.
+	FailedElsewhere func(name string) netip.AddrPort
+
 	report func(report.Question) report.Answer
 	engine *engine.Engine
 	wire   node.Wire

@@ -132,6 +132,14 @@ func (p *Part) IsHeardOf(name string) bool {
 	return peer != nil && p.sweep.last < max(peer.RunsUntil, p.mentions[name].until)
 }
 
+// InactiveFor returns the domains that a peer has deactivated, as last reported. The caller must not modify them.
+func (p *Part) InactiveFor(name string) []string {
+	if peer := p.peers[member.Hash(name)]; peer != nil {
+		return peer.Inactive
+	}
+	return nil
+}
+
 // noteSender records what a roll shows about the link to its sender.
 func (p *Part) noteSender(now time.Duration, r *roll) {
 	peer := p.peers[r.statements[0].author]

@@ -1,0 +1,123 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/nekton-go/nekton/internal/logs"
+)
+
+// This file words all advice that can lower the votes needed: to deactivate a domain, or to remove voters. No query can tell a stopped
+// node from one behind a partition, since even a refused connection may come from a firewall. So such advice starts with its condition,
+// and gives way to a warning where an answer shows that another side may go on.
+
+// orPowerless is the alternative to the condition that the missing voters are stopped. Package nekton has no active map.
+const (
+	orPowerless         = ", or can have no quorum by their own list and nobody takes this step on their side"
+	orPowerlessInGossip = ", or can have no quorum by their own list and map and nobody takes this step on their side"
+)
+
+// These are the remedies for nodes that count differently. Config.Voters comes before ChangeVoters, because a node restarts with it.
+const (
+	correctVoters = "correct Config.Voters where it is wrong, and restart those nodes; or repeat an interrupted Node.ChangeVoters. " +
+		"Only if voters are stopped" + orPowerless + ", may the list drop them"
+	sameCluster = "call UpdateCluster with the same nodes on every node. " +
+		"Only if voters are stopped" + orPowerlessInGossip + ", may the list drop them"
+	sameActiveMap = "give every node the active map that was chosen last, and reactivate no site until all have it. " +
+		"Only if a site's nodes are stopped" + orPowerlessInGossip + ", may the map deactivate them"
+)
+
+// adviseWithout returns a sentence about a step with which an observer's side would go on without some voters. It covers all voters that
+// the observer misses, since dropping a stopped one can give this side quorum while the others run.
+func (s *survey) adviseWithout(observer *Answer, voters []string, step string) string {
+	_, missing := observer.CountVoters()
+	for _, name := range voters {
+		missing = add(missing, name)
+	}
+	if sign := s.signOfAnotherSide(missing); sign != "" {
+		drop := "remove"
+		if observer.usesDomains() {
+			drop = "deactivate or remove"
+		}
+		const warning = "Do not %s %s here while %s may be running, or both sides can have quorum: %s"
+		return fmt.Sprintf(warning, drop, commaList(missing), verb(missing, "it", "they"), sign)
+	}
+	condition := fmt.Sprintf("Only if all missing voters (%s) are stopped", commaList(missing))
+	switch {
+	case len(s.possibleQuorum(observer)) > 0: // the alternative cannot hold
+	case observer.isGossip():
+		condition += orPowerlessInGossip
+	default:
+		condition += orPowerless
+	}
+	return condition + ": " + step
+}
+
+// restoreVotes returns the remedy for a group that lacks votes.
+func (s *survey) restoreVotes(g *group) string {
+	if len(g.missing) == 0 {
+		return "check that the list has a voter that counts, and that peers can reach these nodes"
+	}
+	step, call := "remove them on every remaining node", "Node.SetVoters"
+	switch {
+	case g.first.usesDomains():
+		step, call = "remove them or deactivate their site on every remaining node", "UpdateCluster or UpdateClusterDomainsActiveMap"
+	case g.first.isGossip():
+		call = "UpdateCluster"
+	}
+	step += ". Call " + call + " only once you are sure, or both sides can have quorum"
+	return "restore the missing voters, or run nekton doctor against one. " + s.adviseWithout(g.first, g.missing, step)
+}
+
+// possibleQuorum returns the missing voters that show no sign of having stopped, if they are a quorum by an observer's list and map. They
+// include those that it does not list, since it may have started during the partition.
+func (s *survey) possibleQuorum(observer *Answer) []string {
+	_, missing := observer.CountVoters()
+	silent := slices.DeleteFunc(missing, func(name string) bool {
+		why := s.whyMissing(observer, name)
+		return why != isUnreachable && why != isNoMember
+	})
+	if len(silent) < observer.needed() {
+		return nil
+	}
+	return silent
+}
+
+// signOfAnotherSide returns the evidence that some of the missing voters have been chosen to go on, or are part of a quorum. It is empty
+// if there is none.
+func (s *survey) signOfAnotherSide(missing []string) string {
+	for _, chooser := range s.groups {
+		if !slices.ContainsFunc(missing, chooser.first.isActiveVoter) {
+			continue
+		}
+		for _, other := range s.groups {
+			if choice := chooser.choiceAgainst(other); choice != "" {
+				return choice + ", so another side may have been chosen"
+			}
+		}
+	}
+	for i := range s.Nodes {
+		if r := &s.Nodes[i]; r.Majority && slices.ContainsFunc(missing, r.hasVoteOf) {
+			present, _ := r.CountVoters()
+			return fmt.Sprintf("%s has quorum with the votes of %s", logs.Word(r.Name), commaList(present))
+		}
+	}
+	return ""
+}
+
+// choiceAgainst says how the map or list of g excludes a node of another group, which may be g itself. It is empty if they exclude none.
+func (g *group) choiceAgainst(other *group) string {
+	if g.quorum && other.first.isDeactivated() {
+		return "" // the chosen side is within reach, and the other group has been told
+	}
+	for _, name := range other.names {
+		switch {
+		case !other.first.isVoter(name):
+		case !g.first.isVoter(name):
+			return fmt.Sprintf("the list on %s omits %s", commaList(g.names), logs.Word(name))
+		case !g.first.DomainOf(name).Active:
+			return fmt.Sprintf("the active map on %s is %s", commaList(g.names), logs.Sentence(g.first.activeMap()))
+		}
+	}
+	return ""
+}
