@@ -33,6 +33,12 @@ jobs:
         run: go run ./cmd/nekton demo
       - name: Test
         run: go test -short -vet=off ./... ./memberlist/...
+      - name: Race
+        if: runner.os == 'Linux' && matrix.go == 'stable'
+        # The Makefile says why the race detector gets one thread, and .ci/run why these tests are left out.
+        run: >
+          go test -race -cpu 1 -short -vet=off -skip 'OnlyTrueCauses|Deployments'
+          $(go list ./... ./memberlist/... | grep -v -e /perftest -e /sim$ -e /broadcast$ -e /codec$)
       - name: Lint
         if: runner.os == 'Linux'
         run: make lint
