@@ -71,7 +71,7 @@ type Config struct {
 	TCPTimeout time.Duration // timeout of a TCP exchange, applied to the request and again to the response; defaults to 10 s
 
 	ProbeInterval  time.Duration // the protocol period, in which the node probes one member
-	ProbeTimeout   time.Duration // how long to wait for an ack before probing indirectly
+	ProbeTimeout   time.Duration // how long to wait for an ack, including that of an indirect probe
 	IndirectChecks int           // how many peers are asked to probe indirectly
 
 	// SuspicionMult scales the suspicion timeout. An unresponsive member stays suspect for SuspicionMult × log10(n) ×
