@@ -125,3 +125,18 @@ func TestARestartedNodeShowsALostHostAsDownWhenItsPeersDo(t *testing.T) {
 		})
 	}
 }
+
+// w1 cannot dial e1, so its list has the other voters, but not e1. The core concludes that none of them lists e1.
+func TestAPeerBehindAFirewallCostsNoOtherVote(t *testing.T) {
+	testkit.SkipIfShort(t)
+	playSites(t, func(s *sites) {
+		s.startExclusive()
+		s.Cut(nektontest.Link{To: "w1", Only: nektontest.UDP})
+		s.Firewall(nektontest.Link{From: "w1", To: "e1", OneWay: true})
+		time.Sleep(settlingTime)
+		for range 60 {
+			time.Sleep(time.Second)
+			s.wantShown("e1", "e1", up)
+		}
+	})
+}

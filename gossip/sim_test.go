@@ -47,7 +47,7 @@ const replayVariable = "NEKTON_REPLAY"
 
 func chosenSeeds() (seeds []uint64) {
 	if *firstSeed == 0 {
-		return []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9}
+		return []uint64{1, 3, 5, 6, 8, 7, 14, 19, 33, 45} // the last five have found faults
 	}
 	for i := range *seedCount {
 		seeds = append(seeds, *firstSeed+i)

@@ -1,16 +1,16 @@
 package mutants
 
-// Bugs in QUORUM_PROVIDER_EXCLUSIVE_DOMAINS. The random test notices each rule that is switched off.
+// Bugs in QUORUM_PROVIDER_EXCLUSIVE_DOMAINS.
 var exclusiveMutants = []mutant{
 	{"exclusive: a running peer is DOWN", "gossip.TestSimulation/links", "quorum/exclusive.go",
 		"n.runsUntil = until", "n.runsUntil = 0"},
-	{"exclusive: a voter's map is ignored", "gossip.TestSimulation/links", "quorum/count.go",
+	{"exclusive: a voter's map is ignored", "gossip.TestAnUntoldSite", "quorum/count.go",
 		" && !m.withholdsVote(n)", ""},
-	{"exclusive: a voter that lists this node does not count", "gossip.TestSimulation/links", "internal/node/rollcall.go",
+	{"exclusive: a voter that lists this node does not count", "gossip.TestAPeerBehindAFirewall", "internal/node/rollcall.go",
 		"	return n.rollCall.ListsUntil(name)\n", "	return 0\n"},
-	{"exclusive: no call uses TCP", "gossip.TestSimulation/links", "internal/node/rollcall/sweep.go",
+	{"exclusive: no call uses TCP", "gossip.TestASiteThatIsHeardOf", "internal/node/rollcall/sweep.go",
 		"	p.out.Dials = append(p.out.Dials, dial)\n", ""},
-	{"exclusive: no statement is passed on", "gossip.TestSimulation/links", "internal/node/rollcall/rollcall.go",
+	{"exclusive: no statement is passed on", "gossip.TestASiteThatIsHeardOf", "internal/node/rollcall/rollcall.go",
 		"if isWanted || hasOtherMap {", "if isWanted && hasOtherMap {"},
 
 	{"rollcall: a relayed probe is no warning", "internal/node/rollcall.TestAPeerThatNeedsARelayIsMissedUntilItReplies",
