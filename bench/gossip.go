@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/nekton-go/nekton/bench/posix"
 	"github.com/nekton-go/nekton/sim"
 )
 
@@ -112,7 +113,7 @@ func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures) (measure func
 		defer stopGossipers(all)
 		time.Sleep(3 * c.Intervals.ProbeInterval) // until the victims are no longer new
 		var detecting sync.WaitGroup
-		for i, signal := range []os.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+		for i, signal := range []os.Signal{syscall.SIGKILL, posix.Pause} {
 			if err := victims[i].Signal(signal); err != nil {
 				b.Error(err)
 				break

@@ -3,8 +3,9 @@ package main
 import (
 	"fmt"
 	"runtime"
-	"syscall"
 	"time"
+
+	"github.com/nekton-go/nekton/bench/posix"
 )
 
 // A rest is what a node costs on loopback while nothing happens, per second.
@@ -45,11 +46,9 @@ func measureRest(start kind, size sizes) (rest, error) {
 
 // used is the CPU time of this process in seconds, and what it has ever allocated, in bytes.
 func used() (cpu, garbage float64) {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // which cannot fail
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9, float64(m.TotalAlloc)
+	return posix.CPUSeconds(), float64(m.TotalAlloc)
 }
 
 func (b *bench) idleRows() {

@@ -11,10 +11,11 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/nekton-go/nekton/bench/posix"
 )
 
 // measureAll runs the groups that need one core side by side, and then the others one at a time. It prints each group when it ends.
@@ -71,7 +72,7 @@ func measureInChild(ctx context.Context, o options, g group) (results []result, 
 		command = inOwnNetwork(command)
 	}
 	child := exec.CommandContext(ctx, command[0], command[1:]...)
-	child.Stderr, child.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
+	child.Stderr, child.SysProcAttr = os.Stderr, posix.OwnGroup()
 	output, err := child.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -79,7 +80,7 @@ func measureInChild(ctx context.Context, o options, g group) (results []result, 
 	if err := child.Start(); err != nil {
 		return nil, err
 	}
-	defer syscall.Kill(-child.Process.Pid, syscall.SIGKILL) // what a failed group leaves running would slow the next one
+	defer posix.KillGroup(child.Process) // what a failed group leaves running would slow the next one
 	for decoder := json.NewDecoder(output); err == nil; {
 		var r result
 		if err = decoder.Decode(&r); err == nil {

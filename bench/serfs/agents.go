@@ -12,10 +12,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/serf/serf"
+
+	"github.com/nekton-go/nekton/bench/posix"
 )
 
 // An agent is one of serf's, with its settings for a LAN.
@@ -173,11 +174,9 @@ func (g *group) do(words []string) (answer string, err error) {
 		}
 		return strconv.Itoa(doubts), nil
 	case "used": // seconds of the CPU, and bytes ever allocated
-		var u syscall.Rusage
-		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // which cannot fail
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
-		return fmt.Sprint(float64(u.Utime.Nano()+u.Stime.Nano())/1e9, " ", m.TotalAlloc), nil
+		return fmt.Sprint(posix.CPUSeconds(), " ", m.TotalAlloc), nil
 	}
 	return "", fmt.Errorf("nobody knows what %q is", words)
 }

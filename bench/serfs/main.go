@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/nekton-go/nekton/bench/either"
+	"github.com/nekton-go/nekton/bench/posix"
 	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
@@ -207,9 +207,9 @@ func measure(v variant, size int, rest, hang time.Duration) (f figures, err erro
 		group.Go(func() {
 			time.Sleep(9 * time.Second * time.Duration(i) / groups)
 			for began := time.Now(); time.Since(began) < hang; time.Sleep(time.Second) {
-				_ = p.Process.Signal(syscall.SIGSTOP)
+				_ = p.Process.Signal(posix.Pause)
 				time.Sleep(8 * time.Second)
-				_ = p.Process.Signal(syscall.SIGCONT)
+				_ = p.Process.Signal(posix.Resume)
 			}
 		})
 	}

@@ -13,13 +13,13 @@ import (
 	"runtime"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nekton-go/nekton/bench/either"
+	"github.com/nekton-go/nekton/bench/posix"
 )
 
 func main() {
@@ -128,7 +128,7 @@ func join(nodes, size int, together bool) (c cost, err error) {
 		}
 		all = append(all, m)
 	}
-	heap, cpu, began, seed := allocated(), used(), time.Now(), all[0].LocalNode().Address()
+	heap, cpu, began, seed := allocated(), posix.CPUSeconds(), time.Now(), all[0].LocalNode().Address()
 	var group errgroup.Group
 	if !together {
 		group.SetLimit(1)
@@ -147,7 +147,7 @@ func join(nodes, size int, together bool) (c cost, err error) {
 	}
 	joins := float64(nodes - 1)
 	return cost{
-		CPU: (used() - cpu) / joins * 1000, Allocated: (allocated() - heap) / joins / 1e6,
+		CPU: (posix.CPUSeconds() - cpu) / joins * 1000, Allocated: (allocated() - heap) / joins / 1e6,
 		States: float64(p.merged.Load()) / joins, Took: time.Since(began).Seconds(),
 	}, nil
 }
@@ -157,11 +157,4 @@ func allocated() float64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return float64(m.TotalAlloc)
-}
-
-// used is the CPU time of this process, in seconds.
-func used() float64 {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // which cannot fail
-	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }
