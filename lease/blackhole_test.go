@@ -3,87 +3,89 @@
 package lease_test
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"sync"
-	"sync/atomic"
+	"math/rand/v2"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-func TestAnMTUBlackHoleCostsNoLease(t *testing.T) {
+// A rule that finds black holes sooner takes more slow links for one, so this table has both. The outcome depends on when a fault begins
+// between two renewals. To judge a change of the rules, count the failures at random phases before and after it:
+//
+//	NEKTON_PHASES=1 go test ./lease -run ABadLink -count 20
+func TestABadLinkCostsNoLease(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
-	both, inbound := nektontest.Link{To: "a"}, nektontest.Link{To: "a", OneWay: true}
-	for _, test := range []blackHole{
-		{leases: 20, roundTrip: ms, ttl: 5 * s, link: both, mtu: 1350, terms: 15},
-		{leases: 20, roundTrip: 100 * ms, ttl: s, link: both, mtu: 576, terms: 5},
-		{leases: 60, roundTrip: 20 * ms, ttl: 3 * s, link: inbound, mtu: 1350, terms: 3},
-		{leases: 200, roundTrip: 100 * ms, ttl: 5 * s, link: both, mtu: 1350, terms: 3},
-		{leases: 1000, roundTrip: 2 * ms, ttl: 5 * s, link: both, mtu: 1350, terms: 2},
+	type steps = []linkStep
+	var (
+		few     = linkLoad{"d", 30, 5 * s, 20 * ms, 0}
+		near    = linkLoad{"d", 30, 5 * s, 2 * ms, 0}
+		many    = linkLoad{"d", 100, 5 * s, 22 * ms, 0}
+		spread  = linkLoad{"d", 100, 5 * s, 22 * ms, 4 * s}
+		inbound = onLink(nektontest.Link{To: "a", OneWay: true})
+		voterB  = onLink(nektontest.Link{To: "b"})
+		halfCut = steps{throttle(50), expectBatches(6), cutFor(s), expectBatches(3)}
+	)
+	for _, test := range []struct {
+		name  string
+		load  linkLoad
+		steps steps
+	}{
+		{"black hole, lasting", linkLoad{"a", 20, 5 * s, ms, 0}, steps{limitMTUFor(1350, 75*s)}},
+		{"black hole, ten round trips", linkLoad{"a", 20, s, 100 * ms, 0}, steps{limitMTUFor(576, 5*s)}},
+		{"black hole, ten round trips, later", linkLoad{"d", 50, 5 * s, 500 * ms, 0}, steps{expireConnections, limitMTU(576)}},
+		{"black hole, inbound", linkLoad{"a", 60, 3 * s, 20 * ms, 0}, steps{inbound, limitMTUFor(1350, 9*s)}},
+		{"black hole, 200 leases", linkLoad{"a", 200, 5 * s, 100 * ms, 0}, steps{limitMTUFor(1350, 15*s)}},
+		{"black hole, 380 leases", linkLoad{"d", 380, 5 * s, 100 * ms, 0}, steps{limitMTU(576)}},
+		{"black hole, 1000 leases", linkLoad{"a", 1000, 5 * s, 2 * ms, 0}, steps{limitMTUFor(1350, 10*s)}},
+		{"black hole, small batches", spread, steps{limitMTU(576)}},
+		{"black hole, then another voter crashes", few, steps{voterB, limitMTU(576), waitFor(5 * s / 3), crashVoter("c")}},
+		{"black hole, batches resume", linkLoad{"a", 30, s, 10 * ms, 0}, steps{limitMTUFor(1350, 3*s), waitFor(2 * s), refuseSingles}},
+		{"black hole, on a slow link", linkLoad{"a", 30, 5 * s, 20 * ms, 0},
+			steps{throttle(15), waitFor(10 * s), limitMTUFor(576, 10*s), waitFor(5 * s), expectBatches(1)}},
+
+		{"new route, longer for a minute", few, steps{lengthen(333 * ms), waitFor(time.Minute), limitMTU(576)}},
+		{"new route, longer for seconds", few, steps{expireConnections, lengthen(333 * ms), waitFor(8 * s), limitMTU(576)}},
+		{"new route, 200 ms longer", near, steps{limitMTU(1350), lengthen(200 * ms)}},
+		{"new route, 400 ms longer", near, steps{limitMTU(1350), lengthen(400 * ms)}},
+		{"new route, 400 ms longer, later", near, steps{expireConnections, limitMTU(1350), lengthen(400 * ms)}},
+		{"new route, ten round trips, later", near, steps{expireConnections, limitMTU(1350), lengthen(498 * ms)}},
+		{"new route, short TTL", linkLoad{"d", 30, 2 * s, 2 * ms, 0}, steps{limitMTU(1350), lengthen(80 * ms)}},
+		{"new route, small batches", spread, steps{expireConnections, limitMTU(576), lengthen(150 * ms)}},
+		{"new route, outage of 1.5 s", few, steps{limitMTU(1350), cutFor(1500 * ms)}},
+		{"new route, outage of 2.5 s", few, steps{limitMTU(1350), cutFor(2500 * ms)}},
+		{"new route, outage and longer, later", few, steps{expireConnections, limitMTU(1350), lengthen(150 * ms), cutFor(1500 * ms)}},
+		{"new route, much longer for a minute", few, steps{lengthen(450 * ms), waitFor(time.Minute), limitMTU(576)}},
+		{"new route, longer for a moment", near, steps{expireConnections, lengthen(400 * ms), waitFor(4 * s), limitMTU(576)}},
+		{"new route, outage, small batches", linkLoad{"d", 200, 5 * s, 20 * ms, 4 * s}, steps{limitMTU(576), cutFor(2 * s)}},
+
+		{"slow link, small batches", spread, halfCut},
+		{"slow link, large batches", many, halfCut},
+		{"slow link, of a voter that holds", linkLoad{"a", 30, 5 * s, 20 * ms, 4 * s}, halfCut},
+		{"slow link, a third full", many, steps{expireConnections, throttle(33), expectBatches(2), cutFor(s), expectBatches(3)}},
+		{"slow link, distant", linkLoad{"d", 30, 5 * s, 300 * ms, 0}, steps{throttle(50), expectBatches(6)}},
+		{"slow link, of one voter", spread, steps{voterB, throttle(3 * 150), expectBatches(4)}}, // It gets a third of the renewals.
+		{"slow link, few leases", linkLoad{"d", 4, 5 * s, 20 * ms, 0}, steps{throttle(50), expectBatches(6)}},
+		{"slow link, also lossy", spread, steps{throttle(50), dropShare(0.1), expectBatches(4)}},
+		{"lossy link, small batches", spread, steps{dropShare(0.1), expectBatches(4)}},
+		{"lossy link, large batches", many, steps{dropShare(0.1), expectBatches(8)}},
+		{"lossy link, distant", linkLoad{"d", 30, 5 * s, 450 * ms, 0}, steps{dropShare(0.1), expectBatches(8)}},
+		{"longer link", near, steps{lengthen(400 * ms), expectBatches(4)}},
+		{"outage, distant", linkLoad{"d", 50, 5 * s, 450 * ms, 0}, steps{expireConnections, cutFor(s)}},
+		{"outage, near", few, steps{cutFor(2500 * ms)}},
 	} {
-		if test.leases <= 20 || !testing.Short() {
-			t.Run(fmt.Sprint(test.leases, " at ", test.roundTrip), func(t *testing.T) { synctest.Test(t, test.run) })
-		}
-	}
-}
-
-func TestBatchesResumeAfterAnMTUBlackHole(t *testing.T) {
-	test := blackHole{leases: 30, roundTrip: 10 * time.Millisecond, ttl: time.Second, link: nektontest.Link{To: "a"}, mtu: 1350, terms: 3}
-	test.thenOnlyBatches = true
-	synctest.Test(t, test.run)
-}
-
-// A blackHole opens while a node holds leases, and lasts for some TTLs.
-type blackHole struct {
-	leases, mtu, terms int
-	roundTrip, ttl     time.Duration
-	link               nektontest.Link
-	thenOnlyBatches    bool // the voters refuse single renewals soon afterward
-}
-
-func (test blackHole) run(t *testing.T) {
-	c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
-	leases := map[string]*lease.Leases{}
-	for name, node := range c.Running() {
-		leases[name] = lease.New(node)
-	}
-	c.Delay(nektontest.Link{}, test.roundTrip/2, test.roundTrip/2)
-	time.Sleep(lease.MaxTerm + 2*time.Second)
-
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var held atomic.Int64
-	for i := range test.leases {
-		calls.Go(func() {
-			_ = leases["a"].Hold(ctx, fmt.Sprint("partition-", i), test.ttl, func(ctx context.Context, _ int64) error {
-				held.Add(1)
-				defer held.Add(-1)
-				<-ctx.Done()
-				return nil
-			})
+		t.Run(test.name, func(t *testing.T) {
+			if test.load.ttl > 2*s {
+				testkit.SkipIfShort(t)
+			}
+			var phase time.Duration
+			if os.Getenv("NEKTON_PHASES") != "" {
+				phase = rand.N(test.load.ttl / 4)
+			}
+			synctest.Test(t, func(t *testing.T) { test.load.run(t, phase, test.steps) })
 		})
-	}
-	time.Sleep(3 * test.ttl)
-	before := held.Load()
-	heal := c.LimitMTU(test.link, test.mtu)
-	time.Sleep(time.Duration(test.terms) * test.ttl)
-	heal()
-	time.Sleep(2 * test.ttl)
-	if test.thenOnlyBatches {
-		for _, node := range c.Running() {
-			node.Handle("nekton/lease", func(nekton.Message) ([]byte, error) { return nil, errors.ErrUnsupported })
-		}
-		time.Sleep(2 * test.ttl)
-	}
-	if got := int(held.Load()); got != test.leases {
-		t.Errorf("the node holds %d of %d leases, and held %d before the fault", got, test.leases, before)
 	}
 }

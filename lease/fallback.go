@@ -8,7 +8,7 @@ import (
 )
 
 // fallBack makes the outbox send single renewals until the largest pending batch, or one like it, is answered. It queues the renewals of
-// all pending batches again. Those may just be late, so it cancels them only if they hold many of the slots that single renewals need.
+// all pending batches again. Those may just be late, so the oldest go on. It cancels the others, whose slots single renewals need.
 func (o *outbox) fallBack() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -16,10 +16,9 @@ func (o *outbox) fallBack() {
 		return
 	}
 	o.dropped.Store(slices.MaxFunc(o.batches, func(a, b *flight) int { return cmp.Compare(a.nameBytes(), b.nameBytes()) }))
-	needsSlots := len(o.batches) > maxInFlight/4
-	for _, f := range o.batches {
+	for i, f := range o.batches {
 		f.endInquiry()
-		if needsSlots {
+		if i >= maxInFlight/4 {
 			f.end()
 		}
 		for _, h := range f.holders {

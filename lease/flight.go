@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -17,6 +18,9 @@ type flight struct {
 	inquiry    context.Context
 	endInquiry context.CancelFunc
 	timetable  timetable
+	// overtaken receives the duration of a single renewal that was sent after this request, and answered before it. Its capacity is 1,
+	// and a sender holds the lock of the outbox.
+	overtaken chan time.Duration
 }
 
 func (o *outbox) newFlightLocked(ctx context.Context, holders []*holder) *flight {
@@ -24,7 +28,7 @@ func (o *outbox) newFlightLocked(ctx context.Context, holders []*holder) *flight
 	for _, h := range holders {
 		timeout = max(timeout, h.usable())
 	}
-	f := &flight{voters: o.voters, holders: holders, began: time.Now()}
+	f := &flight{voters: o.voters, holders: holders, began: time.Now(), overtaken: make(chan time.Duration, 1)}
 	f.ctx, f.end = context.WithTimeout(ctx, timeout)
 	f.inquiry, f.endInquiry = context.WithCancel(f.ctx)
 	f.timetable = o.timetableLocked(f.shortestTTL())
@@ -52,12 +56,7 @@ func (f *flight) nameBytes() (n int) {
 	return n
 }
 
-// liveHolder returns one of the holders that has not stopped, or nil.
-func (f *flight) liveHolder() *holder {
-	for _, h := range f.holders {
-		if h.held.Err() == nil {
-			return h
-		}
-	}
-	return nil
+// liveHolders returns the holders that have not stopped.
+func (f *flight) liveHolders() []*holder {
+	return slices.DeleteFunc(slices.Clone(f.holders), func(h *holder) bool { return h.held.Err() != nil })
 }

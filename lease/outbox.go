@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/spawn"
 )
@@ -31,7 +29,6 @@ type outbox struct {
 	dropped     atomic.Pointer[flight] // a batch that the path to the voter drops, or nil: see fallback.go
 	isTesting   atomic.Bool            // a copy of that batch is testing whether the path still drops it
 	isMeasuring atomic.Bool            // see maybeMeasure
-	singles     singleflight.Group     // see awaitPromptSingle
 
 	mu     sync.Mutex // guards what follows
 	voters []string   // the list to send, which includes voter
@@ -42,8 +39,14 @@ type outbox struct {
 
 	inFlight int
 
+	// singleAt is when an inquiry last sent a single renewal.
+	singleAt time.Time
+
 	// batches holds the requests in flight that have several renewals, oldest first. A fallback queues their renewals again, and empties it.
 	batches []*flight
+
+	// batchTime is how long the slowest of the recent batches took. It rises at once and falls gradually, because batches differ in size.
+	batchTime time.Duration
 
 	latency   time.Duration // the moving average of the time for a request
 	roundTrip roundTrip
@@ -104,7 +107,7 @@ func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 		if len(holders) > 1 {
 			o.batches = append(o.batches, f)
 			spawn.Go(requests, func() {
-				if o.inquire(f) {
+				if o.inquire(ctx, requests, f) {
 					o.fallBack()
 					o.flush(ctx, requests)
 				}

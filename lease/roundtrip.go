@@ -5,8 +5,8 @@ import "time"
 // roundTripWindow is the length of a measuring window. It outlasts the queue that a brief fault leaves behind.
 const roundTripWindow = 10 * time.Second
 
-// A roundTrip estimates how long a small request to a voter takes without a queue. The estimate is the shortest time in the latest two
-// windows that have a sample, so it follows a change of route.
+// A roundTrip estimates how long a small request to a voter takes without a queue. The estimate is the shortest time in the latest window
+// that has a sample and the window just before it, so it follows a change of route.
 type roundTrip struct {
 	previous, current time.Duration
 	began             time.Time // the start of the current window
@@ -18,7 +18,7 @@ func (r *roundTrip) isWindowOver() bool { return time.Since(r.began) >= roundTri
 
 func (r *roundTrip) note(took time.Duration) {
 	switch {
-	case r.began.IsZero():
+	case time.Since(r.began) >= 2*roundTripWindow:
 		*r = roundTrip{previous: took, current: took, began: time.Now()}
 	case r.isWindowOver():
 		*r = roundTrip{previous: r.current, current: took, began: time.Now()}
@@ -39,16 +39,18 @@ func (o *outbox) noteRoundTrip(took time.Duration) {
 // renewals, when the link's queue is shortest, and sends the renewal then.
 func (o *outbox) maybeMeasure(f *flight) {
 	ttl := f.shortestTTL()
+	took := time.Since(f.began)
 	o.mu.Lock()
 	roundTrip := o.roundTrip.get()
-	isDue := !o.isFailing && o.roundTrip.isWindowOver() && time.Since(f.began) > roundTrip+ttl/50
+	isDue := !o.isFailing && o.roundTrip.isWindowOver() && took > roundTrip+ttl/50
 	o.mu.Unlock()
 	if !isDue || o.isMeasuring.Swap(true) {
 		return
 	}
 	defer o.isMeasuring.Store(false)
-	sleep(f.ctx, ttl/4-renewalStep-roundTrip-time.Since(f.began))
-	if h := f.liveHolder(); h != nil {
-		h.renewAlone(f.ctx, o.voter, f.voters)
+	lead := max(roundTrip, min(took, ttl/10)) // On a longer route too, the connection should be free for the next batch.
+	sleep(f.ctx, ttl/4-renewalStep-lead-took)
+	if live := f.liveHolders(); len(live) > 0 {
+		live[0].renewAlone(f.ctx, o.voter, f.voters)
 	}
 }
