@@ -143,7 +143,8 @@ groups:
           summary: "a member of {{ $labels.job }} has failed and was not restarted or replaced"
           description: >-
             Only if it is stopped for good, and no missing voter may be running behind a partition: run nekton forget, after ChangeVoters if
-            it is a voter, or in package gossip call UpdateCluster without it.
+            it is a voter, or in package gossip call UpdateCluster without it. If the alert goes on, also forget the replaced members
+            that nekton members lists as failed. If one node still reports the member, repeat the command with that node's address.
       # A failure counts if it is at least the third in 30 minutes and another came over 10 minutes earlier, so one partition or a short
       # crash loop does not. Nodes from 0.4 on also say whether one member has caused them. The alert outlasts the backoff between restarts.
       - record: job:nekton_repeated_failure:group

@@ -144,6 +144,8 @@ tests:
               description: >-
                 Only if it is stopped for good, and no missing voter may be running behind a partition: run nekton forget, after
                 ChangeVoters if it is a voter, or in package gossip call UpdateCluster without it.
+                If the alert goes on, also forget the replaced members
+                that nekton members lists as failed. If one node still reports the member, repeat the command with that node's address.
       - {<<: *memberDown, eval_time: 23h}
       - eval_time: 26h
         alertname: NektonVoterDown
