@@ -1,0 +1,124 @@
+//go:build go1.25
+
+package released
+
+import (
+	"encoding/gob"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/test/heartbeat"
+	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/store"
+	"github.com/nekton-go/nekton/types"
+	releasedstore "released.invalid/nekton/store"
+)
+
+// The load is high enough for batches. No node may reject anything, so no difference may reach a release that cannot read it.
+func TestARollingUpgradeAndRollbackWhileLargeValuesChange(t *testing.T) {
+	play(t, func(c *cluster) {
+		const size = 6
+		c.faulty = true
+		c.network.Delay(nektontest.Link{}, time.Millisecond, 5*time.Millisecond)
+		beat := 0
+		keepBusy := func(beats int) {
+			for range beats {
+				beat++
+				for i, name := range c.names() {
+					time.Sleep(12 * time.Millisecond)
+					if err := c.nodes[name].Set("heartbeat", heartbeat.New(i, beat, 5)); err != nil {
+						c.Fatal(err)
+					}
+				}
+			}
+		}
+		for _, r := range []release{old, current, old} {
+			for i := range size {
+				name := fmt.Sprint("n", i)
+				if n := c.nodes[name]; n != nil && i%2 == 0 {
+					c.crash(n)
+				} else if n != nil {
+					c.leave(n)
+				}
+				c.start(r, name)
+				keepBusy(8)
+				c.agree()
+			}
+			keepBusy(30)
+			before := c.nodes["n1"].bytesSent()
+			keepBusy(10)
+			if perChange := (c.nodes["n1"].bytesSent() - before) / 10 / size; r == current && perChange > 500 {
+				c.Errorf("after the upgrade, a node sends %d bytes for each change", perChange)
+			}
+		}
+		c.agree()
+	})
+}
+
+func (m *member) bytesSent() int {
+	_, stats := m.knows()
+	sent := as[struct{ BytesSent, TCPBytesSent int }](stats)
+	return sent.BytesSent + sent.TCPBytesSent
+}
+
+func TestGossipersAreUpgradedAndRolledBackWhileLargeValuesChange(t *testing.T) {
+	gob.Register(heartbeat.Record{})
+	playGossip(t, func(c *gossipers) {
+		beat := 0
+		for _, r := range []release{old, current, old} {
+			for _, id := range []types.NodeId{"1", "2", "3", "4", "5"} {
+				if c.nodes[id] != nil {
+					c.stop(id, time.Minute)
+				}
+				c.start(r, id)
+				for range 4 {
+					beat++
+					for id, g := range c.nodes {
+						time.Sleep(400 * time.Millisecond)
+						g.UpdateSelf("heartbeat", heartbeat.New(int(id[0]), beat, heartbeat.UsualDisks))
+					}
+				}
+				c.agreeOnHeartbeats(beat)
+			}
+		}
+	})
+}
+
+// agreeOnHeartbeats compares the records as JSON, because those of the release have been through that.
+func (c *gossipers) agreeOnHeartbeats(beat int) {
+	c.Helper()
+	until(c, "all nodes have the latest records", func() (missing string) {
+		for id, g := range c.nodes {
+			state := g.GetLocalState()
+			for owner := range c.nodes {
+				got, _ := json.Marshal(as[heartbeat.Record](state[owner].Value["heartbeat"]))
+				want, _ := json.Marshal(heartbeat.New(int(owner[0]), beat, heartbeat.UsualDisks))
+				if string(got) != string(want) {
+					return fmt.Sprintf("%s has %.100s of %s", id, got, owner)
+				}
+			}
+		}
+		return ""
+	})
+}
+
+func TestAReleasedStoreRejectsAStrayDifferenceAndConverges(t *testing.T) {
+	owner, _ := store.New(store.Config{Self: "owner"})
+	replica, _ := releasedstore.New(releasedstore.Config{Self: "replica"})
+	for i, want := range []error{nil, releasedstore.ErrMalformed} {
+		if err := owner.Map("owner").Prepare("key", make([]byte, 4000+i))(owner, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		digest := replica.AppendDigest(nil, "owner")
+		if _, err := replica.Merge(owner.AppendDeltaDiffs(nil, "owner", digest), true); !errors.Is(err, want) {
+			t.Errorf("change %d: the error is %v, want %v", i, err, want)
+		}
+	}
+	_, err := replica.Merge(owner.AppendDelta(nil, "owner", replica.AppendDigest(nil, "owner")), true)
+	if value, _ := replica.Get("owner", "key"); err != nil || len(value) != 4001 {
+		t.Errorf("after the repair, the value has %d bytes: %v", len(value), err)
+	}
+}
