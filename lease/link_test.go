@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport/network"
@@ -67,15 +68,15 @@ func (load linkLoad) run(t *testing.T, phase time.Duration, steps []linkStep) {
 		})
 		time.Sleep(load.spread / time.Duration(load.leases))
 	}
-	time.Sleep(2*load.ttl + phase)
+	time.Sleep(load.ttl + phase)
+	testkit.Until(t, 5*load.ttl, load.ttl, "all leases are held", func() bool { return c.node.Stats().LeasesHeld == load.leases })
 	c.usual = c.sentIn(1)
-	before := c.node.Stats().LeasesHeld
 	for _, step := range steps {
 		step(c)
 	}
 	time.Sleep(2 * load.ttl)
 	if held := c.node.Stats().LeasesHeld; held != load.leases {
-		t.Errorf("the node holds %d of %d leases, and held %d before the fault", held, load.leases, before)
+		t.Errorf("the node holds %d of %d leases", held, load.leases)
 	}
 }
 
