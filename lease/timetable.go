@@ -26,7 +26,7 @@ const (
 // timetableLocked plans the inquiry for a batch in which the shortest TTL is ttl.
 //
 // What batches take beyond a round trip is due to their size or a queue. Single renewals would add to that, so it delays every step. It
-// counts four times for the verdict, because after an outage, a batch awaits its retransmission and then shares the link with the next.
+// counts six times for the verdict, because after an outage, a batch awaits its retransmission and then shares the link with the next.
 func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
 	roundTrip := min(o.roundTrip.get(), o.batchTime)
@@ -36,7 +36,7 @@ func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	return timetable{
 		overdue:   o.batchTime + ttl/50,
 		pause:     ttl/time.Duration(singles) + transfer,
-		earliest:  min(2*roundTrip+4*transfer+ttl/50, ttl/2),
+		earliest:  min(2*roundTrip+6*transfer+ttl/50, ttl*3/4),
 		ttl:       ttl,
 		roundTrip: roundTrip,
 		rounds:    leases / slots,
