@@ -5,7 +5,7 @@ var nodeMutants = []mutant{
 	{"a silent seed counts as having told the departures", "internal/node.TestANodeWhoseSeedHasNotAnsweredAsksAgain",
 		"internal/node/departures.go", "answered || !open.Join", "answered || true"},
 	{"a suspect votes until it is dead", "perftest.TestUnconfirmedSuspectsDoNotSustainQuorum", "internal/node/voters.go",
-		"on.core.View().ShortestDeadline(name)", "member.Never"},
+		"on.core.View().ShortestDeadline(m.Name)", "member.Never"},
 	{"votes for other lists count", "apitest.TestLogsOfBothSidesNameOtherVoters", "internal/node/voters.go",
 		"min(n.reachableUntil(now, id), n.Voting", "max(n.reachableUntil(now, id), n.Voting"},
 	{"a change goes on without a majority", "internal/node/voters.TestAnInterruptedChangeGoesOn", "internal/node/voters/plan.go",
