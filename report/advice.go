@@ -44,7 +44,8 @@ func (s *survey) adviseWithout(observer *Answer, voters []string, step string) s
 	}
 	condition := fmt.Sprintf("Only if all missing voters (%s) are stopped", commaList(missing))
 	switch {
-	case len(s.possibleQuorum(observer)) > 0: // the alternative cannot hold
+	case len(s.possibleQuorum(observer, isUnreachable, isNoMember)) > 0:
+		// The alternative cannot hold. Unlisted voters count too, since the observer may have started during a partition.
 	case observer.isGossip():
 		condition += orPowerlessInGossip
 	default:
@@ -69,14 +70,10 @@ func (s *survey) restoreVotes(g *group) string {
 	return "restore the missing voters, or run nekton doctor against one. " + s.adviseWithout(g.first, g.missing, step)
 }
 
-// possibleQuorum returns the missing voters that show no sign of having stopped, if they are a quorum by an observer's list and map. They
-// include those that it does not list, since it may have started during the partition.
-func (s *survey) possibleQuorum(observer *Answer) []string {
+// possibleQuorum returns the voters that are missing for one of some reasons, if they are a quorum by an observer's list and map.
+func (s *survey) possibleQuorum(observer *Answer, reasons ...string) []string {
 	_, missing := observer.CountVoters()
-	silent := slices.DeleteFunc(missing, func(name string) bool {
-		why := s.whyMissing(observer, name)
-		return why != isUnreachable && why != isNoMember
-	})
+	silent := slices.DeleteFunc(missing, func(name string) bool { return !slices.Contains(reasons, s.whyMissing(observer, name)) })
 	if len(silent) < observer.needed() {
 		return nil
 	}

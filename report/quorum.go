@@ -204,8 +204,10 @@ func (s *survey) quorumLost(g *group, about []string) Finding {
 	if len(g.missing) > 0 {
 		f.What += ". Missing: " + s.explainMissing(g)
 	}
-	if others := s.possibleQuorum(g.first); len(others) > 0 {
+	if others := s.possibleQuorum(g.first, isUnreachable); len(others) > 0 {
 		f.What += fmt.Sprintf(". If this is a network partition, {%s} may have quorum on the other side", commaList(others))
+	} else if others := s.possibleQuorum(g.first, isUnreachable, isNoMember); len(others) > 0 { // nothing points to a partition
+		f.What += fmt.Sprintf(". If running, {%s} may have quorum on the other side of a broken link", commaList(others))
 	}
 	f.Do = s.restoreVotes(g)
 	return f
