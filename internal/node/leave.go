@@ -20,8 +20,12 @@ func (n *Node) Departed() (heard, missed int, done bool) {
 	return heard, missed, done
 }
 
-// IsHandedOver reports whether this node, which has left, no longer waits for a member to take its metadata.
-func (n *Node) IsHandedOver() bool { return n.memberlist || n.values.IsHandedOver(n.core.View()) }
+// IsHandedOver reports whether this node, which has left, no longer waits for a member to take its metadata. A node that had no member to
+// tell of its leave waits for none, even if a join that was in progress lists one afterward.
+func (n *Node) IsHandedOver() bool {
+	heard, missed, _ := n.core.Departed()
+	return n.memberlist || heard+missed == 0 || n.values.IsHandedOver(n.core.View())
+}
 
 // continueLeaves reports the leaves of members whose final metadata has arrived, fetches the final metadata of the other departing members,
 // and hands over this node's own.
