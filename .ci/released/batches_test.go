@@ -55,6 +55,12 @@ func releaseKnowsBatches() bool {
 	return err == nil
 }
 
+// releaseKnowsLargeBatches is true since 0.8.
+func releaseKnowsLargeBatches() bool {
+	features, _ := os.ReadFile(filepath.Join(os.Getenv("NEKTON_RELEASED_TREE"), "internal", "node", "parts.go"))
+	return strings.Contains(string(features), "largeBatches")
+}
+
 // A node that knows no batches ends them. Each change has a key of its own, so that no later one hides its loss.
 func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 	play(t, func(c *cluster) {
@@ -96,7 +102,7 @@ func TestAReleasedNodeJoinsWhileChangesAreBatched(t *testing.T) {
 	})
 }
 
-// No release takes a large change in a batch. In the second run, the path to one of today's nodes drops each such batch.
+// No release before 0.8 takes a large change in a batch. In the second run, the path to one of today's nodes drops each such batch.
 func TestAReleasedNodeJoinsWhileLargeChangesAreBatched(t *testing.T) {
 	const size = 700
 	for _, hasBlackHole := range []bool{false, true} {
@@ -127,7 +133,7 @@ func TestAReleasedNodeJoinsWhileLargeChangesAreBatched(t *testing.T) {
 			keepBusy(3 * time.Second)
 			start(old, "old", &toOld)
 			keepBusy(2 * time.Second)
-			if toCurrent.Load() == 0 || toOld.Load() > 0 {
+			if toCurrent.Load() == 0 || (toOld.Load() > 0) != releaseKnowsLargeBatches() {
 				c.Errorf("today's nodes have got %d large batches, and the released one %d", toCurrent.Load(), toOld.Load())
 			}
 			time.Sleep(3 * time.Second)
