@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/lab/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261231024154-3c07f313b3d6
+	github.com/nekton-go/nekton v0.0.0-20261231031500-61f387b4e30c
 	gonum.org/v1/plot v0.17.0
 )
 
