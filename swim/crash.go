@@ -86,8 +86,7 @@ func (c *Core) SetEncrypted(is bool) { c.members.Encrypted = is }
 // addCrashEvidence adds the findings of a refused probe to the target's suspicion.
 func (c *Core) addCrashEvidence(now time.Duration, v *probe.Verdict) {
 	c.members.Refused(now, v.Member.Name)
-	receivesNoUDP := now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval
-	if !c.cfg.IgnoreRefusals && receivesNoUDP {
+	if !c.cfg.IgnoreRefusals && c.receivesNoUDP(now) {
 		c.members.NoGossip(v.Member.Name)
 	}
 	if v.Crashed {
@@ -135,4 +134,9 @@ func (c *Core) addRefusals(p *Packet, m *member.Member, reserved int) {
 			c.addUpdate(p, &update, reserved)
 		}
 	}
+}
+
+// receivesNoUDP reports whether none of the latest probes has had a response over UDP.
+func (c *Core) receivesNoUDP(now time.Duration) bool {
+	return now > c.probes.LastHeard()+overduePeriods*c.cfg.ProbeInterval
 }

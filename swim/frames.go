@@ -92,6 +92,8 @@ func (c *Core) Frame(now time.Duration, dial *Dial, f *Frame) (answer Frame, ok 
 		c.handleOutcome(now, c.probes.Acked(now, f.Seq))
 		if c.cfg.WholeTables { // the frame has no fingerprint, and the member may not list this node
 			c.repairs.Seen(now, dial.To, c.view.Fingerprint(), 0)
+		} else if c.receivesNoUDP(now) {
+			c.repairs.MembersChanged() // no gossip is in flight, so churn explains no difference
 		}
 	case FrameRest, FrameState:
 		c.mergeFrame(now, f, at)

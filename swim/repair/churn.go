@@ -5,8 +5,8 @@ import "time"
 // Extension: churn. While metadata changes continuously, fingerprints differ even if nothing was lost, because some change is always in
 // flight. They then cause only one push-pull per PushPullInterval, which repairs a real divergence.
 //
-// The limit does not apply to a known gap (see Missing), after a push-pull that failed, or after a change of membership. Only the
-// pacing of pace.go does.
+// The limit does not apply to a known gap (see Missing), after a push-pull that failed, after a change of membership, or while the node
+// receives no UDP. Only the pacing of pace.go does.
 type churn struct {
 	recent bool          // metadata has changed since the last push-pull, or since one was last postponed
 	until  time.Duration // PushPullInterval after the last push-pull

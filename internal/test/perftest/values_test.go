@@ -150,6 +150,24 @@ func TestChurnCausesFewPushPullsAndHidesNoDivergence(t *testing.T) {
 	}
 }
 
+// A node's own frequent changes must not postpone the push-pulls that are its only source of metadata.
+func TestChurnDelaysNoPushPullWithoutUDP(t *testing.T) {
+	t.Parallel()
+	for seed := range seeds(3, 20) {
+		c := start(t, 6, setting{seed: seed})
+		writers := numbers(0, 6)
+		c.do("block packets")
+		for round := range 4 {
+			value, end := strconv.Itoa(round), c.now()+10*time.Second
+			c.publish(0, "once", value)
+			churn(c, writers, time.Second/8, func() bool { return c.now() >= end })
+			if slices.ContainsFunc(writers, func(at int) bool { return c.read(at, 0, "once") != value }) {
+				t.Errorf("seed %d: change %d is still missing after 10 s", seed, round)
+			}
+		}
+	}
+}
+
 // A value that is set once also reaches all, although a fifth of the packets is lost and no
 // stream repairs that.
 func TestAValueReachesAllWithoutTCP(t *testing.T) {
