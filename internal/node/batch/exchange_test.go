@@ -54,6 +54,29 @@ func TestOnePacketDrawsOneResponse(t *testing.T) {
 	}
 }
 
+// The node lacks 28 large batches, and the path passes only the first fragments of each response.
+func TestOnlyAFullLinkSlowsTheRepair(t *testing.T) {
+	fragments := slices.Collect(slices.Chunk(bodyOf(deltaOf(t, "n1", strings.Repeat("x", 1000))), fragmentSize))
+	for passed, isFull := range map[int]bool{0: false, 4: true, maxResponse: false} {
+		n, requests := newNode(t, 5), 0
+		n.mustReceive(t, 0, "n1", batchOf(29, pack(nil)))
+		for now := interval; now < 2*interval; now += time.Millisecond {
+			for _, request := range piecesOf(n.Ready(now).Packets, kindRequest) {
+				requests++
+				for i := range min(passed, len(request.wanted)*len(fragments)) {
+					p := piece{kind: kindFragment, series: seriesOfN0(), count: len(fragments)}
+					p.seq, p.index = request.wanted[i/p.count], i%p.count
+					p.body = fragments[p.index]
+					n.mustReceive(t, now, "n2", p.encode())
+				}
+			}
+		}
+		if isSlowed := requests <= 2; isSlowed != isFull {
+			t.Errorf("with %d fragments per response, the node sends %d requests in an interval", passed, requests)
+		}
+	}
+}
+
 func TestABatchThatIsLostForGoodIsReported(t *testing.T) {
 	n := newNode(t, 5)
 	var now time.Duration

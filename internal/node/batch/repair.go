@@ -18,6 +18,10 @@ type search struct {
 
 	// failures counts the requests since the last response.
 	failures int
+
+	// asked is the newest batch of the previous request that was known to exist, and received counts the fragments since then.
+	asked    uint64
+	received int
 }
 
 const (
@@ -74,6 +78,9 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 	if len(request.wanted) == 0 {
 		return next
 	}
+	if until := s.search.restUntil + s.congestionPause(request.wanted); now < until {
+		return until
+	}
 	request.isNarrow = now < s.search.narrowUntil
 	if last := request.wanted[len(request.wanted)-1]; last > s.head() {
 		for i := range min(s.lookahead(), maxRequested-len(request.wanted)) {
@@ -85,8 +92,24 @@ func (b *Batcher) requestMissing(now time.Duration, s *series) (next time.Durati
 		slack = max(slack, b.slack(m.Name, s.interval()))
 	}
 	s.search.restUntil = now + slack*time.Duration(1+s.search.failures/8)
+	s.search.asked = min(slices.Max(request.wanted), s.head())
+	s.search.received = 0
 	s.search.failures++
 	return s.search.restUntil
+}
+
+// congestionPause returns the further pause after a request: one gap for each batch that was an interval late, and that the response
+// has not brought. A full link passes only the start of a response, and quick repetitions would crowd the tree's batches off that link.
+func (s *series) congestionPause(wanted []uint64) (pause time.Duration) {
+	if s.search.received == 0 || s.search.received > maxResponse/4 {
+		return 0 // The member that was asked may be unreachable, or has cut its response short itself.
+	}
+	for _, seq := range wanted {
+		if seq <= s.search.asked && s.search.restUntil-s.at(seq).since >= s.interval() {
+			pause += s.gap()
+		}
+	}
+	return pause
 }
 
 // chooseSupplier returns the member to ask, if there is one. The first is of this node's zone, which is cheap. Then any members follow,
@@ -119,6 +142,7 @@ func (b *Batcher) receiveFragment(now time.Duration, from string, p *piece) erro
 	}
 	s.source = from
 	s.search.failures = 0
+	s.search.received++
 	if len(l.fragments) != p.count {
 		l.fragments = make([][]byte, p.count)
 	}
