@@ -29,7 +29,7 @@ func (l *life) live(t *testing.T, start kind, members int) {
 	packets, bytes := c.traffic(calm)
 	l.packets, l.bytes = append(l.packets, packets), append(l.bytes, bytes)
 
-	l.values = append(l.values, c.changeOneByOne(t)...)
+	l.values = append(l.values, changeOneByOne(t, c.all)...)
 	for i := range min(changes, (members-1)/2) {
 		l.deaths = append(l.deaths, c.detect(t, start, 2*i+1, c.crash))
 		l.losses = append(l.losses, c.detect(t, start, 2*i+2, c.loseHost))
@@ -37,11 +37,11 @@ func (l *life) live(t *testing.T, start kind, members int) {
 }
 
 // changeOneByOne returns how long single changes take to reach all members.
-func (c *cluster) changeOneByOne(t *testing.T) (took []float64) {
+func changeOneByOne(t *testing.T, all []peer) (took []float64) {
 	for i := range changes {
 		value, began := fmt.Sprint("value ", i), time.Now()
-		c.all[i].publish(value)
-		others := slices.Delete(slices.Clone(c.all), i, i+1)
+		all[i].publish(value)
+		others := slices.Delete(slices.Clone(all), i, i+1)
 		took = append(took, until(t, began, others, func(m peer) bool { return m.reads(name(i)) == value }))
 		pause()
 	}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,18 +128,9 @@ func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures) (measure func
 // startVictim returns when all list the new process. It is killed at the end of the group.
 func (b *bench) startVictim(c gossiperConfig, index int, all []gossiper) *os.Process {
 	c.Index = index
-	setting, err := json.Marshal(c)
-	b.check(err)
-	self, err := os.Executable()
-	b.check(err)
-	child := exec.CommandContext(b.Context(), self)
-	child.Env, child.Stderr = append(os.Environ(), victimEnv+"="+string(setting)), os.Stderr
-	_, err = child.StdinPipe()
-	b.check(err)
-	b.check(child.Start())
-	b.Cleanup(func() { _ = child.Wait() })
+	process := b.startChild(victimEnv, c)
 	until(b.T, time.Now(), all, func(g gossiper) bool { return g.isUp(name(index)) })
-	return child.Process
+	return process
 }
 
 // freeAddrs returns addresses below the ephemeral ports, which the nodes' own connections could take meanwhile. It never returns a port

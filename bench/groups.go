@@ -101,6 +101,7 @@ func groups() []group {
 		{"growth", idleMachine, (*bench).growthRows},
 		{"packed", idleMachine, (*bench).packedRows},
 		{"processes", idleMachine, (*bench).processRows},
+		{"loopback", idleMachine, (*bench).loopbackRows},
 		{"idle", idleMachine, (*bench).idleRows},
 		{"cost", idleMachine, (*bench).costRows},
 		{"records", idleMachine, (*bench).recordRows},

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"runtime"
 	"time"
 
@@ -14,34 +13,21 @@ type rest struct {
 	garbage float64 // bytes
 }
 
-func measureRest(start kind, size sizes) (rest, error) {
-	var all []peer
-	defer func() {
-		for _, m := range all {
-			m.stop()
-		}
-	}()
-	seed := ""
-	for i := range size.members {
-		m, addr, err := start(fmt.Sprint("node-", i), nil, seed)
-		if err != nil {
-			return rest{}, err
-		}
-		if all = append(all, m); i == 0 {
-			seed = addr
-		}
-	}
+func (b *bench) measureRest(start kind) rest {
+	size := b.size
+	all, _ := b.startOnLoopback(start)
+	defer stopAll(all)
 	time.Sleep(size.window) // until all news is told
 	cpu, garbage := used()
 	time.Sleep(size.window)
 	moreCPU, moreGarbage := used()
 	for _, m := range all {
 		if m.known() < size.members*9/10 { // memberlist misses some until its next push-pull
-			return rest{}, fmt.Errorf("a member knows %d of %d", m.known(), size.members)
+			b.Fatalf("a member knows %d of %d", m.known(), size.members)
 		}
 	}
 	units := size.window.Seconds() * float64(size.members)
-	return rest{(moreCPU - cpu) / units, (moreGarbage - garbage) / units}, nil
+	return rest{(moreCPU - cpu) / units, (moreGarbage - garbage) / units}
 }
 
 // used is the CPU time of this process in seconds, and what it has ever allocated, in bytes.
@@ -54,9 +40,7 @@ func used() (cpu, garbage float64) {
 func (b *bench) idleRows() {
 	var rests [2]rest
 	for i, start := range kinds {
-		var err error
-		rests[i], err = measureRest(start, b.size)
-		b.check(err)
+		rests[i] = b.measureRest(start)
 	}
 	b.figure("Idle: allocations per node and second", bytes, func(i int) float64 { return rests[i].garbage })
 	b.figure("Idle: CPU time per node and second", duration, func(i int) float64 { return rests[i].cpu })

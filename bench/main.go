@@ -32,7 +32,7 @@ type options struct {
 
 func main() {
 	log.SetFlags(0)
-	for variable, run := range map[string]func(string) error{packedEnv: runPackedHost, victimEnv: runVictim} {
+	for variable, run := range map[string]func(string) error{packedEnv: runPackedHost, victimEnv: runVictim, memberEnv: runMember} {
 		if setting := os.Getenv(variable); setting != "" {
 			if err := run(setting); err != nil {
 				log.Fatal(err)

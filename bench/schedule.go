@@ -93,6 +93,21 @@ func measureInChild(ctx context.Context, o options, g group) (results []result, 
 	return results, errors.Join(err, child.Wait(), context.Cause(ctx))
 }
 
+// startChild runs this program with a configuration in an environment variable, by which main selects its role. It ends with the group.
+func (b *bench) startChild(variable string, config any) *os.Process {
+	setting, err := json.Marshal(config)
+	b.check(err)
+	self, err := os.Executable()
+	b.check(err)
+	child := exec.CommandContext(b.Context(), self)
+	child.Env, child.Stderr = append(os.Environ(), variable+"="+string(setting)), os.Stderr
+	_, err = child.StdinPipe()
+	b.check(err)
+	b.check(child.Start())
+	b.Cleanup(func() { _ = child.Wait() })
+	return child.Process
+}
+
 // inOwnNetwork wraps a command in a network namespace. Segmentation offload is off there, so that the interface counts each TCP segment.
 func inOwnNetwork(command []string) []string {
 	const script = `ip link set lo up mtu 1500 gso_max_segs 1 && exec "$@"`

@@ -118,7 +118,7 @@ func (b *bench) tunedRows() {
 			c := newCluster(t, start, b.size.members)
 			defer c.stop()
 			pause()
-			delays[i] = c.changeOneByOne(t)
+			delays[i] = changeOneByOne(t, c.all)
 		})
 	}
 	b.times("One metadata change, with a `GossipInterval` of 10 ms", func(i int) []float64 { return delays[i] })
