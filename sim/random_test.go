@@ -49,6 +49,12 @@ func TestInvariantsHoldInMinimizedRuns(t *testing.T) {
 			"seed 19", "set ProbeTimeout 900ms", "start n0..n4",
 			"attack n3 with strangers for 600ms", "attack n3,n0,n2 with lies for 1s", "wait 1s", "calm",
 		},
+		"an unlisted duplicate does not take a proxy's restart for a crash": {
+			"start n0,n1", "twin n1", "wait 300ms", "proxy n0 restarts for 300ms", "wait 600ms",
+		},
+		"a replaced process does not take a proxy's restart for a crash": {
+			"start n0,n1", "wait 3s", "twin n1", "wait 330ms", "proxy n0 restarts for 300ms", "wait 600ms",
+		},
 		"a node that cannot receive does not suspend the anti-entropy of its peers": {
 			"seed 194451001", "set ProbeTimeout 900ms", "start n0..n4", "voters all", "wait 3s",
 			"proxy n3 restarts for 20s", "wait 2.996s", "cut n0 to n2 for 600ms", "wait 2.3s",

@@ -2,12 +2,14 @@ package node
 
 import (
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
 )
 
 // An idleStream is a TCP connection between neighbors on the ring that carries no data. When a process exits, its kernel closes these
@@ -22,6 +24,7 @@ import (
 type idleStream struct {
 	name string
 	life member.Life
+	addr netip.AddrPort
 	seq  uint32 // the sequence number of the ping that began the connection
 	open bool   // the other side has agreed
 }
@@ -35,6 +38,7 @@ type idleRing struct {
 	sender    []byte             // entries that identify this node in a request, on memberlist's wire protocol
 	slots     map[int]idleStream // by slot
 	due       time.Duration      // when to check whether the successors have changed
+	reports   []swim.Packet      // see tellReplaced
 }
 
 // An idleOutcome is what the core has to learn after an input of the ring.
@@ -103,7 +107,7 @@ func (r *idleRing) dial(now time.Duration) (dials []swim.Dial, out idleOutcome) 
 		dial := entries.Ping(r.view, &m, r.rng.Uint32(), append(appendPlace(nil, place), r.sender...))
 		dial.First.Idle = slot
 		r.release(slot, &out)
-		r.slots[slot] = idleStream{name: m.Name, life: m.Stamp.Life, seq: dial.First.Seq}
+		r.slots[slot] = idleStream{name: m.Name, life: m.Stamp.Life, addr: m.Addr, seq: dial.First.Seq}
 		dials = append(dials, dial)
 	}
 	return dials, out
@@ -135,11 +139,15 @@ func (r *idleRing) accept(ping, ack *swim.Frame) (out idleOutcome) {
 	if place == 0 || ack.Kind != swim.FrameAck || !r.isOn() {
 		return out
 	}
+	listed := r.view.Get(ping.From.Name)
+	if from := &ping.From; from.Addr.IsValid() && from.Addr != listed.Addr && from.Stamp.Life != listed.Stamp.Life {
+		return out // This node could not tell an unlisted process that it has outlived the connection.
+	}
 	var room [swim.MaxIdleStreams]member.Member
 	if near := r.neighbors(&room, -1, swim.MaxIdleStreams); isAmong(near, ping.From.Name) {
 		ack.Idle, ack.State, out.kept = r.slotFor(ping.From.Name, -1, near), appendPlace(ack.State, place), ping.From.Name
 		r.release(ack.Idle, &out)
-		r.slots[ack.Idle] = idleStream{ping.From.Name, ping.From.Stamp.Life, ping.Seq, true}
+		r.slots[ack.Idle] = idleStream{ping.From.Name, ping.From.Stamp.Life, listed.Addr, ping.Seq, true}
 	}
 	return out
 }
@@ -218,6 +226,7 @@ func (n *Node) StreamEnded(now time.Duration, seq uint32, byFIN bool) {
 func (n *Node) applyIdle(now time.Duration, out idleOutcome) {
 	for _, s := range out.released {
 		n.core.Outlived(now, s.name, s.seq)
+		n.tellReplaced(s)
 	}
 	if out.kept != "" {
 		n.core.StreamStays(now, out.kept)
@@ -225,6 +234,17 @@ func (n *Node) applyIdle(now time.Duration, out idleOutcome) {
 	if out.closed != "" {
 		n.core.StreamEnded(now, out.closed)
 	}
+}
+
+// tellReplaced repeats the report of Core.Outlived, which goes to the listed process, if that has replaced the connection's peer. The
+// peer may still run, and would take a restart of this node's proxy for a crash.
+func (n *Node) tellReplaced(s idleStream) {
+	listed := n.core.View().Get(s.name)
+	if n.memberlist || n.HasLeft() || s.life == listed.Stamp.Life || s.addr == listed.Addr {
+		return
+	}
+	ping := probe.Message{Kind: probe.Ping, Seq: s.seq, Name: s.name}
+	n.idle.reports = append(n.idle.reports, swim.Packet{To: probe.Peer{Name: s.name, Addr: s.addr}, From: n.cfg.Name, Probe: ping})
 }
 
 // DisableIdleStreams sets Config.NoIdleStreams, for an owner that gets its transport after New. Call it before Open.

@@ -277,6 +277,8 @@ func (n *Node) collect(now time.Duration, r *swim.Ready) {
 	}
 	n.finishPackets(now, r)
 	r.Packets = append(r.Packets, batches.Packets...)
+	r.Packets = append(r.Packets, n.idle.reports...)
+	n.idle.reports = nil
 	n.sendBroadcasts(now, r)
 	n.continueRollCall(now, r)
 }
