@@ -201,11 +201,15 @@ func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
 
 func TestACoordinatorWhoseRostersReachNobodyIsReplaced(t *testing.T) {
 	testkit.SkipIfShort(t)
-	play(t, setup{members: 16}, func(w *world) {
-		w.LimitMTU(nektontest.Link{To: w.coordinator()}, 1252)
-		w.Restart("d")
-		w.await("the keys of a restarted member", 2*time.Minute, w.allRun)
-	})
+	for members, mtu := range map[int]int{10: 900, 16: 1252} { // The larger roster can also pass as a difference.
+		t.Run(fmt.Sprint(members, " members"), func(t *testing.T) {
+			play(t, setup{members: members}, func(w *world) {
+				w.LimitMTU(nektontest.Link{To: w.coordinator()}, mtu)
+				w.Restart("d")
+				w.await("the keys of a restarted member", 2*time.Minute, w.allRun)
+			})
+		})
+	}
 }
 
 func TestACallCanTellWhyItWasCanceled(t *testing.T) {
