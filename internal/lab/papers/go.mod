@@ -3,7 +3,7 @@ module github.com/nekton-go/nekton/internal/lab/papers
 go 1.25.0
 
 require (
-	github.com/nekton-go/nekton v0.0.0-20261231044326-87829d1a723a
+	github.com/nekton-go/nekton v0.0.0-20261231062211-388e71fadeeb
 	gonum.org/v1/plot v0.17.0
 )
 
