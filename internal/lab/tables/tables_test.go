@@ -26,9 +26,12 @@ func measuredRows(t *testing.T, file string) (all []Row) {
 }
 
 func TestTheREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
-	page := measuredRows(t, Benchmarks)
+	page, err := os.ReadFile(filepath.Join("../../..", Benchmarks))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, row := range measuredRows(t, README) {
-		if !slices.ContainsFunc(page, func(r Row) bool { return slices.Equal(r, row) }) {
+		if !strings.Contains(string(page), "\n"+row.String()+"\n") {
 			t.Errorf("%s is not a row of %s; make bench writes both", row, Benchmarks)
 		}
 	}
