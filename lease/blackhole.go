@@ -46,10 +46,6 @@ func (o *outbox) inquire(ctx context.Context, requests *sync.WaitGroup, f *fligh
 	return false
 }
 
-// maxSingles limits the single renewals of inquiries that are in flight to a voter. Each of three voters gets about that many
-// request slots. A further renewal would time out soon after it got a slot, and close a connection that the fallback needs.
-const maxSingles = 20
-
 // maybeBeginSingle paces the single renewals, which concurrent inquiries share. They are rare while no lease depends on the voter.
 func (o *outbox) maybeBeginSingle(f *flight) bool {
 	pause := f.timetable.pause
@@ -58,11 +54,10 @@ func (o *outbox) maybeBeginSingle(f *flight) bool {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if time.Since(o.singleAt) < pause || o.singles >= maxSingles {
+	if time.Since(o.singleAt) < pause {
 		return false
 	}
 	o.singleAt = time.Now()
-	o.singles++
 	return true
 }
 
@@ -74,12 +69,11 @@ func (o *outbox) sendSingle(ctx context.Context, f *flight, h *holder) {
 	began := time.Now()
 	v := h.renewAlone(ctx, o.voter, f.voters)
 	h.note(f.voters, v)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.singles--
 	if v.err != nil && !isHeld(v.err) {
 		return
 	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	for _, pending := range o.batches {
 		if pending.began.Before(began) && len(pending.overtaken) == 0 {
 			pending.overtaken <- time.Since(began)

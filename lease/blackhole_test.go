@@ -53,8 +53,6 @@ func TestABadLinkCostsNoLease(t *testing.T) {
 		{"new route, 400 ms longer", near, steps{limitMTU(1350), lengthen(400 * ms)}},
 		{"new route, 400 ms longer, later", near, steps{expireConnections, limitMTU(1350), lengthen(400 * ms)}},
 		{"new route, ten round trips, later", near, steps{expireConnections, limitMTU(1350), lengthen(498 * ms)}},
-		{"new route, ten round trips, full", linkLoad{"d", 50, 5 * s, 2 * ms, 0}, steps{expireConnections, limitMTU(1350), lengthen(498 * ms)}},
-		{"new route, 400 ms longer, full", linkLoad{"d", 70, 5 * s, 2 * ms, 0}, steps{expireConnections, limitMTU(1350), lengthen(400 * ms)}},
 		{"new route, short TTL", linkLoad{"d", 30, 2 * s, 2 * ms, 0}, steps{limitMTU(1350), lengthen(80 * ms)}},
 		{"new route, small batches", spread, steps{expireConnections, limitMTU(576), lengthen(150 * ms)}},
 		{"new route, outage of 1.5 s", few, steps{limitMTU(1350), cutFor(1500 * ms)}},

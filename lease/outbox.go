@@ -39,9 +39,8 @@ type outbox struct {
 
 	inFlight int
 
-	// singleAt is when an inquiry last sent a single renewal, and singles counts such renewals in flight.
+	// singleAt is when an inquiry last sent a single renewal.
 	singleAt time.Time
-	singles  int
 
 	// batches holds the requests in flight that have several renewals, oldest first. A fallback queues their renewals again, and empties it.
 	batches []*flight

@@ -17,8 +17,11 @@ type timetable struct {
 	rounds float64
 }
 
-// An inquiry sends two single renewals per lease and TTL, which about doubles the bytes, but at least minSingles per TTL.
-const minSingles = 10
+// An inquiry sends two single renewals per lease and TTL, which about doubles the bytes. These are its limits per TTL.
+const (
+	minSingles = 10
+	maxSingles = 50
+)
 
 // timetableLocked plans the inquiry for a batch in which the shortest TTL is ttl.
 //
@@ -29,7 +32,7 @@ func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	roundTrip := min(o.roundTrip.get(), o.batchTime)
 	transfer := o.batchTime - roundTrip
 	leases := float64(o.totalDemand.Load()) * (ttl / 3).Hours()
-	singles := max(2*leases, minSingles)
+	singles := min(max(2*leases, minSingles), maxSingles)
 	return timetable{
 		overdue:   o.batchTime + ttl/50,
 		pause:     ttl/time.Duration(singles) + transfer,
