@@ -48,6 +48,8 @@ func TestABadLinkCostsNoLease(t *testing.T) {
 			steps{throttle(15), waitFor(10 * s), limitMTUFor(576, 10*s), waitFor(5 * s), expectBatches(1)}},
 
 		{"new route, longer for a minute", few, steps{lengthen(333 * ms), waitFor(time.Minute), limitMTU(576)}},
+		{"new route, overlapping batches", linkLoad{"d", 46, 5 * s, 20 * ms, 300 * ms},
+			steps{lengthen(433 * ms), waitFor(time.Minute), limitMTU(576)}},
 		{"new route, longer for seconds", few, steps{expireConnections, lengthen(333 * ms), waitFor(8 * s), limitMTU(576)}},
 		{"new route, 200 ms longer", near, steps{limitMTU(1350), lengthen(200 * ms)}},
 		{"new route, 400 ms longer", near, steps{limitMTU(1350), lengthen(400 * ms)}},

@@ -31,6 +31,10 @@ type peer struct {
 	conns      []*keptConn // the connections that are open or being dialed
 	broken     time.Time   // when a connection last ended while its response was pending
 	falseAlarm time.Time   // when a discredited connection last answered a ping
+
+	// pingTime is the duration of that ping, or of a faster exchange since. A ping waits for no handler, so only it can show that the route
+	// has become longer. Every response on an old connection would otherwise be overdue from then on.
+	pingTime time.Duration
 }
 
 // An exchange is the timing of a connection's latest request.
@@ -45,7 +49,7 @@ type exchange struct {
 	isPing    bool
 	isPending bool // the response is outstanding
 
-	roundTrip time.Duration // the duration of the fastest exchange on the connection
+	roundTrip time.Duration // the duration of the fastest exchange on the connection, on the current route
 }
 
 func (x *exchange) responseTimeout() time.Duration { return 2*x.roundTrip + responseSlack }
@@ -138,11 +142,14 @@ func (p *pool) noteResponse(c *keptConn) {
 	defer p.mu.Unlock()
 	c.answered = time.Now()
 	c.isPending = false
-	c.roundTrip = min(c.roundTrip, c.answered.Sub(c.written))
+	took := c.answered.Sub(c.written)
 	if c.isPing {
 		c.isPing = false
 		c.peer.falseAlarm = c.answered
+		c.peer.pingTime = took
 	}
+	c.peer.pingTime = min(c.peer.pingTime, took)
+	c.roundTrip = max(min(c.roundTrip, took), c.peer.pingTime)
 }
 
 // noteEnd notes that a connection has ended. It may be called more than once.
