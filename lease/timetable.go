@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A timetable has the times of an inquiry, counted from when its batch was sent. The batch's leases end 0.65 TTL after that.
 type timetable struct {
@@ -29,12 +32,14 @@ const (
 // counts six times for the verdict, because after an outage, a batch awaits its retransmission and then shares the link with the next.
 func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
-	roundTrip := min(o.roundTrip.get(), o.batchTime)
-	transfer := o.batchTime - roundTrip
+	// Until a batch has been answered, the acquisitions give the only estimate.
+	batchTime := cmp.Or(o.batchTime, o.roundTrip.get())
+	roundTrip := min(o.roundTrip.get(), batchTime)
+	transfer := batchTime - roundTrip
 	leases := float64(o.totalDemand.Load()) * (ttl / 3).Hours()
 	singles := min(max(2*leases, minSingles), maxSingles)
 	return timetable{
-		overdue:   o.batchTime + ttl/50,
+		overdue:   batchTime + ttl/50,
 		pause:     ttl/time.Duration(singles) + transfer,
 		earliest:  min(2*roundTrip+6*transfer+ttl/50, ttl*3/4),
 		ttl:       ttl,
