@@ -30,10 +30,9 @@ func (o *outbox) inquire(ctx context.Context, requests *sync.WaitGroup, f *fligh
 		return true
 	}
 	// A renewal that was sent during an outage awaits its retransmission, so the next one does not wait for it. On a route that has become
-	// longer, these renewals also open the connections for the fallback, and keep the leases that it would reach last.
-	for turn := 0; f.inquiry.Err() == nil; turn++ {
-		if live := f.liveHolders(); len(live) > 0 && o.maybeBeginSingle(f) {
-			h := live[len(live)-1-turn%len(live)]
+	// longer, these renewals also open the connections for the fallback.
+	for f.inquiry.Err() == nil {
+		if h := o.maybeBeginSingle(f); h != nil {
 			spawn.Go(requests, func() { o.sendSingle(ctx, f, h) })
 		}
 		select {
@@ -46,19 +45,53 @@ func (o *outbox) inquire(ctx context.Context, requests *sync.WaitGroup, f *fligh
 	return false
 }
 
+// maxSinglesInFlight limits the single renewals of inquiries that are in flight to a voter. Each of three voters gets about that many
+// request slots. A further renewal would time out soon after it got a slot, and close a connection that the fallback needs.
+const maxSinglesInFlight = 20
+
 // maybeBeginSingle paces the single renewals, which concurrent inquiries share. They are rare while no lease depends on the voter.
-func (o *outbox) maybeBeginSingle(f *flight) bool {
+// It returns the lease to renew now, or nil.
+func (o *outbox) maybeBeginSingle(f *flight) *holder {
 	pause := f.timetable.pause
 	if f.isRenewedElsewhere() {
 		pause = f.timetable.ttl
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if time.Since(o.singleAt) < pause {
-		return false
+	if time.Since(o.singleAt) < pause || o.singles >= maxSinglesInFlight {
+		return nil
 	}
-	o.singleAt = time.Now()
-	return true
+	h := o.nextSingleLocked()
+	if h != nil {
+		o.singleAt = time.Now()
+		o.singles++
+	}
+	return h
+}
+
+// nextSingleLocked goes backward through the oldest round of pending renewals, which may span several batches. A fallback goes forward, so
+// no lease is renewed twice while another waits. The result is nil if all leases have ended.
+func (o *outbox) nextSingleLocked() *holder {
+	batches := slices.DeleteFunc(slices.Clone(o.batches), (*flight).isObsolete)
+	if len(batches) == 0 {
+		return nil
+	}
+	oldest, next := batches[0], batches[0]
+	passes := func(f *flight) int { return f.turn / len(f.holders) }
+	for _, f := range batches {
+		isSameRound := f.began.Sub(oldest.began) < oldest.timetable.ttl/4-renewalStep
+		if isSameRound && passes(f) <= passes(next) {
+			next = f
+		}
+	}
+	for range next.holders {
+		h := next.holders[len(next.holders)-1-next.turn%len(next.holders)]
+		next.turn++
+		if h.held.Err() == nil {
+			return h
+		}
+	}
+	return nil
 }
 
 // sendSingle renews one lease, and tells the inquiries of the batches that the renewal has overtaken. Its timeout allows for a new
@@ -69,11 +102,12 @@ func (o *outbox) sendSingle(ctx context.Context, f *flight, h *holder) {
 	began := time.Now()
 	v := h.renewAlone(ctx, o.voter, f.voters)
 	h.note(f.voters, v)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.singles--
 	if v.err != nil && !isHeld(v.err) {
 		return
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	for _, pending := range o.batches {
 		if pending.began.Before(began) && len(pending.overtaken) == 0 {
 			pending.overtaken <- time.Since(began)
@@ -94,6 +128,7 @@ func (o *outbox) notePassageLocked(answered *flight) {
 	if len(answered.holders) > 1 {
 		took := time.Since(answered.began)
 		o.batchTime = max(took, (3*o.batchTime+took)/4)
+		o.transfer.note(answered, took-o.roundTrip.get())
 	}
 	if dropped := o.dropped.Load(); dropped != nil && answered.isAsLargeAs(dropped) {
 		o.dropped.Store(nil)

@@ -283,3 +283,15 @@ func TestRenewalsThatComeInBurstsLeaveRoomForANewLease(t *testing.T) {
 		e.await(time.Second, "w")
 	})
 }
+
+// An inquiry's single renewals would take the request slots of the acquisitions that are still going on.
+func TestTheFirstBatchIsNotOverdueWithinARoundTrip(t *testing.T) {
+	const roundTrip = 300 * time.Millisecond
+	elect(t, "a", "a", func(e *election) {
+		o := e.Running()["a"].outboxOf("distant")
+		o.noteRoundTrip(roundTrip)
+		if overdue := o.timetableLocked(time.Second).overdue; overdue <= roundTrip {
+			t.Errorf("the batch is overdue after %v", overdue)
+		}
+	})
+}

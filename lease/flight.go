@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A flight is a request with renewals that is on its way to a voter. It is immutable.
+// A flight is a request with renewals that is on its way to a voter. Only turn changes.
 type flight struct {
 	voters  []string
 	holders []*holder
@@ -21,6 +21,8 @@ type flight struct {
 	// overtaken receives the duration of a single renewal that was sent after this request, and answered before it. Its capacity is 1,
 	// and a sender holds the lock of the outbox.
 	overtaken chan time.Duration
+	// turn counts the holders whose turn for a single renewal has come. The lock of the outbox guards it.
+	turn int
 }
 
 func (o *outbox) newFlightLocked(ctx context.Context, holders []*holder) *flight {
@@ -54,6 +56,11 @@ func (f *flight) nameBytes() (n int) {
 		n += len(h.name)
 	}
 	return n
+}
+
+// isObsolete reports whether all holders have stopped.
+func (f *flight) isObsolete() bool {
+	return !slices.ContainsFunc(f.holders, func(h *holder) bool { return h.held.Err() == nil })
 }
 
 // liveHolders returns the holders that have not stopped.

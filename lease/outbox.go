@@ -29,6 +29,7 @@ type outbox struct {
 	dropped     atomic.Pointer[flight] // a batch that the path to the voter drops, or nil: see fallback.go
 	isTesting   atomic.Bool            // a copy of that batch is testing whether the path still drops it
 	isMeasuring atomic.Bool            // see maybeMeasure
+	transfer    transferMeter
 
 	mu     sync.Mutex // guards what follows
 	voters []string   // the list to send, which includes voter
@@ -39,8 +40,9 @@ type outbox struct {
 
 	inFlight int
 
-	// singleAt is when an inquiry last sent a single renewal.
+	// singleAt is when an inquiry last sent a single renewal, and singles counts such renewals in flight.
 	singleAt time.Time
+	singles  int
 
 	// batches holds the requests in flight that have several renewals, oldest first. A fallback queues their renewals again, and empties it.
 	batches []*flight
@@ -49,8 +51,8 @@ type outbox struct {
 	batchTime time.Duration
 
 	latency   time.Duration // the moving average of the time for a request
-	roundTrip roundTrip
-	isFailing bool // the latest renewal got no answer, or was refused for a reason that affects all leases
+	roundTrip windowedMin   // the time for a small request without a queue
+	isFailing bool          // the latest renewal got no answer, or was refused for a reason that affects all leases
 }
 
 type queued struct {

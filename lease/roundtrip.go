@@ -5,25 +5,24 @@ import "time"
 // roundTripWindow is the length of a measuring window. It outlasts the queue that a brief fault leaves behind.
 const roundTripWindow = 10 * time.Second
 
-// A roundTrip estimates how long a small request to a voter takes without a queue. The estimate is the shortest time in the latest window
-// that has a sample and the window just before it, so it follows a change of route.
-type roundTrip struct {
+// A windowedMin is the shortest time in the latest window that has a sample and the window just before it, so it follows a change of route.
+type windowedMin struct {
 	previous, current time.Duration
 	began             time.Time // the start of the current window
 }
 
-func (r *roundTrip) get() time.Duration { return min(r.previous, r.current) }
+func (m *windowedMin) get() time.Duration { return min(m.previous, m.current) }
 
-func (r *roundTrip) isWindowOver() bool { return time.Since(r.began) >= roundTripWindow }
+func (m *windowedMin) isOver(window time.Duration) bool { return time.Since(m.began) >= window }
 
-func (r *roundTrip) note(took time.Duration) {
+func (m *windowedMin) note(took, window time.Duration) {
 	switch {
-	case time.Since(r.began) >= 2*roundTripWindow:
-		*r = roundTrip{previous: took, current: took, began: time.Now()}
-	case r.isWindowOver():
-		*r = roundTrip{previous: r.current, current: took, began: time.Now()}
+	case time.Since(m.began) >= 2*window:
+		*m = windowedMin{previous: took, current: took, began: time.Now()}
+	case m.isOver(window):
+		*m = windowedMin{previous: m.current, current: took, began: time.Now()}
 	default:
-		r.current = min(r.current, took)
+		m.current = min(m.current, took)
 	}
 }
 
@@ -31,7 +30,7 @@ func (r *roundTrip) note(took time.Duration) {
 func (o *outbox) noteRoundTrip(took time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.roundTrip.note(took)
+	o.roundTrip.note(took, roundTripWindow)
 }
 
 // maybeMeasure follows an answered batch with a single renewal, once per window, if the batch took much longer than a round trip. Only a
@@ -42,7 +41,7 @@ func (o *outbox) maybeMeasure(f *flight) {
 	took := time.Since(f.began)
 	o.mu.Lock()
 	roundTrip := o.roundTrip.get()
-	isDue := !o.isFailing && o.roundTrip.isWindowOver() && took > roundTrip+ttl/50
+	isDue := !o.isFailing && o.roundTrip.isOver(roundTripWindow) && took > roundTrip+ttl/50
 	o.mu.Unlock()
 	if !isDue || o.isMeasuring.Swap(true) {
 		return

@@ -14,8 +14,8 @@ type timetable struct {
 	// earliest is the time before which the batch may just be slow.
 	earliest time.Duration
 
-	// ttl is the shortest TTL in the batch, and roundTrip that of the route before the batch.
-	ttl, roundTrip time.Duration
+	// ttl is the shortest TTL in the batch, and roundTrip and transfer are those of the route before the batch.
+	ttl, roundTrip, transfer time.Duration
 	// rounds is how often single renewals of all leases would fill the request slots.
 	rounds float64
 }
@@ -23,27 +23,30 @@ type timetable struct {
 // An inquiry sends two single renewals per lease and TTL, which about doubles the bytes. These are its limits per TTL.
 const (
 	minSingles = 10
-	maxSingles = 50
+	maxSingles = 100
 )
 
 // timetableLocked plans the inquiry for a batch in which the shortest TTL is ttl.
 //
-// What batches take beyond a round trip is due to their size or a queue. Single renewals would add to that, so it delays every step. It
-// counts six times for the verdict, because after an outage, a batch awaits its retransmission and then shares the link with the next.
+// The transfer time is how long one round of batches occupies the link. Single renewals would add to that, so it delays every step.
+// An outage leaves a backlog of up to two rounds, which only the spare bandwidth drains, and the verdict waits for that.
 func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
 	// Until a batch has been answered, the acquisitions give the only estimate.
 	batchTime := cmp.Or(o.batchTime, o.roundTrip.get())
 	roundTrip := min(o.roundTrip.get(), batchTime)
-	transfer := batchTime - roundTrip
 	leases := float64(o.totalDemand.Load()) * (ttl / 3).Hours()
+	transfer := time.Duration(leases * float64(o.transferPerRenewalLocked()))
+	spare := max(1-float64(transfer)/float64(ttl/4), 0.1)
+	drain := time.Duration(2 * float64(transfer) / spare)
 	singles := min(max(2*leases, minSingles), maxSingles)
 	return timetable{
 		overdue:   batchTime + ttl/50,
 		pause:     ttl/time.Duration(singles) + transfer,
-		earliest:  min(2*roundTrip+6*transfer+ttl/50, ttl*3/4),
+		earliest:  min(batchTime+roundTrip+drain+ttl/50, ttl*3/4),
 		ttl:       ttl,
 		roundTrip: roundTrip,
+		transfer:  transfer,
 		rounds:    leases / slots,
 	}
 }
@@ -60,8 +63,9 @@ func (t timetable) hasTimeForSingle() bool {
 }
 
 // verdict returns when to fall back. If the leases allow it, that is after the answer to the next batch, which is sent TTL/4 later.
+// On a slow link it is sooner by the time that single renewals take to transfer.
 func (t timetable) verdict(roundTrip time.Duration) time.Duration {
-	return max(t.earliest, min(t.ttl*3/10, t.lastChance(roundTrip)))
+	return max(t.earliest, min(t.ttl*3/10-2*t.transfer, t.lastChance(roundTrip)))
 }
 
 // isHopeless reports whether single renewals would keep too few leases, whereas a batch that is merely late may still keep all.
