@@ -44,6 +44,7 @@ func TestABadLinkCostsNoLease(t *testing.T) {
 		{"black hole, small batches", spread, steps{limitMTU(576)}},
 		{"black hole, then another voter crashes", few, steps{voterB, limitMTU(576), waitFor(5 * s / 3), crashVoter("c")}},
 		{"black hole, batches resume", linkLoad{"a", 30, s, 10 * ms, 0}, steps{limitMTUFor(1350, 3*s), waitFor(2 * s), refuseSingles}},
+		{"black hole, link a fifth full", few, steps{throttle(20), waitFor(15 * s), limitMTU(576)}},
 		{"black hole, on a slow link", linkLoad{"a", 30, 5 * s, 20 * ms, 0},
 			steps{throttle(15), waitFor(10 * s), limitMTUFor(576, 10*s), waitFor(5 * s), expectBatches(1)}},
 

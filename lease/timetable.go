@@ -36,8 +36,8 @@ func (o *outbox) timetableLocked(ttl time.Duration) timetable {
 	batchTime := cmp.Or(o.batchTime, o.roundTrip.get())
 	roundTrip := min(o.roundTrip.get(), batchTime)
 	leases := float64(o.totalDemand.Load()) * (ttl / 3).Hours()
-	transfer := time.Duration(leases * float64(o.transferPerRenewalLocked()))
-	spare := max(1-float64(transfer)/float64(ttl/4), 0.1)
+	transfer := min(time.Duration(leases*float64(o.transferPerRenewalLocked())), ttl/5) // Some bandwidth has to count as spare.
+	spare := 1 - float64(transfer)/float64(ttl/4)
 	drain := time.Duration(2 * float64(transfer) / spare)
 	singles := min(max(2*leases, minSingles), maxSingles)
 	return timetable{
