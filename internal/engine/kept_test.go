@@ -265,6 +265,33 @@ func TestASlowHandlerCostsAtMostOneConnection(t *testing.T) {
 	})
 }
 
+func TestOverlappingRequestsTakeOneRoundTripOnARouteThatHasBecomeLonger(t *testing.T) {
+	withPair(t, func(p *pair) {
+		const longer = 100 * latency
+		// The second request begins when the first response would be overdue on the old route.
+		timeSecondRequest := func() time.Duration {
+			var first sync.WaitGroup
+			defer first.Wait()
+			time.Sleep(time.Second)
+			first.Go(func() { p.mustAsk(1, 0) })
+			time.Sleep(longer)
+			began := time.Now()
+			p.mustAsk(1, 0)
+			return time.Since(began)
+		}
+		const conns = 8
+		p.mustAsk(conns, 0)
+		p.Delay(nektontest.Link{}, longer-latency, longer-latency) // Delays add up.
+		timeSecondRequest()                                        // Its ping measures the new route.
+		p.mustAsk(conns, 0)                                        // Each connection adopts that round trip with its next response.
+		for range conns {
+			if took := timeSecondRequest(); took != 2*longer {
+				p.Errorf("a request took %v, want %v", took, 2*longer)
+			}
+		}
+	})
+}
+
 func TestAConnectionThatTheServerHasClosedIsNotUsed(t *testing.T) {
 	withPair(t, func(p *pair) {
 		p.mustAsk(3, time.Second)
