@@ -499,3 +499,26 @@ func (s *site) sent() (t traffic) {
 	}
 	return t
 }
+
+func TestTheFirstNodeMayHaveAnyOwnAddressAsItsSeed(t *testing.T) {
+	for _, seed := range []string{"127.0.0.1", "172.17.0.1", "10.99.0.1"} {
+		virtual(t, 0, nil, func(c *cluster) {
+			s := newSite(c)
+			s.plug("x lo 127.0.0.1", "x docker 172.17.0.1", "x lan 10.99.0.1", "y lan 10.99.0.2")
+			x := s.start(func(config *nekton.Config) { config.Name, config.Network, config.Join = "x", s.machines["x"], []string{seed} })
+			for range 3 {
+				ctx, cancel := context.WithTimeout(s.Context(), 100*time.Millisecond)
+				if err := x.WaitJoined(ctx); err != nil {
+					s.Errorf("seed %s: %v", seed, err)
+				}
+				cancel()
+				time.Sleep(10 * time.Second)
+			}
+			for _, n := range []*nekton.Node{x, s.run("y", "10.99.0.1")} {
+				if m, _ := n.Member("x"); m.Addr.String() != "10.99.0.1:7946" {
+					s.Errorf("seed %s: %s lists x at %v", seed, n.Name(), m.Addr)
+				}
+			}
+		})
+	}
+}
