@@ -11,6 +11,7 @@ import (
 
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -187,6 +188,29 @@ func TestAVersionMismatchIsNamed(t *testing.T) {
 				t.Errorf("with the cluster ID %q, the error is %v", cluster, err)
 			}
 			_ = g.Stop(0)
+		}
+	})
+}
+
+// The starting node is close to the original, and learns of a distant peer's large value long before it has fetched it.
+func TestAStartingNodeErasesNoValuesOnAnOriginal(t *testing.T) {
+	testkit.SkipIfShort(t)
+	playSites(t, func(s *sites) {
+		s.name("e1", "e2", "w1")
+		o := s.launchOriginal("e1")
+		far := s.launch("w1")
+		far.UpdateSelf("small", 1)
+		far.UpdateSelf("large", make([]byte, 50_000))
+		time.Sleep(time.Minute)
+		s.Delay(nektontest.Link{From: "e2", To: "w1", Only: nektontest.TCP}, time.Second, time.Second)
+		s.seeds = map[types.NodeId]types.GossipNodeConfiguration{"e1": {KnownUrl: "e1"}}
+		s.launch("e2")
+		for range 40 {
+			time.Sleep(400 * time.Millisecond)
+			o.Reconcile(s.Context(), "e2v1")
+			if o.value("w1", "large") == nil {
+				s.Fatal("the original has lost the value")
+			}
 		}
 	})
 }
