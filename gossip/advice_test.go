@@ -195,3 +195,45 @@ func TestANodeThatNoListNamesIsReported(t *testing.T) {
 		s.expect(s.doctor(s.nodes["e1"]), "Quorum: e1,e2 (2 of 3 voters); without a vote: typo\n", "note: Node unlisted: typo (", "!problem")
 	})
 }
+
+func TestACrashIsNoSignOfAnotherSide(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for name, prepare := range map[string]func(*sites){
+		"a deactivated site runs": func(s *sites) { s.activate("ex", slices.Collect(maps.Keys(s.nodes))...) },
+		"a removed node runs": func(s *sites) {
+			delete(s.cluster, "w2")
+			for name := range s.cluster {
+				s.nodes[string(name)].UpdateCluster(s.cluster)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				names := append(fiveNodes(), "e3")
+				s.name(names...)
+				s.start(names...)
+				prepare(s)
+				s.crash("e3")
+				time.Sleep(2 * time.Minute)
+				diagnosis := s.doctor(s.nodes["e1"])
+				s.expectConditions(diagnosis)
+				s.expect(diagnosis, "UpdateCluster without", "!another side")
+			})
+		})
+	}
+}
+
+// Each node tests only some of its links in a round, so two rounds may blame different ends.
+func TestDoctorAlwaysFindsACutBetweenLargeSites(t *testing.T) {
+	testkit.SkipIfShort(t)
+	playSites(t, func(s *sites) {
+		east, west := strings.Fields("e1 e2 e3 e4 e5 e6"), strings.Fields("w1 w2 w3 w4 w5 w6")
+		names := slices.Concat(east, west, []string{"x1"})
+		s.name(names...)
+		s.start(names...)
+		s.cutBetween(east, west)
+		for range 8 {
+			s.expect(s.doctor(s.nodes["e1"]), "problem")
+		}
+	})
+}

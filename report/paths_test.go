@@ -157,3 +157,31 @@ func findingsAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string)
 	}
 	return after.Findings(before)
 }
+
+func TestALinkIsConfirmedWhicheverEndIsBlamed(t *testing.T) {
+	// look returns a survey in which the tests of some links have failed. "ab" is the test of b by a.
+	look := func(path report.Path, failed string) *report.Cluster {
+		var c report.Cluster
+		names := []string{"a", "b", "c", "d"}
+		for _, name := range names {
+			a := report.Answer{Name: name, Joined: true}
+			for _, peer := range names {
+				m := report.Member{Name: peer, State: report.Alive}
+				if strings.Contains(failed, name+peer) {
+					m.Path = path
+				}
+				a.Members = append(a.Members, m)
+			}
+			c.Nodes = append(c.Nodes, report.Reply{Answer: a})
+		}
+		return &c
+	}
+	for _, path := range []report.Path{report.Nothing, report.Refusing, report.Hanging, report.NoPackets, report.NoStreams, report.NoLong} {
+		before := look(path, "ab ac")
+		for failed, want := range map[string]int{"ab db": 1, "ba bd": 1, "bd": 0, "": 0} {
+			if found := look(path, failed).Findings(before); len(found) != want {
+				t.Errorf("%s on %q: got %+v, want %d findings", path, failed, found, want)
+			}
+		}
+	}
+}

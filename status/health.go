@@ -97,12 +97,23 @@ type tally struct {
 	Available int `json:"available"`
 	Needed    int `json:"needed"`
 	Nodes     int `json:"nodes"` // how many of the nodes that responded have quorum
+
+	// Blocked says that a path to a live member is broken. Its vote may then depend on a relay, so one failure can cost several votes.
+	Blocked bool `json:"blocked,omitempty"`
 }
 
 // countVoters returns nil if the cluster has no voters.
 func countVoters(all *report.Cluster) *tally {
 	var t tally
 	var by *report.Reply
+	answered := map[string]bool{}
+	for i := range all.Nodes {
+		answered[all.Nodes[i].Name] = all.Nodes[i].Err == nil
+	}
+	isBlocked := func(m report.Member) bool {
+		mayRun := m.State == report.Alive || m.State == report.Suspect || answered[m.Name]
+		return mayRun && m.Path != report.Good && m.Path != report.Untried
+	}
 	for i := range all.Nodes {
 		r := &all.Nodes[i]
 		if len(r.Voters) > 0 && (by == nil || r.Majority && !by.Majority) {
@@ -111,6 +122,7 @@ func countVoters(all *report.Cluster) *tally {
 		if r.Majority {
 			t.Nodes++
 		}
+		t.Blocked = t.Blocked || slices.ContainsFunc(r.Members, isBlocked)
 	}
 	if by == nil {
 		return nil

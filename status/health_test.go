@@ -283,3 +283,25 @@ func TestTheDashboardShowsTheLatestHolderOfEachLease(t *testing.T) {
 		}
 	})
 }
+
+func TestTheDashboardKnowsWhenVotesDependOnARelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 5)
+		v := visitor{t, status.Handler(c.nodes[0])}
+		isBlocked := func() bool {
+			for end := time.Now().Add(20 * time.Second); time.Now().Before(end); {
+				v.next()
+			}
+			return strings.Contains(get(v.handler, "/cluster.json", "localhost").Body.String(), `"blocked"`)
+		}
+		heal := c.Cut(nektontest.Link{From: "n2", To: "n3"})
+		if !isBlocked() {
+			t.Error("a cut link does not count as blocked")
+		}
+		heal()
+		c.nodes[4].Kill()
+		if isBlocked() {
+			t.Error("a crash counts as a blocked path")
+		}
+	})
+}

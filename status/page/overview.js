@@ -49,8 +49,10 @@ function showQuorum({voters, responded, domains}) {
     setText($('#quorum .detail'), 'The quorum provider needs no votes.')
     return
   }
-  const {total, available, needed, nodes} = voters, spare = available - needed
-  const margin = spare > 0 ? `Tolerates ${plural(spare, 'more voter failure')}.` : 'One more voter failure loses quorum.'
+  const {total, available, needed, nodes, blocked} = voters, spare = available - needed
+  const tolerance = blocked ? 'A path is blocked, so one more failure may lose quorum.' :
+    `Tolerates ${plural(spare, 'more voter failure')}.`
+  const margin = spare > 0 ? tolerance : 'One more voter failure loses quorum.'
   const lost = `No node that responded ${domains ? 'has quorum' : 'can hold a lease'}.`
   const without = nodes < responded ? ` No quorum on ${responded - nodes} of ${responded} nodes.` : ''
   setText($('#quorum .figure'), `${nodes ? '' : 'Lost: '}${available} of ${plural(total, 'voter')} available`)
