@@ -255,11 +255,26 @@ func TestAMapAppliesOnlyOnceItIsStored(t *testing.T) {
 		obstacle := filepath.Join(d.dir, "west-1.new")
 		check(os.Mkdir(obstacle, 0o700))
 		d.expect(d.request("west-1", http.MethodPut, withoutWest), "500 store the active map")
+		d.expect(d.request("west-1", http.MethodPut, withoutWest), "stop the node")
+		d.restart("west-1")
+		d.expect(d.read("log"), `level=ERROR msg="cannot store the active map`)
 		d.expectQuorum("")
 		d.tell("east-1", withoutWest)
 		d.expectQuorum("east", "witness", "west-1")
 		check(os.Remove(obstacle))
 		d.expectQuorum("east", "witness")
+	})
+}
+
+func TestIgnoredFieldsOfAMapAreReported(t *testing.T) {
+	deploy(t, 2, func(d *deployment) {
+		const text = byteOrderMark + `{"number":2,"active":["east","west","witness"],"inactive":["west"]}`
+		d.crash("witness")
+		check(os.WriteFile(filepath.Join(d.dir, "witness-1"), []byte(text), 0o600))
+		check(d.start("witness", ""))
+		d.expect(d.read("log"), "fields=[inactive]")
+		d.expect(d.read("witness-1"), text)
+		d.expect(d.request("east-1", http.MethodPut, text), "200 east-1 has stored and applied the map warning: ignoring")
 	})
 }
 

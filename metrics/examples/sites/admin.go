@@ -52,6 +52,7 @@ func (k *keeper) putMap(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error()+"; remove the cause, and repeat the request", http.StatusInternalServerError)
 	default:
 		fmt.Fprintln(w, k.node.NodeId(), "has stored and applied the map")
+		fmt.Fprint(w, k.warnOfIgnored(string(body)))
 	}
 }
 

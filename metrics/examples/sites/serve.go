@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/metrics"
@@ -25,50 +25,51 @@ const (
 )
 
 // serve runs one node until ctx ends, or an HTTP server fails. The servers also run while the node waits for its site to become active.
-func serve(ctx context.Context, o options) error {
+func serve(ctx context.Context, o options) (err error) {
 	k, err := configure(o)
 	if err != nil {
 		return err
 	}
-	servers := []*http.Server{{Addr: o.admin, Handler: adminHandler(k), ReadTimeout: readTimeout}}
-	if o.web != "" {
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(metrics.NewGossip(k.node))
-		servers = append(servers, &http.Server{Addr: o.web, Handler: monitoring(registry, k.node), ReadTimeout: readTimeout})
+	admin, err := net.Listen("tcp", o.admin)
+	if err != nil {
+		return err
 	}
-	listeners := make([]net.Listener, len(servers))
-	for i, server := range servers {
-		if listeners[i], err = net.Listen("tcp", server.Addr); err != nil {
+	defer admin.Close()
+	defer k.node.Stop(leaveTimeout) // if no peer acknowledges the leave, they detect a failure
+
+	ctx, end := context.WithCancel(ctx)
+	servers, ctx := errgroup.WithContext(ctx)
+	defer func() {
+		end()
+		err = errors.Join(err, servers.Wait())
+	}()
+
+	// The probes are served first, because Start waits for seeds that do not answer. Maps are taken only once it has returned.
+	if o.web != "" {
+		web, err := net.Listen("tcp", o.web)
+		if err != nil {
 			return err
 		}
-		defer listeners[i].Close()
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(metrics.NewGossip(k.node))
+		servers.Go(func() error { return serveHTTP(ctx, web, monitoring(registry, k.node)) })
 	}
-
-	defer k.node.Stop(leaveTimeout) // if no peer acknowledges the leave, they detect a failure
 	if err := k.start(o.firstMap); err != nil {
 		return err
 	}
+	servers.Go(func() error { return serveHTTP(ctx, admin, adminHandler(k)) })
+	k.followPeers(ctx)
+	return nil
+}
 
-	running, end := context.WithCancel(ctx)
-	defer end()
-	var group sync.WaitGroup
-	failures := make([]error, len(servers))
-	for i, server := range servers {
-		group.Add(1)
-		go func() {
-			defer group.Done()
-			defer end()
-			if err := server.Serve(listeners[i]); !errors.Is(err, http.ErrServerClosed) {
-				failures[i] = err
-			}
-		}()
+// serveHTTP serves until ctx ends.
+func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) error {
+	server := &http.Server{Handler: handler, ReadTimeout: readTimeout}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
 	}
-	k.followPeers(running)
-	for _, server := range servers {
-		_ = server.Close()
-	}
-	group.Wait()
-	return errors.Join(failures...)
+	return nil
 }
 
 // configure checks the options, and returns the keeper of a node that has not started.
