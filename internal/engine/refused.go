@@ -10,13 +10,23 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-// reject counts rejected traffic, and logs the first of each reason.
+// restartGrace is how long after its start a node expects requests for its predecessor, from peers that have not heard of the restart.
+const restartGrace = 10 * time.Second
+
+// isRoutine reports whether a rejection is part of an ordinary restart.
+func (e *Engine) isRoutine(r report.Refusal) bool {
+	return r.Reason == reasonProcess && r.Time.Sub(e.began) < restartGrace
+}
+
+// reject counts rejected traffic, and logs the first of each reason that is not routine.
 func (e *Engine) reject(why string, from netip.AddrPort) {
 	e.mu.Lock()
-	count := e.refusals[why].Count + 1
-	e.refusals[why] = report.Refusal{Reason: why, Count: count, From: from.Addr(), Time: time.Now(), Cause: e.cause(why).wire}
+	previous := e.refusals[why]
+	latest := report.Refusal{Reason: why, Count: previous.Count + 1, From: from.Addr(), Time: time.Now(), Cause: e.cause(why).wire}
+	e.refusals[why] = latest
 	e.mu.Unlock()
-	if count == 1 {
+	wasLogged := previous.Count > 0 && !e.isRoutine(previous)
+	if !wasLogged && !e.isRoutine(latest) {
 		e.cfg.Logger.Warn("nekton: rejected traffic from a peer; repeats are counted in nekton_refused_total", "reason", why, "from", from,
 			"cause", e.cause(why).text)
 	}
