@@ -154,6 +154,8 @@ func TestAnAgentLeavesWhenItsPipeIsClosed(t *testing.T) {
 	defer other.Kill()
 	agent := exec.Command(os.Args[0], "agent", "-name", "a", "-listen", "127.0.0.1:0", "-join", other.Report().Addr.String())
 	agent.Env = append(os.Environ(), "TEST_AS_NEKTON=yes")
+	var stderr strings.Builder
+	agent.Stderr = &stderr
 	lines, err := agent.StdoutPipe()
 	if err == nil {
 		err = agent.Start()
@@ -171,6 +173,9 @@ func TestAnAgentLeavesWhenItsPipeIsClosed(t *testing.T) {
 		case e.Kind == nekton.Gone:
 			if err := agent.Wait(); err != nil || e.Member.State != nekton.Left {
 				t.Errorf("it has %v, and ends with %v", e.Member.State, err)
+			}
+			if !strings.Contains(stderr.String(), "pipe on standard output is closed") {
+				t.Errorf("it does not say why: %s", &stderr)
 			}
 			return
 		}
