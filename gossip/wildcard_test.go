@@ -167,6 +167,24 @@ func TestAReplacedProcessYieldsIfTheSeedIsAService(t *testing.T) {
 	}
 }
 
+func TestANodeGivesUpAnAddressAtWhichAnotherProcessAnswers(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name("e1")
+		s.launch("e1")
+		s.name("e2", "e3")
+		s.start("e2")
+
+		// The service brings a connection from e2, while the node's own connection through it is still on its way to e1.
+		h := s.routedHost("e3")
+		h.target = serviceIP
+		s.Delay(nektontest.Link{From: "e3", To: "e1"}, time.Second, time.Second)
+		g := s.launchOn(h, "e3", serviceIP)
+		s.expectAddr(g, serviceIP)
+		time.Sleep(time.Minute)
+		s.expectAddr(g, h.first)
+	})
+}
+
 func TestAnOriginalBehindAServiceGetsTheHostsAddress(t *testing.T) {
 	playSites(t, func(s *sites) {
 		s.name("e1")
