@@ -13,7 +13,7 @@ import (
 // batchTopic is the topic of batches. Batches go only to a voter that has set [response.Batches].
 const batchTopic = "nekton/lease/renew"
 
-// maxBatch is how many renewals a batch may have. With the longest names, that is half of [nekton.MaxMessage].
+// maxBatch is how many renewals a batch or a summary may have. With the longest names, a batch is half of [nekton.MaxMessage].
 const maxBatch = 256
 
 // A batch is several renewals of one node in one request. It is sent as JSON, and answered with a result for each, in the same order.
@@ -87,11 +87,11 @@ func (l *Leases) handleBatch(m nekton.Message) ([]byte, error) {
 func (l *Leases) askBatch(ctx context.Context, voter string, voters []string, holders []*holder) []vote {
 	b := batch{Voters: voters, Renewals: make([]renewal, len(holders))}
 	for i, h := range holders {
-		b.Renewals[i] = renewalOf(h.request(voters, h.ttl))
+		b.Renewals[i] = h.renewal
 	}
 	results := make([]result, 0, len(holders))
 	sent := l.clock()
-	_, err := l.call(ctx, voter, batchTopic, b, &results)
+	_, err := l.call(ctx, voter, batchTopic, encodeJSON(b), &results)
 	if err == nil && len(results) != len(holders) {
 		err = fmt.Errorf("voter %q has answered %d of %d renewals", voter, len(results), len(holders))
 	}

@@ -1,0 +1,57 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// smallBody is how many bytes the body of a request and the node's name may have together, so that the request fits in a TCP segment
+// of 512 bytes, also if it is encrypted. An MTU black hole lets such segments through.
+const smallBody = 380
+
+// summaryLengthLocked returns how many of the waiting renewals fit in a small summary.
+func (o *outbox) summaryLengthLocked() (length int) {
+	room := smallBody - len(o.node.Name()) - hashSize
+	var serials []byte
+	var previous uint64
+	for h := range o.byID.waiting() {
+		serials = appendSerial(serials, previous, h.serial)
+		if len(serials) > room || length == maxBatch {
+			break
+		}
+		previous = h.serial
+		length++
+	}
+	return length
+}
+
+// batchLengthLocked returns how many of the waiting renewals go in the next batch. A batch is small unless that would cost leases.
+func (o *outbox) batchLengthLocked() (length int) {
+	size := len(o.node.Name()) + len(encodeJSON(batch{Voters: o.voters}))
+	for h := range o.inFull.waiting() {
+		size += h.renewalSize + len(",")
+		if size > smallBody && length > 0 {
+			if o.needsLargeBatchesLocked(length, h.ttl) {
+				return maxBatch
+			}
+			break
+		}
+		length++
+	}
+	return length
+}
+
+// needsLargeBatchesLocked reports whether batches of the given length would be late: the request slots cannot carry that many, or opening
+// their connections takes much of a TTL.
+//
+// A voter that takes summaries needs each renewal in full only once, but before the next voter restarts, so its first round is large. What
+// it still lacks goes in small batches, unless single renewals could not deliver it within a TTL, for which the demand counts three.
+func (o *outbox) needsLargeBatchesLocked(length int, ttl time.Duration) bool {
+	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
+	roundTrip := slices.Min(o.recent[:])
+	renewalsInFlight := float64(o.totalDemand.Load()) * roundTrip.Hours()
+	if o.formatLocked() == asSummary {
+		return o.isFirstRound || renewalsInFlight/3 > slots
+	}
+	return renewalsInFlight > float64(slots*length) || roundTrip > ttl/5
+}
