@@ -47,11 +47,10 @@ func (o *outbox) batchLengthLocked() (length int) {
 // A voter that takes summaries needs each renewal in full only once, but before the next voter restarts, so its first round is large. What
 // it still lacks goes in small batches, unless single renewals could not deliver it within a TTL, for which the demand counts three.
 func (o *outbox) needsLargeBatchesLocked(length int, ttl time.Duration) bool {
-	const slots = maxInFlight * 3 / 4 // the request slots for each of three voters
 	roundTrip := slices.Min(o.recent[:])
 	renewalsInFlight := float64(o.totalDemand.Load()) * roundTrip.Hours()
 	if o.formatLocked() == asSummary {
-		return o.isFirstRound || renewalsInFlight/3 > slots
+		return o.isFirstRound || renewalsInFlight/3 > slotsPerVoter
 	}
-	return renewalsInFlight > float64(slots*length) || roundTrip > ttl/5
+	return renewalsInFlight > float64(slotsPerVoter*length) || roundTrip > ttl/5
 }
