@@ -1,20 +1,19 @@
 package batch
 
 import (
-	"slices"
-
+	"github.com/nekton-go/nekton/internal/diffstore"
 	"github.com/nekton-go/nekton/types"
 )
 
-// unconfirmed returns the delta of this node's changes that no batch has confirmed. Large values are differences if all members read those.
+// unconfirmed returns the delta of this node's changes that no batch has confirmed, with the differences that all members read.
 func (b *Batcher) unconfirmed() []byte {
-	if b.cfg.AllReadDiffs() {
-		return b.cfg.Store.AppendDeltaDiffs(nil, types.NodeId(b.self), b.submitter.base)
-	}
-	return b.cfg.Store.AppendDelta(nil, types.NodeId(b.self), b.submitter.base)
+	return b.diffs.Delta(types.NodeId(b.self), b.submitter.base, b.cfg.CommonDiffLevel())
 }
 
-// hasDiffs reports whether a change has differences, which package store puts into entries of version 0. Release 0.8 rejects those.
-func (c *change) hasDiffs() bool {
-	return slices.ContainsFunc(c.entries, func(e entry) bool { return e.version == 0 })
+// diffLevel returns the level that a member needs to read a change.
+func (c *change) diffLevel() (level diffstore.Level) {
+	for _, e := range c.entries {
+		level = max(level, diffstore.LevelOf(e.version, e.value))
+	}
+	return level
 }

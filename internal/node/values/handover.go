@@ -106,7 +106,7 @@ func (r *Replicator) HandOver(now time.Duration, view member.View) (dials []swim
 // offer returns the entries of a handover's first ping.
 func (r *Replicator) offer() (state []byte) {
 	if r.owesOwn() {
-		own := r.store.AppendNews(nil, types.NodeId(r.self), math.MaxInt, maxJoinDelta)
+		own := r.store.AppendNews(nil, types.NodeId(r.self), math.MaxInt, maxOwnDelta)
 		if len(own) == 0 {
 			own = r.finalNotice(r.self)
 		}
