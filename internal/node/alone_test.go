@@ -76,6 +76,24 @@ func TestCommonFeaturesFollowEachAnnouncement(t *testing.T) {
 	}
 }
 
+func TestAFeatureIsCommonOnceTheLastMemberWithoutItIsGone(t *testing.T) {
+	a := newParts("a", "abcd")
+	a.restart("c") // the new processes have announced nothing
+	a.restart("d")
+	for _, name := range []string{"c", "c", "d"} {
+		a.announced.review(name)
+	}
+	for _, name := range []string{"c", "d"} {
+		death := a.View().Get(name).Claim
+		death.State = member.Dead
+		a.Apply(0, death, member.Own)
+		a.announced.review(name)
+		if got := a.announced.allHave(tellsVoters); got != (name == "d") {
+			t.Errorf("%s has failed, and all have tellsVoters: %v", name, got)
+		}
+	}
+}
+
 func TestARelayPassesOnTheFeaturesOfTheTarget(t *testing.T) {
 	prober, relay := newParts("a", "ab"), newParts("b", "abc")
 	prober.Apply(0, peerRow("c").Claim, member.Own)
