@@ -1,5 +1,7 @@
 // Package heartbeat has a realistic record for tests and benchmarks. Like the one that openstorage publishes every 2 s, it has a few gauges
 // that always change, and an inventory with maps that rarely does.
+//
+// Its own tests measure what heartbeats cost in packages nekton and gossip, by size and under faults. NEKTON_LONG=1 runs all sizes.
 package heartbeat
 
 import (
