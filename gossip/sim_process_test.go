@@ -168,7 +168,7 @@ type publication struct {
 	at     time.Time
 }
 
-// heartbeatKey has a record that fits no packet, and of which each heartbeat changes a few bytes and the length.
+// heartbeatKey has a record of which each heartbeat changes a few bytes and the length.
 const heartbeatKey types.StoreKey = "record"
 
 func (r *trial) publish(p *process) {
@@ -180,8 +180,26 @@ func (r *trial) publish(p *process) {
 func (r *trial) sendHeartbeats() {
 	for _, name := range r.names {
 		if p := r.processes[name]; p != nil && r.heartbeat > 0 && time.Since(r.origin(p.values[heartbeatKey]).at) >= r.heartbeat {
-			r.set(p, heartbeatKey, 1500+len(r.published)%7)
+			r.set(p, heartbeatKey, r.recordSize(name)+len(r.published)%7)
 		}
+	}
+}
+
+// recordSize allows a huge record only to one node, and for its first few dozen versions. More would take much CPU time.
+func (r *trial) recordSize(name string) int {
+	if name == r.names[0] && len(r.published) < 150 {
+		return r.sizes[1]
+	}
+	return r.sizes[0]
+}
+
+// drawRecords has its own random source, so that it does not affect which faults a seed has.
+func (r *trial) drawRecords(seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 1))
+	sizes := []int{50, 300, 1200, 1350, 1500, 20_000, 70_000, 200_000}
+	r.sizes = [2]int{sizes[rng.IntN(5)], sizes[rng.IntN(len(sizes))]}
+	if r.heartbeat == 2*time.Second && rng.IntN(2) == 0 {
+		r.heartbeat = time.Second // even five nodes use batches then
 	}
 }
 

@@ -112,6 +112,7 @@ type trial struct {
 	usesNew   bool          // the nodes come from New instead of NewNode
 	hasSeeds  bool          // all nodes are seeds
 	heartbeat time.Duration // how often each process rewrites its record; zero means never
+	sizes     [2]int        // of the records: see recordSize
 
 	processes map[string]*process // the running process of each name
 	twins     map[string]*process // replaced processes that still run, each on the host of its name and "-twin"
@@ -141,6 +142,7 @@ func simulate(t *testing.T, seed uint64, plot func(*trial)) {
 			}
 		}()
 		r.drawSettings()
+		r.drawRecords(seed)
 		plot(r)
 	})
 }
@@ -161,7 +163,7 @@ func (r *trial) drawSettings() {
 // startAll starts a process on every host.
 func (r *trial) startAll() {
 	r.note(r.names, r.provider, "period", r.intervals().ProbeInterval, "keys", len(r.config.Keys), "New", r.usesNew, "seeds", r.hasSeeds,
-		"heartbeat", r.heartbeat)
+		"heartbeat", r.heartbeat, r.sizes)
 	for _, name := range r.names {
 		r.Host(name) // the name resolves from now on
 	}

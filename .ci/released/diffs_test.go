@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +19,14 @@ import (
 )
 
 // The load is high enough for batches. No node may reject anything, so no difference may reach a release that cannot read it.
-func TestARollingUpgradeAndRollbackWhileLargeValuesChange(t *testing.T) {
+func TestARollingUpgradeAndRollbackWhileValuesChange(t *testing.T) {
+	huge := strings.Repeat("x", 70_000)
+	record := func(node, beat int) any {
+		if node == 3 {
+			return fmt.Sprint(beat, huge)
+		}
+		return heartbeat.New(node, beat, []int{1, 5}[node%2]) // below and within the sizes whose differences 0.9 reads
+	}
 	play(t, func(c *cluster) {
 		const size = 6
 		c.faulty = true
@@ -29,7 +37,7 @@ func TestARollingUpgradeAndRollbackWhileLargeValuesChange(t *testing.T) {
 				beat++
 				for i, name := range c.names() {
 					time.Sleep(12 * time.Millisecond)
-					if err := c.nodes[name].Set("heartbeat", heartbeat.New(i, beat, 5)); err != nil {
+					if err := c.nodes[name].Set("heartbeat", record(i, beat)); err != nil {
 						c.Fatal(err)
 					}
 				}
@@ -58,13 +66,44 @@ func TestARollingUpgradeAndRollbackWhileLargeValuesChange(t *testing.T) {
 	})
 }
 
+// A released node cannot ask for a lost base over UDP, so it has to get small values whole.
+func TestAReleasedNodeNeedsNoTCPForSmallValues(t *testing.T) {
+	play(t, func(c *cluster) {
+		c.faulty = true
+		owner := c.start(current, "owner")
+		c.start(current, "relay")
+		c.start(old, "reader")
+		c.agree()
+		c.network.Firewall(nektontest.Link{Only: nektontest.TCP})
+		for beat := range 3 {
+			if beat == 1 {
+				time.AfterFunc(1900*time.Millisecond, c.network.Cut(nektontest.Link{To: "reader"}))
+			}
+			if err := owner.Set("heartbeat", heartbeat.New(0, beat, 1)); err != nil {
+				c.Fatal(err)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		members, _ := c.nodes["reader"].knows()
+		if text, _ := json.Marshal(members); !strings.Contains(string(text), `"Beat":2`) {
+			c.Errorf("the released node has %s", text)
+		}
+	})
+}
+
 func (m *member) bytesSent() int {
 	_, stats := m.knows()
 	sent := as[struct{ BytesSent, TCPBytesSent int }](stats)
 	return sent.BytesSent + sent.TCPBytesSent
 }
 
-func TestGossipersAreUpgradedAndRolledBackWhileLargeValuesChange(t *testing.T) {
+// recordOf returns a record of about 1 kB or 4 kB.
+func recordOf(id types.NodeId, beat int) heartbeat.Record {
+	return heartbeat.New(int(id[0]), beat, []int{heartbeat.UsualDisks, 2}[id[0]%2])
+}
+
+// The load is high enough for batches if the collector is of today.
+func TestGossipersAreUpgradedAndRolledBackWhileValuesChange(t *testing.T) {
 	gob.Register(heartbeat.Record{})
 	playGossip(t, func(c *gossipers) {
 		beat := 0
@@ -74,11 +113,11 @@ func TestGossipersAreUpgradedAndRolledBackWhileLargeValuesChange(t *testing.T) {
 					c.stop(id, time.Minute)
 				}
 				c.start(r, id)
-				for range 4 {
+				for range 8 {
 					beat++
 					for id, g := range c.nodes {
-						time.Sleep(400 * time.Millisecond)
-						g.UpdateSelf("heartbeat", heartbeat.New(int(id[0]), beat, heartbeat.UsualDisks))
+						time.Sleep(100 * time.Millisecond)
+						g.UpdateSelf("heartbeat", recordOf(id, beat))
 					}
 				}
 				c.agreeOnHeartbeats(beat)
@@ -95,7 +134,7 @@ func (c *gossipers) agreeOnHeartbeats(beat int) {
 			state := g.GetLocalState()
 			for owner := range c.nodes {
 				got, _ := json.Marshal(as[heartbeat.Record](state[owner].Value["heartbeat"]))
-				want, _ := json.Marshal(heartbeat.New(int(owner[0]), beat, heartbeat.UsualDisks))
+				want, _ := json.Marshal(recordOf(owner, beat))
 				if string(got) != string(want) {
 					return fmt.Sprintf("%s has %.100s of %s", id, got, owner)
 				}

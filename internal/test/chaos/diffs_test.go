@@ -9,12 +9,16 @@ import (
 	"time"
 )
 
-// editSteadily plans small changes of large values, which travel as differences: by gossip at the lower rates, and in batches at the
+// editSteadily plans small changes of values, which travel as differences: by gossip at the lower rates, and in batches at the
 // highest.
 func (p *planner) editSteadily(at time.Duration) time.Duration {
 	writers := p.shuffled()[:1+p.rand.IntN(len(p.machines))]
-	rate, size := pick(p, 2, 10, 50), pick(p, 1340, 2000, 4000) // the smallest values cross the lower limit of differences
-	return p.share(at, writers, rate, size, p.between(100*time.Second, 200*time.Second)/time.Duration(rate))
+	rate, size := pick(p, 2, 10, 50), pick(p, 50, 400, 1200, 1340, 4000, 65_480, 200_000) // two sizes cross the limits of release 0.9
+	lasts := p.between(100*time.Second, 200*time.Second) / time.Duration(rate)
+	if size > 4000 {
+		lasts /= 10 // this saves CPU time
+	}
+	return p.share(at, writers, rate, size, lasts)
 }
 
 // paddingOf returns the padding of a value. Successive versions of the same size differ in two places, and in their length.
