@@ -11,9 +11,9 @@ import (
 // A life is what members live through in virtual time: they join, rest, publish values and crash.
 // All times are in seconds.
 type life struct {
-	joins, values, deaths []float64
-	losses                []float64 // of hosts
-	packets, bytes        []float64 // per node and second
+	values, deaths []float64
+	losses         []float64 // of hosts
+	packets, bytes []float64 // per node and second
 }
 
 const (
@@ -24,7 +24,6 @@ const (
 func (l *life) live(t *testing.T, start kind, members int) {
 	c := newCluster(t, start, members)
 	defer c.stop()
-	l.joins = append(l.joins, c.joined)
 
 	packets, bytes := c.traffic(calm)
 	l.packets, l.bytes = append(l.packets, packets), append(l.bytes, bytes)
@@ -89,10 +88,9 @@ func (b *bench) convergenceRows() {
 			b.virtual(func(t *testing.T) { lives[i].live(t, start, b.size.members) })
 		}
 	}
-	b.charted("All member lists show a process crash", func(i int) []float64 { return lives[i].deaths })
-	b.charted("All member lists show a host failure", func(i int) []float64 { return lives[i].losses })
-	b.charted("Mass start, one seed", func(i int) []float64 { return lives[i].joins })
-	b.charted("One metadata change reaches every node", func(i int) []float64 { return lives[i].values })
+	b.times("All member lists show a process crash", func(i int) []float64 { return lives[i].deaths })
+	b.times("All member lists show a host failure", func(i int) []float64 { return lives[i].losses })
+	b.times("One metadata change reaches every node", func(i int) []float64 { return lives[i].values })
 	b.figure("Idle: packets per node and second", plain, func(i int) float64 { return median(lives[i].packets) })
 	b.figure("Idle: bytes per node and second", bytes, func(i int) float64 { return median(lives[i].bytes) })
 }

@@ -21,7 +21,7 @@ type linkedFigures struct {
 func (b *bench) measureLinked() {
 	var l life
 	b.virtual(func(t *testing.T) { l.live(t, kinds[0], b.size.members) })
-	steady := b.measureSteady(kinds[0], oneChangePerSecond(b.size.members, b.size.load))
+	steady := b.measureSteady(kinds[0], b.wholeCycle())
 	b.check(b.out.Encode(linkedFigures{median(l.deaths), median(l.losses), median(l.values), median(l.bytes), steady}))
 }
 
@@ -41,5 +41,5 @@ func (b *bench) dropInRows() {
 	b.figure("Drop-in: all member lists show a host failure", duration, func(i int) float64 { return f[i].HostFailure })
 	b.figure("Drop-in: one metadata change reaches every node", duration, func(i int) float64 { return f[i].Change })
 	b.figure("Drop-in, idle: bytes per node and second", bytes, func(i int) float64 { return f[i].IdleBytes })
-	b.allSteadyRows("Drop-in, 1 change/s: ", [2]steadyFigures{f[0].Steady, f[1].Steady})
+	b.wholeCycleRows("Drop-in, 1 change/s: ", [2]steadyFigures{f[0].Steady, f[1].Steady})
 }

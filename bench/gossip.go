@@ -40,17 +40,21 @@ func runVictim(setting string) error {
 }
 
 type gossipFigures struct {
-	usage     [2]usage     // by the index of the gossipLoad
-	delays    [2][]float64 // likewise
+	usage     [3]usage     // by the index of the gossipLoad
+	delays    [3][]float64 // likewise
 	unchanged usage        // once the random records are no longer rewritten
-	detected  [2]float64   // a killed and a frozen process
+	detected  [2][]float64 // a killed and a frozen process, by run
 }
 
-func (b *bench) gossipRows() {
+func (b *bench) prepareGossipers() {
 	if _, err := os.Stat("/proc/net/snmp"); err != nil {
 		b.Skip("this group needs Linux: ", err)
 	}
 	slog.SetLogLoggerLevel(slog.LevelError)
+}
+
+func (b *bench) gossipRows() {
+	b.prepareGossipers()
 	var f [2]gossipFigures // of the stand-in, and of nekton
 	for i := range f {
 		b.measureGossipUsage(i == 0, &f[i])
@@ -58,17 +62,25 @@ func (b *bench) gossipRows() {
 	// The times depend on timers, so their clusters can run side by side.
 	var measuring sync.WaitGroup
 	for i := range f {
-		measuring.Go(b.prepareDetection(i == 0, &f[i]))
-		for j, load := range gossipLoads() {
-			all, _ := b.startGossipers(i == 0)
-			measuring.Go(func() { f[i].delays[j] = b.measureGossipDelays(all, load) })
+		f[i].detected = [2][]float64{make([]float64, b.size.realRuns), make([]float64, b.size.realRuns)}
+		for run := range b.size.realRuns {
+			measuring.Go(b.prepareDetection(i == 0, &f[i], run))
 		}
+	}
+	// Polling takes much CPU time, so the loads take turns.
+	for j, load := range gossipLoads() {
+		var polling sync.WaitGroup
+		for i := range f {
+			all, _ := b.startGossipers(i == 0)
+			polling.Go(func() { f[i].delays[j] = b.measureGossipDelays(all, load) })
+		}
+		polling.Wait()
 	}
 	measuring.Wait()
 	b.check(nil)
 
-	b.figure("Package `gossip`: all peers show a process crash", duration, func(i int) float64 { return f[i].detected[0] })
-	b.figure("Package `gossip`: all peers show a frozen process", duration, func(i int) float64 { return f[i].detected[1] })
+	b.times("Package `gossip`: all peers show a process crash", func(i int) []float64 { return f[i].detected[0] })
+	b.times("Package `gossip`: all peers show a frozen process", func(i int) []float64 { return f[i].detected[1] })
 	for j, load := range gossipLoads() {
 		what := "Package `gossip`, 12 nodes " + load.label + " every 2 s: "
 		b.percentiles(what+"delay", func(i int) []float64 { return f[i].delays[j] })
@@ -105,7 +117,7 @@ func stopGossipers(all []gossiper) {
 }
 
 // prepareDetection starts a cluster with two victims. The result kills one and freezes the other.
-func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures) (measure func()) {
+func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures, run int) (measure func()) {
 	all, c := b.startGossipers(isStandIn)
 	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
 	return func() {
@@ -118,7 +130,7 @@ func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures) (measure func
 				break
 			}
 			detecting.Go(func() {
-				f.detected[i] = until(b.T, time.Now(), all, func(g gossiper) bool { return !g.isUp(name(gossipers + i)) })
+				f.detected[i][run] = until(b.T, time.Now(), all, func(g gossiper) bool { return !g.isUp(name(gossipers + i)) })
 			})
 		}
 		detecting.Wait()

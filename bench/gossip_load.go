@@ -20,17 +20,28 @@ type gossipLoad struct {
 	isRead bool
 }
 
-// gossipLoads returns a realistic load, and the worst case for differences.
-func gossipLoads() [2]gossipLoad {
-	realistic := func(node int, numbered string) any {
-		beat, _ := strconv.Atoi(strings.Fields(numbered)[0])
-		return heartbeat.New(node, beat, heartbeat.UsualDisks)
-	}
+func beatOf(numbered string) int {
+	beat, _ := strconv.Atoi(strings.Fields(numbered)[0])
+	return beat
+}
+
+func heartbeatLoad(disks int) gossipLoad {
+	record := func(node int, numbered string) any { return heartbeat.New(node, beatOf(numbered), disks) }
+	return gossipLoad{record: record, size: valueSize, isRead: true}
+}
+
+func managerLoad(disks int) gossipLoad {
+	record := func(node int, numbered string) any { return newManagerRecord(node, beatOf(numbered), disks) }
+	return gossipLoad{record: record, size: valueSize, isRead: true}
+}
+
+// gossipLoads returns two realistic loads, and the worst case for differences.
+func gossipLoads() [3]gossipLoad {
+	small, large := managerLoad(0), heartbeatLoad(heartbeat.UsualDisks)
+	small.label = "update a heartbeat of 1.2 kB"
+	large.label = "update a heartbeat of 4 kB"
 	random := func(_ int, numbered string) any { return record{Updated: time.Now(), Text: numbered} }
-	return [2]gossipLoad{
-		{label: "update a heartbeat of 4 kB", record: realistic, size: valueSize, isRead: true},
-		{label: "rewrite 2 kB", record: random, size: 2000},
-	}
+	return [3]gossipLoad{small, large, {label: "rewrite 2 kB", record: random, size: 2000}}
 }
 
 // settlingPeriods is how long a cluster gets to settle after its load has begun or ended.
@@ -42,6 +53,9 @@ func (b *bench) gossipPeriod() time.Duration {
 	}
 	return 2 * time.Second
 }
+
+// gossipWindow is 15 periods in a full run, in which the usage of each heartbeat's disks changes once.
+func (b *bench) gossipWindow() time.Duration { return 2 * b.size.window }
 
 // startLoad returns when the cluster has settled.
 func (b *bench) startLoad(all []gossiper, load gossipLoad) (f *freshness, stop func()) {
@@ -62,7 +76,7 @@ func (b *bench) measureGossipUsage(isStandIn bool, f *gossipFigures) {
 			stopReading = repeat(len(all), b.gossipPeriod()/2, func(i int) { all[i].records() })
 		}
 		_, stop := b.startLoad(all, load)
-		f.usage[i] = b.usageDuring(b.size.window)
+		f.usage[i] = b.usageDuring(b.gossipWindow())
 		stop()
 		stopReading()
 	}
@@ -87,6 +101,8 @@ func (b *bench) measureGossipDelays(all []gossiper, load gossipLoad) []float64 {
 			switch r := v.Value.(type) {
 			case record:
 				watchers[i](string(id), r.Text)
+			case managerRecord:
+				watchers[i](string(id), strconv.Itoa(r.Heartbeat.Beat))
 			case heartbeat.Record:
 				watchers[i](string(id), strconv.Itoa(r.Beat))
 			}

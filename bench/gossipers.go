@@ -36,6 +36,7 @@ type gossiperConfig struct {
 func (c gossiperConfig) start() (gossiper, error) {
 	gob.Register(record{})
 	gob.Register(heartbeat.Record{})
+	gob.Register(managerRecord{})
 	if c.IsStandIn {
 		return startStandIn(c)
 	}

@@ -129,7 +129,7 @@ func startMemberlist(c *memberlist.Config, h *host, seed string) (peer, string, 
 	m := &theirs{values: map[string]string{}, seen: map[string]bool{}}
 	c.LogOutput, c.Delegate, c.Events = io.Discard, m, m
 	c.BindAddr, c.BindPort, c.AdvertisePort = "127.0.0.1", 0, 0
-	c.EnableCompression = h != nil // its default sends fewer bytes. Where CPU is measured, it is spared the work
+	c.EnableCompression = c.EnableCompression && h != nil // on real sockets, memberlist is spared that work
 	if h != nil {
 		carrier, err := newCarrier(h)
 		if err != nil {

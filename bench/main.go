@@ -17,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/lab/tables"
 )
 
 // options are the command line.
@@ -46,7 +48,7 @@ func main() {
 	flag.StringVar(&o.chart, "chart", "", "write the chart to this `file`")
 	flag.StringVar(&o.rows, "rows", "", "measure only these `groups`, separated by commas: "+strings.Join(groupNames(), ", "))
 	flag.DurationVar(&o.limit, "limit", 10*time.Minute, "give up a group after this `time`")
-	flag.StringVar(&o.root, "write", "", "write the tables and the chart into the repository in this `directory`")
+	flag.StringVar(&o.root, "write", "", "write the tables and the pictures into the repository in this `directory`")
 	flag.StringVar(&o.group, "group", "", "internal: measure this group, and print its results as JSON")
 	flag.Parse()
 	if o.group != "" {
@@ -81,7 +83,11 @@ func run(o options) error {
 		err = errors.Join(err, publish(o, results))
 	}
 	if o.chart != "" {
-		err = errors.Join(err, chart(o.chart, results))
+		var rows []tables.Row
+		for _, r := range results {
+			rows = append(rows, r.row(o.sizes()))
+		}
+		err = errors.Join(err, chart(o.chart, o.sizes(), rows))
 	}
 	return err
 }

@@ -21,7 +21,10 @@ const (
 	machineMark   = "make bench: machine"
 )
 
-const chartFile = "docs/reference/benchmarks.png"
+const (
+	chartFile = "docs/reference/benchmarks.png"
+	curveFile = "docs/reference/benchmarks-gossip.png"
+)
 
 // A publication is the results of one run on their way into the pages.
 type publication struct {
@@ -31,7 +34,7 @@ type publication struct {
 	missing []string              // labels without a result
 }
 
-// publish writes the page of benchmarks, the README's table and the chart. With -rows, the rows of the other groups stay.
+// publish writes the page of benchmarks, the README's table and the pictures. With -rows, the rows of the other groups stay.
 func publish(o options, results []result) (err error) {
 	if o.quick {
 		if o.root, err = copyPages(o.root); err != nil {
@@ -46,7 +49,7 @@ func publish(o options, results []result) (err error) {
 		return err
 	}
 	err = tables.Update(filepath.Join(o.root, tables.README), func(page *tables.Page) error { return p.fill(page, tableMark) })
-	err = errors.Join(err, chart(filepath.Join(o.root, chartFile), results))
+	err = errors.Join(err, curve(filepath.Join(o.root, curveFile), results))
 	log.Print("The pages are in ", o.root)
 	if len(p.missing) > 0 {
 		err = errors.Join(err, fmt.Errorf("not measured:\n\t%s", strings.Join(p.missing, "\n\t")))
@@ -68,18 +71,24 @@ func (p *publication) writeBenchmarks(page *tables.Page) error {
 		p.addLosses(page),
 		p.fill(page, tableMark),
 		p.fill(page, realTimeMark),
-		p.fill(page, simulatorMark))
+		p.fill(page, simulatorMark),
+		chart(filepath.Join(p.root, chartFile), p.sizes(), rowsOf(page, tableMark)))
+}
+
+func rowsOf(page *tables.Page, mark string) (rows []tables.Row) {
+	_ = page.RewriteRows(mark, func(table []tables.Row) []tables.Row { // Fill reports a missing mark
+		rows = append(rows, table...)
+		return table
+	})
+	return rows
 }
 
 func (p *publication) fill(page *tables.Page, mark string) error {
 	rows := map[string]tables.Row{}
 	if p.isPartial() {
-		_ = page.RewriteRows(mark, func(old []tables.Row) []tables.Row { // Fill reports a missing mark
-			for _, row := range old {
-				rows[row[0]] = row
-			}
-			return old
-		})
+		for _, row := range rowsOf(page, mark) {
+			rows[row[0]] = row
+		}
 	}
 	maps.Copy(rows, p.byLabel)
 	missing, err := page.Fill(mark, rows)

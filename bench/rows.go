@@ -16,11 +16,12 @@ import (
 
 // A result is one measured row.
 type result struct {
-	Group   string
-	Label   string     // with the names of sizes: see sizes.label
-	Cells   []string   // usually those of the peer and of nekton
-	Loses   bool       // the peer is better
-	Seconds [2]float64 // the medians in a row of the chart
+	Group string
+	Label string   // with the names of sizes: see sizes.label
+	Cells []string // usually those of the peer and of nekton
+	Loses bool     // the peer is better
+
+	RecordSize int // bytes, only in the rows of the curve
 }
 
 func (r result) row(size sizes) tables.Row {
@@ -106,14 +107,6 @@ func (b *bench) share(what string, of func(i int) float64) {
 // times emits the medians of durations in seconds.
 func (b *bench) times(what string, of func(i int) []float64) {
 	b.figure(what, duration, func(i int) float64 { return median(of(i)) })
-}
-
-// charted is like times, and also puts the row into the chart.
-func (b *bench) charted(what string, of func(i int) []float64) {
-	medians := [2]float64{median(of(0)), median(of(1))}
-	r := b.compare(what, func(i int) float64 { return medians[i] }, func(i int) string { return duration(medians[i]) })
-	r.Seconds = medians
-	b.emit(r)
 }
 
 // percentiles emits the p50 and the p99 of durations in seconds.

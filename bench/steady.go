@@ -50,12 +50,37 @@ func (b *bench) allSteadyRows(what string, s [2]steadyFigures) {
 	b.packetRow(what, s)
 	b.figure(what+"bytes per second of the busiest node", bytes, func(i int) float64 { return s[i].Busiest })
 	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return s[i].CPU })
+}
+
+// wholeCycle returns a load that spans one interval between memberlist's push-pulls, which is a minute among 64 members. The first of
+// them come up to 90 s after the start.
+func (b *bench) wholeCycle() churn {
+	load := oneChangePerSecond(b.size.members, 2*b.size.load)
+	load.idle = 3 * b.size.load
+	return load
+}
+
+// wholeCycleRows also has the connections, of which a shorter load would miss memberlist's.
+func (b *bench) wholeCycleRows(what string, s [2]steadyFigures) {
+	b.allSteadyRows(what, s)
 	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return s[i].Dials })
 }
 
-// valueRows measures steady change with the default settings. The label is the name of the size.
-func (b *bench) valueRows(label string, members int, span time.Duration) {
-	b.allSteadyRows(label+" members, each 1 change/s: ", b.compareSteady(kinds, oneChangePerSecond(members, span)))
+func (b *bench) valueRows() {
+	b.wholeCycleRows("{members} members, each 1 change/s: ", b.compareSteady(kinds, b.wholeCycle()))
+}
+
+// largeRows also measures memberlist without its compression, which trades CPU time for bytes.
+func (b *bench) largeRows() {
+	load := oneChangePerSecond(b.size.large, b.size.load/3)
+	load.warmUp = 5 * time.Second // memberlist's queues fill, and nekton's batches begin
+	s := b.compareSteady(kinds, load)
+	b.allSteadyRows("{large} members, each 1 change/s: ", s)
+
+	s[0] = b.measureSteady(tunedMemberlist(func(c *memberlist.Config) { c.EnableCompression = false }), load)
+	const what = "{large} members, memberlist without compression: "
+	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return s[i].Bytes })
+	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return s[i].CPU })
 }
 
 // randomName has the form of a UUID, and compresses as badly.

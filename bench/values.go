@@ -48,6 +48,7 @@ type churn struct {
 	period, span time.Duration
 	roundTrip    time.Duration            // if set, that of UDP and of TCP, which otherwise has no latency
 	loss         float64                  // the share of UDP packets that are lost
+	idle         time.Duration            // a further wait before the load begins
 	warmUp       time.Duration            // at least one period, so that every member has a value
 	rename       func(name string) string // if set, it gives the members other names
 }
@@ -188,7 +189,7 @@ func changeValues(t *testing.T, start kind, load churn) (f *freshness, u usage) 
 		c.Delay(nektontest.Link{Only: nektontest.UDP}, oneWay-latency, oneWay-latency)
 		time.Sleep(10 * time.Minute) // until the probes have measured the new round trips
 	}
-	time.Sleep(20 * time.Second) // until the joins have been gossiped
+	time.Sleep(20*time.Second + load.idle) // until the joins have been gossiped
 	if load.loss > 0 {
 		c.Drop(nektontest.Link{Only: nektontest.UDP}, load.loss)
 	}
