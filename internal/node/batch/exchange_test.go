@@ -132,7 +132,7 @@ func TestTheCollectorTakesNoOutdatedSubmission(t *testing.T) {
 		got = append(got, n.Ready(now).Changes...)
 	}
 	if len(got) != 1 || string(got[0].Delta) != string(deltas[1]) {
-		t.Errorf("the batches have %q, want the newer change once", got)
+		t.Errorf("the batches have %v, want the newer change once", got)
 	}
 }
 
