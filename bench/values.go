@@ -96,8 +96,9 @@ func (f *freshness) nextValue(name string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	number := len(f.published[name])
-	f.published[name] = append(f.published[name], time.Now())
-	if f.counts(time.Now()) {
+	now := time.Now()
+	f.published[name] = append(f.published[name], now)
+	if f.counts(now) {
 		f.pending += f.load.members - 1
 	}
 	return numberedValue(number, f.load.size)
