@@ -1,0 +1,42 @@
+package member
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+// The formula of Lifeguard §IV-B. Among 100 members, the minimum is 4 × log10 100 × 1 s = 8 s.
+func TestSuspicionTimeout(t *testing.T) {
+	cfg := Config{ProbeInterval: time.Second, SuspicionMult: 4}
+	for _, c := range []struct {
+		n, c, k int
+		want    time.Duration
+	}{
+		{100, 3, 3, 8 * time.Second}, {100, 0, 3, 48 * time.Second}, {100, 1, 3, 28 * time.Second},
+		{5, 0, 0, 4 * time.Second}, {5, 0, 1, 24 * time.Second},
+	} {
+		if got := cfg.SuspicionTimeout(c.n, c.c, c.k); got.Round(time.Millisecond) != c.want {
+			t.Errorf("%d members, %d of %d confirmations: %v, want %v", c.n, c.c, c.k, got, c.want)
+		}
+	}
+	if cfg.SuspicionMult = math.MaxInt; cfg.SuspicionTimeout(9, 0, 3) < 365*24*time.Hour || time.Hour+cfg.SuspicionTimeout(9, 0, 3) < 0 {
+		t.Errorf("the largest SuspicionMult gives a timeout of %v", cfg.SuspicionTimeout(9, 0, 3))
+	}
+}
+
+// Next never names a time at which Expire does nothing, even if a suspicion ends before its recheck.
+func TestNextReturnsWhenExpireIsDue(t *testing.T) {
+	for _, mult := range []int{-1, 0, 1, 4} {
+		tb := table("b", "c", "d")
+		tb.cfg.SuspicionMult = mult
+		c := tb.members.own["b"].Claim
+		c.State, c.From = Suspect, "a"
+		tb.Apply(time.Second, c, Own)
+		for steps := 0; tb.members.own["b"].State == Suspect; steps++ {
+			if now := tb.Next(); len(tb.Expire(now)) == 0 || steps > 50 {
+				t.Fatalf("SuspicionMult %d: nothing is due at %v", mult, now)
+			}
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package probe
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+)
+
+// On the shared schedule, each member is probed once per period, and by every other member within n - 1 periods.
+func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
+	for _, n := range []int{2, 3, 8, 31} {
+		pairs := map[[2]string]int{}
+		all := views(n)
+		for period := range int64(n - 1) {
+			targets := map[string]bool{}
+			for _, v := range all {
+				m, at := targetOf(v, member.Never, period, time.Second)
+				if at < time.Duration(period)*time.Second || at >= time.Duration(period+1)*time.Second {
+					t.Errorf("the turn of period %d is at %v", period, at)
+				}
+				targets[m.Name] = true
+				pairs[[2]string{v.Self().Name, m.Name}]++
+			}
+			if len(targets) != n {
+				t.Errorf("%d members, period %d: %d are probed", n, period, len(targets))
+			}
+		}
+		if len(pairs) != n*(n-1) {
+			t.Errorf("%d members: %d pairs in %d periods, want %d", n, len(pairs), n-1, n*(n-1))
+		}
+	}
+}
+
+// Members that join together stop being newcomers together. No probe is skipped at that moment.
+func TestNoScheduledProbeIsSkippedAfterAMassStart(t *testing.T) {
+	for _, n := range []int{2, 3, 8} {
+		pings := make([]int, 15) // in each period
+		for _, view := range views(n) {
+			p := newProber(0)
+			for now := time.Duration(0); now < 15*time.Second; now += time.Millisecond {
+				for _, s := range p.Tick(now, now, view).Sends {
+					pings[now/time.Second]++
+					p.Receive(now, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
+				}
+			}
+		}
+		for period, got := range pings[1:] {
+			if got != n {
+				t.Errorf("%d members, period %d: %d pings", n, period+1, got)
+			}
+		}
+	}
+}
+
+// All releases share the schedule, so it must not change. docs/internals/wire-v2.md specifies it.
+func TestTheScheduleIsTheSameInAllReleases(t *testing.T) {
+	var got []string
+	for period := range int64(7) {
+		m, at := targetOf(views(8)[0], member.Never, 1_800_000_000+period, time.Second)
+		got = append(got, fmt.Sprint(m.Name, "+", at%time.Second))
+	}
+	const want = "[n7+140.193008ms n3+246.397092ms n4+654.706336ms n6+703.044686ms n2+757.336297ms n1+972.234789ms n5+74.11978ms]"
+	if fmt.Sprint(got) != want {
+		t.Errorf("got  %v\nwant %s", got, want)
+	}
+}
