@@ -1,13 +1,16 @@
-package perftest
+package swim_test
 
 import (
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // Where all packets are late, members soon wait for longer, and send no more than where none is. A dead host is still found, and
 // as soon as ever when the network is quick again.
 func TestLatePacketsCostNoMorePackets(t *testing.T) {
+	testkit.SkipIfShort(t)
 	t.Parallel()
 	size := seeds(16, 64)
 	for _, memberlist := range []string{"off", "on"} {

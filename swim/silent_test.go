@@ -1,13 +1,16 @@
-package perftest
+package swim_test
 
 import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // If relays dial for every ping-req, each member asks for 96 connections.
 func TestAPartitionCostsFewConnections(t *testing.T) {
+	testkit.SkipIfShort(t)
 	t.Parallel()
 	const members = 100
 	c := settle(t, members)
@@ -21,10 +24,11 @@ func TestAPartitionCostsFewConnections(t *testing.T) {
 
 // The last member has no UDP, and TCP only from a few others. Hosts that fail beside it give the relays silent suspects too.
 func TestAMemberThatOnlyARelaysTCPReachesStaysAlive(t *testing.T) {
+	testkit.SkipIfShort(t)
 	t.Parallel()
 	for _, tt := range []struct{ members, relays, failing int }{{3, 1, 0}, {8, 1, 2}, {24, 2, 0}, {24, 3, 6}, {48, 4, 16}} {
 		for seed := range 10 {
-			c := start(t, tt.members, setting{seed: seed})
+			c := startCluster(t, tt.members, setting{seed: seed})
 			c.run(6*time.Second + time.Duration(seed)*1100*time.Millisecond)
 			last := tt.members - 1
 			c.do("block packets to n%d", last)

@@ -1,14 +1,17 @@
-package perftest
+package swim_test
 
 import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A member dies, and others come at once or a second later, as when a container comes back under a new name. They cannot
 // know the dead one. The verdict on it comes as soon as without them.
 func TestNewcomersDelayNoVerdict(t *testing.T) {
+	testkit.SkipIfShort(t)
 	t.Parallel()
 	for _, wire := range wires {
 		for _, death := range []string{"poweroff", "kill"} {

@@ -1,47 +1,16 @@
-package perftest
+package swim_test
 
 import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/sim"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
-
-// traffic counts the packets and the connections of nodes.
-type traffic struct {
-	packets, streams int
-}
-
-func (r *traffic) watch(c *cluster) {
-	c.sim.Passages(func(p sim.Passage) {
-		switch {
-		case p.What == "connect":
-			r.streams++
-		case !p.Stream:
-			r.packets++
-		}
-	})
-}
-
-// knowAll reports whether each node lists all, also as suspects.
-func (c *cluster) knowAll() bool {
-	for _, name := range c.nodes {
-		live := 0
-		for m := range c.sim.Node(name).Members() {
-			if m.State.Live() {
-				live++
-			}
-		}
-		if live < len(c.nodes) {
-			return false
-		}
-	}
-	return true
-}
 
 // Where many start together, nobody floods the others. On busy machines and slow networks, all answers are late. Then nodes
 // ask each other by hardly more packets and streams, which would make the next answers later still.
 func TestNodesThatStartTogetherAskLittle(t *testing.T) {
+	testkit.SkipIfShort(t)
 	t.Parallel()
 	for _, test := range []struct {
 		nodes            int
@@ -70,18 +39,5 @@ func TestNodesThatStartTogetherAskLittle(t *testing.T) {
 		if c.now() > test.took || packets > test.packets || streams > test.streams {
 			t.Errorf("that is more than %+v", test)
 		}
-	}
-}
-
-// When all know each other, gossip about who has come tells nobody anything.
-func TestAMassStartLeavesLittleGossipBehind(t *testing.T) {
-	t.Parallel()
-	nodes := seeds(200, 500)
-	c := start(t, nodes, setting{})
-	before := c.sim.Traffic.PacketBytes
-	c.run(30 * time.Second)
-	sent := (c.sim.Traffic.PacketBytes - before) / nodes
-	if t.Logf("each of %d nodes sends %d bytes afterwards", nodes, sent); sent > 12_000 {
-		t.Error("the bound is 12,000")
 	}
 }
