@@ -14,8 +14,8 @@ import (
 )
 
 // The simulator checks invariants, not traces, so tests do not depend on exact timing. Two rules affect only averages, and
-// internal/test/perftest checks them instead: an isolated node reports no suspicions, and confirmations are expected only from members that
-// can give them.
+// the tests of package swim check them instead: an isolated node reports no suspicions, and confirmations are expected only from members
+// that can give them.
 
 // Laws returns the name and description of each invariant. The invariants hold in every run, under any fault. A node's time limits
 // restart when it resumes from a pause, when its wall clock is changed, and when it stops being isolated.

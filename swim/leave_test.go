@@ -1,16 +1,113 @@
 package swim_test
 
 import (
+	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"
-	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/types"
 )
+
+func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{2, 5, 16} {
+		g := connectedGroup(t, size, size)
+		suspicions := g.times(sim.Suspected, "", "")
+		for i := range runs(8, 200) {
+			name := fmt.Sprint("n", 1+i%(size-1))
+			g.Leave(name, time.Second)
+			g.until(time.Second, "the process exits", func() bool { return !g.Running(name) })
+			g.dof("wait %dms", i*37%500)
+			g.do("start "+name+" through n0", "wait 4137ms")
+		}
+		expect(t, fmt.Sprint("suspicions among ", size), len(*suspicions), 0)
+	}
+}
+
+// All members but the first leave together. It sees each of them as left, also one to which it has no link.
+func TestTheLastMemberSeesAllOthersLeave(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name        string
+		size, seeds int
+		gap         time.Duration // the time between two leaves
+		fault       string
+	}{
+		{"at once", 40, 2, 0, "lose 0%"},
+		{"within 10 ms", 40, 2, ms / 4, "lose 0%"},
+		{"more than are pinged at a time", 100, 1, ms, "lose 0%"},
+		{"packet loss", 20, 5, ms, "lose 10%"},
+		{"no UDP at the member that stays", 20, 2, 5 * ms, "block packets to n0"},
+		{"only one link", 20, 5, 0, "partition n0 from n2..n19"},
+		{"only a link to the last", 20, 5, 5 * ms, "partition n0 from n1..n18"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if test.size > 20 {
+				testkit.SkipIfShort(t)
+			}
+			for seed := range runs(test.seeds, 20*test.seeds) {
+				g := joinedGroup(t, test.size, seed)
+				g.do("wait 3s", test.fault)
+				for _, name := range names(1, test.size-1) {
+					g.Leave(name, time.Second)
+					g.Run(test.gap)
+				}
+				g.do("wait 1s", "expect n0 hold others left")
+			}
+		})
+	}
+}
+
+// When all members leave at the same time, none waits for the ack of one that has exited.
+func TestAllMembersCanLeaveAtOnce(t *testing.T) {
+	t.Parallel()
+	for seed := range runs(10, 60) {
+		g := joinedGroup(t, 8, seed)
+		for _, name := range g.Names() {
+			g.Leave(name, 5*time.Second)
+			g.Run(time.Duration(seed) * ms)
+		}
+		g.until(time.Second, "all processes exit", func() bool { return !slices.ContainsFunc(g.Names(), g.Running) })
+	}
+}
+
+// A node that leaves right after its join is gone for all members, including those that had not heard of it yet.
+func TestALeaveRightAfterTheJoinReachesAllMembers(t *testing.T) {
+	t.Parallel()
+	for seed := range runs(100, 1000) {
+		g := emptyGroup(t, seed)
+		for _, name := range names(0, 5) {
+			g.dof("start %s through n0", name)
+			g.Run(time.Duration(seed%7) * ms)
+		}
+		g.do("expect n5 hold n0 listed within 1s")
+		g.dof("wait %dms", seed%30)
+		g.Leave("n5", time.Second)
+		g.do("wait 3s", "expect others hold n5 gone")
+	}
+}
+
+// In a larger group, such a leave reaches some members before the join does. That is likelier with the slow timing of package gossip.
+func TestALeaveMayOvertakeTheJoin(t *testing.T) {
+	testkit.SkipIfShort(t)
+	t.Parallel()
+	for limit, timing := range map[time.Duration]sim.Settings{time.Second: sim.LAN(), 5 * time.Second: sim.Original()} {
+		for seed := range runs(20, 200) {
+			g := joinedGroup(t, 31, seed,
+				fmt.Sprint("set GossipInterval ", timing.GossipInterval), fmt.Sprint("set PushPullInterval ", timing.PushPullInterval),
+				fmt.Sprint("set ProbeInterval ", timing.ProbeInterval), fmt.Sprint("set ProbeTimeout ", timing.ProbeTimeout),
+				fmt.Sprint("set SuspicionMult ", timing.SuspicionMult))
+			g.do("start n31 through n0", "expect n31 hold n0 listed within 1s")
+			g.Leave("n31", time.Second)
+			g.wait(limit)
+			g.do("expect others hold n31 gone")
+		}
+	}
+}
 
 func TestALeaveDoesNotCopyTheList(t *testing.T) {
 	allocated := func(members int) uint64 {
@@ -46,127 +143,6 @@ func TestAnUnansweredLeaveTriesEveryMember(t *testing.T) {
 		}
 		if _, _, done := core.Departed(); !done || len(pinged) != members {
 			t.Errorf("%d of %d members were pinged, and done is %v", len(pinged), members, done)
-		}
-	}
-}
-
-func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for _, nodes := range []int{2, 5, 16} {
-		c := settled(t, nodes, nodes)
-		c.sim.Watch(func(by string, e sim.Event) {
-			if e.Kind == sim.Suspected {
-				t.Errorf("%d members: at %v, %s holds %v", nodes, c.now(), by, e)
-			}
-		})
-		for i := range seeds(8, 200) {
-			node := 1 + i%(nodes-1)
-			c.leave(node, time.Second)
-			c.until(time.Second, "it has left", func() bool { return c.running() < nodes })
-			c.run(time.Duration(i*37%500) * time.Millisecond)
-			c.boot(node)
-			c.run(4*time.Second + 137*time.Millisecond)
-		}
-	}
-}
-
-// All members but the first leave together. It sees each of them as left, also one to which it has no link.
-func TestTheLastMemberSeesAllOthersLeave(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for _, tt := range []struct {
-		name        string
-		size, seeds int
-		gap         time.Duration // between two leaves
-		fault       func(*cluster)
-	}{
-		{"at once", 40, 2, 0, func(*cluster) {}},
-		{"within 10 ms", 40, 2, time.Millisecond / 4, func(*cluster) {}},
-		{"more than are pinged at a time", 100, 1, time.Millisecond, func(*cluster) {}},
-		{"packet loss", 20, 5, time.Millisecond, func(c *cluster) { c.lose(0.1) }},
-		{"no UDP at the member that stays", 20, 2, 5 * time.Millisecond, func(c *cluster) { c.do("block packets to n0") }},
-		{"only one link", 20, 5, 0, func(c *cluster) { c.split([]int{0}, numbers(2, 20)) }},
-		{"only a link to the last", 20, 5, 5 * time.Millisecond, func(c *cluster) { c.split([]int{0}, numbers(1, 19)) }},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			for seed := range seeds(tt.seeds, 20*tt.seeds) {
-				c := startCluster(t, tt.size, setting{seed: seed})
-				c.run(3 * time.Second)
-				tt.fault(c)
-				for i := 1; i < tt.size; i++ {
-					c.leave(i, time.Second)
-					c.run(tt.gap)
-				}
-				c.run(time.Second)
-				for _, name := range c.nodes[1:] {
-					if m, _ := c.sim.Node(c.nodes[0]).Member(name); m.State != member.Left {
-						t.Errorf("seed %d: %s is %v", seed, name, m.State)
-					}
-				}
-			}
-		})
-	}
-}
-
-// When all nodes stop at the same time, nobody waits for others that are gone.
-func TestAllStopTogether(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for seed := range seeds(10, 60) {
-		c := startCluster(t, 8, setting{seed: seed})
-		for i := range 8 {
-			c.leave(i, 5*time.Second)
-			c.run(time.Duration(seed) * time.Millisecond)
-		}
-		c.until(time.Second, "all have stopped", func() bool { return c.running() == 0 })
-	}
-}
-
-// A node that leaves right after it has come is gone for all, also for those that had not heard of it yet.
-func TestWhoComesAndGoesIsGone(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for seed := range seeds(100, 1000) {
-		c := prepare(t, 6, setting{seed: seed})
-		for i := range 6 {
-			c.boot(i)
-			c.run(time.Duration(seed%7) * time.Millisecond)
-		}
-		c.until(time.Second, "it knows somebody", func() bool { return c.alive(5, 0) })
-		c.run(time.Duration(seed%30) * time.Millisecond)
-		c.leave(5, time.Second)
-		c.run(3 * time.Second)
-		for i := range 5 {
-			if c.alive(i, 5) {
-				t.Errorf("seed %d: node %d still lists it", seed, i)
-			}
-		}
-	}
-}
-
-// The same in a larger group, where its goodbye overtakes the news that it has come.
-func TestAGoodbyeOvertakesTheNewsOfAStart(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for seed := range seeds(20, 200) {
-		for _, tt := range []struct {
-			pace  types.GossipIntervals
-			limit time.Duration
-		}{{sim.LAN().GossipIntervals, time.Second}, {original, 5 * time.Second}} {
-			c := prepare(t, 32, setting{seed: seed, pace: tt.pace})
-			others := numbers(0, 31)
-			c.boot(others...)
-			c.until(time.Minute, "all know each other", c.agreed)
-			c.boot(31)
-			c.until(time.Second, "it knows somebody", func() bool { return c.alive(31, 0) })
-			c.leave(31, time.Second)
-			c.run(tt.limit)
-			for _, i := range others {
-				if c.alive(i, 31) {
-					t.Errorf("seed %d: after %v, node %d still lists it", seed, tt.limit, i)
-				}
-			}
 		}
 	}
 }

@@ -8,122 +8,92 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
-// Halves that were apart for a minute find each other by themselves.
 func TestAPartitionInHalvesHeals(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
 	var took []time.Duration
-	for seed := range seeds(3, 60) {
-		c := startCluster(t, 64, setting{seed: seed})
-		c.split(numbers(0, 32), numbers(32, 64))
-		c.run(time.Minute)
-		c.heal()
-		took = append(took, c.until(20*time.Second, "all know each other", c.agreed))
+	for seed := range runs(3, 60) {
+		g := joinedGroup(t, 64, seed)
+		g.do("partition n0..n31 from others", "wait 1m")
+		took = append(took, g.do("heal", "expect agreed within 20s"))
 	}
-	if t.Logf("median %v, slowest %v of %d", median(took), slowest(took), len(took)); median(took) > 10*time.Second {
-		t.Errorf("healing takes %v", median(took))
-	}
+	expectAtMost(t, "the median time to heal", median(took), 10*time.Second)
 }
 
-// Many processes have crashed since the cluster began, each at an address of its own, and its seed is gone as well.
-// Then the network is cut, and some more crash. The sides have to find each other among all the dead, although a cluster
-// at rest hardly asks there.
+// Many members have failed, each at an address of its own, and so has the seed. The sides of a later partition find each other among all
+// those addresses, although an idle group seldom tries them.
 func TestAPartitionHealsAmongManyFailedMembers(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
-	const wave = 50
 	for _, wire := range wires {
-		for _, size := range []struct{ nodes, side, waves int }{{2, 1, 2}, {3, 1, 2}, {8, 3, 2}, {64, 20, 1}} {
-			if size.nodes == 64 && wire == "on" && !long() {
+		for _, test := range []struct{ size, side, failed int }{{2, 1, 100}, {3, 1, 100}, {8, 3, 100}, {64, 20, 50}} {
+			if test.size == 64 && wire == memberlistWire && !isLong() {
 				continue
 			}
-			t.Run(fmt.Sprintf("%d from %d nodes, %d dead, Memberlist %s", size.side, size.nodes-size.side, wave*size.waves, wire),
-				func(t *testing.T) {
-					var took []time.Duration
-					for seed := range seeds(1, 30) {
-						c := prepare(t, size.nodes, setting{seed: seed})
-						c.do("set Memberlist %s", wire)
-						c.do("start seed")
-						c.do("start %s through seed", c.names(numbers(0, size.nodes)))
-						for i := range size.waves {
-							c.do("start x%d..x%d through n0", i*wave, (i+1)*wave-1)
-							c.do("expect agreed within 1m")
-							for j := range wave {
-								c.do("poweroff x%d", i*wave+j)
-								c.run(11 * time.Second)
-							}
-						}
-						c.do("poweroff seed")
-						c.do("expect agreed within 1m")
+			t.Run(fmt.Sprintf("%+v, %s", test, wire), func(t *testing.T) {
+				var took []time.Duration
+				for seed := range runs(1, 30) {
+					g := emptyGroup(t, seed, wire, "start seed")
+					g.dof("start n0..n%d through seed", test.size-1)
+					g.addFailedMembers(test.failed)
+					g.do("poweroff seed", "expect agreed within 1m")
 
-						before := c.sim.Traffic.Streams
-						c.run(10 * time.Minute)
-						if dials := c.sim.Traffic.Streams - before; dials > 350 && wire == "off" { // on the other one, tables are always compared
-							t.Errorf("seed %d: %d streams were opened to the dead in 10 minutes", seed, dials)
-						}
-						c.split(numbers(0, size.side), numbers(size.side, size.nodes))
-						c.run(30 * time.Second)
-						c.heal()
-						took = append(took, c.until(time.Minute, "all know each other", c.agreed))
+					before := g.Traffic.Streams
+					g.do("wait 10m")
+					if wire == nektonWire { // The other wire protocol also has periodic push-pulls.
+						expectAtMost(t, "connections in 10 minutes", g.Traffic.Streams-before, 350)
 					}
-					within(t, "healed", took, 7*time.Second)
-				})
+
+					g.dof("partition n0..n%d from n%d..n%d", test.side-1, test.side, test.size-1)
+					g.do("wait 30s")
+					took = append(took, g.do("heal", "expect agreed within 1m"))
+				}
+				expectTypical(t, "healing", took, 7*time.Second)
+			})
 		}
 	}
 }
 
-// Nodes that start before their seed find it within a second of its start, however long they had
-// to wait.
-func TestASeedThatStartsLateIsFoundWithinASecond(t *testing.T) {
-	testkit.SkipIfShort(t)
-	t.Parallel()
-	for _, late := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, 3 * time.Second, 8 * time.Second} {
-		c := prepare(t, 8, setting{seed: int(late)})
-		others := numbers(1, 8)
-		c.boot(others...)
-		c.run(late)
-		c.boot(0)
-		took := c.until(time.Second, "all have found the seed", func() bool {
-			for _, i := range others {
-				if !c.alive(i, 0) {
-					return false
-				}
-			}
-			return true
-		})
-		t.Logf("%v late: found after %v", late, took)
+// addFailedMembers lets members join in waves, and powers them off one by one.
+func (g group) addFailedMembers(count int) {
+	const wave = 50
+	for i := range count {
+		if i%wave == 0 {
+			g.dof("start x%d..x%d through n0", i, i+wave-1)
+			g.do("expect agreed within 1m")
+		}
+		g.dof("poweroff x%d", i)
+		g.do("wait 11s")
 	}
 }
 
-// Most members die at once. Then the seed dies, and comes back. The survivors have to find it soon among
-// all the dead, because newcomers join through it.
+func TestASeedThatStartsLateIsFoundWithinASecond(t *testing.T) {
+	t.Parallel()
+	for _, late := range []time.Duration{50 * ms, 500 * ms, 3 * time.Second, 8 * time.Second} {
+		g := emptyGroup(t, int(late), "start n1..n7 through n0")
+		g.wait(late)
+		g.do("start n0 through n0", "expect others hold n0 listed within 1s")
+	}
+}
+
+// Most members crash at once, and later the seed restarts. The survivors find it among all the dead, so that new members can join.
 func TestSurvivorsOfAMassCrashFindTheSeed(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
-	for seed := range seeds(2, 20) {
-		c := startCluster(t, 60, setting{seed: seed})
-		c.run(10 * time.Second)
-		c.kill(numbers(10, 60)...)
-		c.run(time.Minute)
-		if n := c.falseDeaths(); n > 0 {
-			t.Errorf("seed %d: the survivors declare each other dead %d times", seed, n)
-		}
-		c.kill(0)
-		c.run(30 * time.Second)
-		c.boot(0)
-		c.until(time.Minute, "all know the seed again", c.agreed)
+	for seed := range runs(2, 20) {
+		g := joinedGroup(t, 60, seed)
+		g.do("wait 10s", "kill n10..n59", "wait 1m")
+		g.expectNoFalsePositive()
+		g.do("kill n0", "wait 30s", "start n0 through n0", "expect agreed within 1m")
 	}
 }
 
-// Two members restart and cannot reach their seed. A third, whose member list keeps differing from that of the first one it finds, takes
-// back the second as well.
-func TestEveryRestartedMemberIsTakenBack(t *testing.T) {
-	testkit.SkipIfShort(t)
+// Two members restart and cannot reach their seed. A third, whose member list keeps differing from that of the first one it finds,
+// reconnects to the second as well.
+func TestEveryRestartedMemberIsReconnected(t *testing.T) {
 	t.Parallel()
-	for seed := range seeds(8, 200) {
-		c := on(t, "off", 7, seed)
-		c.do("block entry from n4..n6 to n0..n3")
-		c.do("restart n0..n3,n5,n6")
-		c.until(15*time.Second, "both list it", func() bool { return c.alive(5, 4) && c.alive(6, 4) })
+	for seed := range runs(8, 200) {
+		g := votingGroup(t, 7, seed)
+		g.do("block entry from n4..n6 to n0..n3", "restart n0..n3,n5,n6", "expect n5,n6 hold n4 listed within 15s")
 	}
 }

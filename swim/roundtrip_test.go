@@ -2,46 +2,35 @@ package swim_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
-// Where all packets are late, members soon wait for longer, and send no more than where none is. A dead host is still found, and
-// as soon as ever when the network is quick again.
-func TestLatePacketsCostNoMorePackets(t *testing.T) {
+// Where all packets are late, members soon wait longer, and send no more than on a fast network. A host failure is still detected, and
+// as quickly as before once the network is fast again.
+func TestHighLatencyCostsNoExtraPackets(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
-	size := seeds(16, 64)
-	for _, memberlist := range []string{"off", "on"} {
-		for _, late := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
-			c := prepare(t, size, setting{})
-			c.do("set Memberlist %s", memberlist)
-			c.join()
-			c.run(10 * time.Second)
-			c.do("delay %v", late)
-			minute := func() (packets, streams float64) {
-				before := c.sim.Traffic
-				c.run(time.Minute)
-				units := float64(60 * size)
-				return float64(c.sim.Traffic.Packets-before.Packets) / units, float64(c.sim.Traffic.Streams-before.Streams) / units
-			}
-			first, _ := minute()
-			packets, streams := minute()
-			t.Logf("Memberlist %s, late by up to %v: %.2f packets per node and second, then %.2f and %.3f streams",
-				memberlist, late, first, packets, streams)
-			if first > 5.5 || packets > 2.02 || streams > .04 {
-				t.Error("the bounds are 5.5, 2.02 and 0.04")
-			}
-			c.powerOff(1)
-			slow := c.until(14*time.Second, "all know of the dead host", c.agreed)
-			c.heal()
-			c.run(30 * time.Second)
-			c.powerOff(2)
-			t.Logf("a dead host is known after %v, and later after %v", slow, c.until(9*time.Second, "all know of the next one", c.agreed))
-			if n := c.falseDeaths(); n > 0 {
-				t.Errorf("%d false deaths", n)
-			}
+	size := scale(16, 64)
+	perMemberAndSecond := func(count int) float64 { return float64(count) / float64(60*size) }
+	for _, wire := range wires {
+		for _, delay := range []string{"delay 100ms", "delay 200ms", "delay 400ms"} {
+			t.Run(wire+", "+delay, func(t *testing.T) {
+				g := startingGroup(t, size, 0, wire)
+				g.do("wait 10s", delay)
+				before := g.Traffic
+				g.do("wait 1m")
+				expectAtMost(t, "packet rate in the first minute", perMemberAndSecond(g.Traffic.Packets-before.Packets), 5.5)
+
+				before = g.Traffic
+				g.do("wait 1m")
+				expectAtMost(t, "packet rate in the second minute", perMemberAndSecond(g.Traffic.Packets-before.Packets), 2.02)
+				expectAtMost(t, "connection rate in the second minute", perMemberAndSecond(g.Traffic.Streams-before.Streams), 0.04)
+
+				g.do("poweroff n1", "expect agreed within 14s")
+				g.do("heal", "wait 30s", "poweroff n2", "expect agreed within 9s")
+				g.expectNoFalsePositive()
+			})
 		}
 	}
 }

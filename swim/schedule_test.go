@@ -5,29 +5,23 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/sim"
 )
 
-// When a host loses power, the first member notices in 8.4 s, and the last a moment
-// later.
+// When one of 64 hosts loses power, the first member declares it dead after 8.4 s, and the last a moment later.
 func TestAHostFailureIsDetected(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
+	g := joinedGroup(t, 64, 0)
 	var first, last []time.Duration
-	c := startCluster(t, 64, setting{})
-	for i := range seeds(31, 60) {
-		victim := 1 + i%63
-		c.run(time.Duration(i*137) * time.Millisecond)
-		from, told := c.now(), len(c.deaths)
-		c.powerOff(victim)
-		c.until(20*time.Second, "all know of the death", c.agreed)
-		first = append(first, c.deaths[told].at-from)
-		last = append(last, c.now()-from)
-		c.boot(victim)
-		c.until(20*time.Second, "all have it back", c.agreed)
+	for i, victim := range names(1, runs(31, 60)) {
+		g.wait(phase(i))
+		failedAt, declared := g.Now(), g.times(sim.Failed, "", victim)
+		last = append(last, g.do("poweroff "+victim, "expect agreed within 20s"))
+		first = append(first, (*declared)[0]-failedAt)
+		g.do("start "+victim+" through n0", "expect agreed within 20s")
 	}
-	within(t, "first to know", first, 8400*time.Millisecond)
-	within(t, "last to know", last, 8500*time.Millisecond)
-	if n := c.falseDeaths(); n > 0 {
-		t.Errorf("%d false deaths", n)
-	}
+	expectTypical(t, "detection by the first member", first, 8400*ms)
+	expectTypical(t, "detection by the last member", last, 8500*ms)
+	g.expectNoFalsePositive()
 }
