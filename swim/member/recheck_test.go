@@ -5,6 +5,17 @@ import (
 	"time"
 )
 
+// A suspicion gets no confirmations. The papers declare the suspect dead on the word of its only accuser. Under nekton's rules, each member
+// first probes the suspect itself.
+func TestAnUnconfirmedSuspectGetsAFinalProbe(t *testing.T) {
+	for rules, want := range map[Rules]string{Lifeguard: "dead 25s", Nekton: "probe 25s, dead 26s"} {
+		tab := fiveOthers()
+		tab.cfg.Rules = rules
+		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+		expect(t, rules.String(), timeline(tab), want)
+	}
+}
+
 // A member refutes, and then fails. Members that have missed the refutation list it as dead, and can confirm only with that.
 func TestAnOutdatedDeadUpdateConfirms(t *testing.T) {
 	tab := table("a", "b", "c", "d")
@@ -58,4 +69,51 @@ func TestAnAccuserDoesNotWaitForConfirmationsThatItHasMissed(t *testing.T) {
 	if state := tab.View().Get("m").State; state != Dead {
 		t.Errorf("it is %v after the shortest timeout", state)
 	}
+}
+
+func TestTheFinalProbeFitsInAFixedTimeout(t *testing.T) {
+	tab := fiveOthers()
+	tab.cfg.ForgivenPause = 3 * time.Second
+	tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+	expect(t, "the timeline", timeline(tab), "probe 3s, dead 4s")
+}
+
+// These are the cells of the table above readDeath, for a current update.
+func TestHowADeadUpdateIsRead(t *testing.T) {
+	for name, test := range map[string]struct {
+		held               State
+		source             Trust
+		believed           bool
+		requests, timeline string
+	}{
+		"gossip about an alive member":     {Alive, Gossip, false, "disseminate and probe", "dead 5s"},
+		"gossip about a suspect":           {Suspect, Gossip, false, "nothing", "dead 5s"},
+		"the same with BelieveDeaths":      {Suspect, Gossip, true, "probe", "dead 5s"},
+		"a push-pull with an alive member": {Alive, Exchange, false, "probe", ""},
+		"a push-pull with a suspect":       {Suspect, Exchange, false, "disseminate", "probe 15s, dead 16s"},
+	} {
+		tab := fiveOthers()
+		tab.cfg.BelieveDeaths = test.believed
+		tab.Apply(time.Second, accusation(test.held, "a"), Gossip)
+		expect(t, name, requests(tab.Apply(time.Second, accusation(Dead, "b"), test.source)), test.requests)
+		expect(t, name, timeline(tab), test.timeline)
+	}
+}
+
+// Otherwise forged refutations could keep a dead member listed.
+func TestAnAccuserAcceptsARefutationOnlyWithAnAck(t *testing.T) {
+	for source, want := range map[Trust]string{Gossip: "disseminate", Own: "admit"} {
+		tab := fiveOthers()
+		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+		tab.Apply(time.Second, accusation(Suspect, "self"), source)
+		expect(t, "the refutation", requests(tab.Apply(time.Second, claim("m", Alive, 3), Gossip)), want)
+	}
+}
+
+// The suspect's host is up, and its firewall may open at any moment.
+func TestARefusingSuspectIsProbedMoreOftenInItsLastPeriod(t *testing.T) {
+	tab := table("m")
+	tab.Apply(time.Second, accusation(Suspect, "self"), Own)
+	tab.Refused(time.Second, "m")
+	expect(t, "the timeline", timeline(tab), "probe 2s, probe 3s, probe 4s, probe 4.25s, probe 4.5s, probe 4.75s, dead 5s")
 }

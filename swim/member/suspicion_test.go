@@ -40,3 +40,22 @@ func TestNextReturnsWhenExpireIsDue(t *testing.T) {
 		}
 	}
 }
+
+// On memberlist's wire protocol, a push-pull names no accuser.
+func TestTheFirstNamedAccuserDoesNotConfirmAnAnonymousSuspicion(t *testing.T) {
+	tab := fiveOthers()
+	tab.Apply(time.Second, accusation(Suspect, ""), Exchange)
+	tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+	expect(t, "the deadline after one named accuser", tab.Next(), 25*time.Second)
+	tab.Apply(time.Second, accusation(Suspect, "b"), Gossip)
+	expect(t, "the deadline after two", tab.Next(), 15*time.Second)
+	expect(t, "the shortest deadline", tab.View().ShortestDeadline("m"), 5*time.Second)
+	expect(t, "the shortest deadline of an alive member", tab.View().ShortestDeadline("a"), Never)
+}
+
+func TestADeadUpdateNamesTheNodeWhoseTimerHasExpired(t *testing.T) {
+	tab := fiveOthers()
+	tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+	timeline(tab)
+	expect(t, "the accuser", tab.View().Get("m").From, "self")
+}
