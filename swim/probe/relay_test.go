@@ -37,3 +37,30 @@ func TestARelayDropsAVeryLateAck(t *testing.T) {
 		}
 	}
 }
+
+// Lifeguard §IV-A: the nack is sent after 80 % of the prober's wait, and a later ack is still forwarded.
+func TestARelayNacksInTimeAndForwardsOneLateAck(t *testing.T) {
+	r := newRig(t, 3)
+	r.receive("n2", Message{Kind: PingReq, Name: "n1", Addr: numbered(1).Addr, Wait: time.Second})
+	r.run(950 * ms)
+	out := r.Receive(r.now, r.sends[0].To, Message{Kind: Ack, Seq: r.sends[0].Msg.Seq}, r.view)
+	expect(t, "the ack shows that the relay is connected", out.Answered, true)
+	r.record(out)
+	r.ack(r.sends[0])
+	r.expectTimeline("n2", "nack 400ms, ack 950ms")
+}
+
+func TestARelayDoesNotVouchForItself(t *testing.T) {
+	r := newRig(t, 3)
+	r.relay("n0", member.Life{})
+	r.expectTimeline("n0", "")
+	r.expectTimeline("n2", "nack 0s")
+}
+
+func TestARelayKeepsItsPingsApart(t *testing.T) {
+	r := newRig(t, 4)
+	r.relay("n1", member.Life{})
+	r.relay("n3", member.Life{})
+	r.ack(r.sent(Ping, "n3")[0])
+	expect(t, "the member that the relay vouches for", r.sends[2].Msg.Target, "n3")
+}

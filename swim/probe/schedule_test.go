@@ -2,6 +2,7 @@ package probe
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,4 +66,25 @@ func TestTheScheduleIsTheSameInAllReleases(t *testing.T) {
 	if fmt.Sprint(got) != want {
 		t.Errorf("got  %v\nwant %s", got, want)
 	}
+}
+
+// A newcomer may not list a member that has just failed, and would skip it.
+func TestNewcomersAreProbedInAdditionToTheEstablishedMembers(t *testing.T) {
+	list := listOf(4)
+	want := scheduledTargets(newProber(0), list.View(), time.Minute, 4)
+	list.Apply(time.Minute, numbered(9), member.Own)
+	targets := scheduledTargets(newProber(0), list.View(), time.Minute, 4)
+	expect(t, "probes in four periods", len(targets), 5)
+	established := slices.DeleteFunc(targets, func(name string) bool { return name == "n9" })
+	expect(t, "the established targets", fmt.Sprint(established), fmt.Sprint(want))
+}
+
+// The wall clock may be stepped back a little between the plan and the probe.
+func TestNoPeriodIsProbedTwice(t *testing.T) {
+	p, view := newProber(0), listOf(2).View()
+	p.Tick(time.Minute, time.Minute, view)
+	now := p.Next()
+	ping := p.Tick(now, now-ms, view).Sends[0]
+	p.Receive(now, ping.To, Message{Kind: Ack, Seq: ping.Msg.Seq}, view)
+	expect(t, "the time until the next probe", p.Next()-now, time.Second+ms)
 }
