@@ -77,3 +77,7 @@ func TestASecondRoundWaitsForDuplicates(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyOfAnItemThatIsNotQueuedIsIgnored(t *testing.T) {
+	expect(t, "dropped", NewQueue[string](4, 3).HeardOften(0, "change", listAt(0, 2).View()), false)
+}

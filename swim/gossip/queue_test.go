@@ -1,20 +1,10 @@
 package gossip
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
-
-func take(q *Queue[string], n, room int) (taken []string) {
-	q.Take(n, func(item string) bool {
-		if len(taken) == room {
-			return false
-		}
-		taken = append(taken, item)
-		return true
-	})
-	return taken
-}
 
 // SWIM §4.1: the least-sent item goes first, and each item is sent λ log n times.
 func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
@@ -32,5 +22,25 @@ func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
 	}
 	if q.Len() != 0 {
 		t.Errorf("after 4 × ⌈log10 100⌉ packets, %d items are left", q.Len())
+	}
+}
+
+func TestARemovedItemIsNotSent(t *testing.T) {
+	for name, test := range map[string]struct {
+		remove func(*Queue[string])
+		want   []string
+	}{
+		"Drop":      {func(q *Queue[string]) { q.Drop("a") }, []string{"c", "b"}},
+		"DropFunc":  {func(q *Queue[string]) { q.DropFunc(func(item string) bool { return item == "b" }) }, []string{"c", "a"}},
+		"Clear":     {(*Queue[string]).Clear, []string{"c"}},
+		"Add again": {func(q *Queue[string]) { q.Add("a", false) }, []string{"c", "a", "b"}},
+	} {
+		q := NewQueue[string](4, 3)
+		q.Add("a", false)
+		q.Add("b", false)
+		test.remove(q)
+		q.Add("c", false)
+		expect(t, "the length after "+name, q.Len(), len(test.want))
+		expect(t, "the packet after "+name, fmt.Sprint(take(q, 9, 9)), fmt.Sprint(test.want))
 	}
 }

@@ -3,6 +3,8 @@ package repair
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/nekton-go/nekton/swim/member"
@@ -33,4 +35,40 @@ func TestAPushPullReconcilesTwoLists(t *testing.T) {
 	if got := Differ(Sums(a.View()), Sums(table("b", "a").View())); len(got) > 0 {
 		t.Errorf("equal lists differ in buckets %v", got)
 	}
+}
+
+func TestOnlyANewerEntryIsSentBack(t *testing.T) {
+	list := table("a", "bb")
+	ours := list.View().Get("bb")
+	ours.Stamp = member.Stamp{Life: member.Life{Boot: 2}, Incarnation: 2}
+	list.Apply(0, ours.Claim, member.Own)
+	for name, test := range map[string]struct {
+		boot        uint64
+		incarnation uint32
+		state       member.State
+		sent        int
+	}{
+		"the same entry":           {2, 2, member.Alive, 0},
+		"a refuted suspicion":      {2, 1, member.Suspect, 1},
+		"a current suspicion":      {2, 2, member.Suspect, 0},
+		"an earlier instance":      {1, 9, member.Alive, 1},
+		"a later instance":         {3, 1, member.Alive, 0},
+		"a later instance, exited": {3, 1, member.Dead, 1},
+	} {
+		theirs := Row{Claim: ours.Claim}
+		theirs.Stamp.Boot, theirs.Stamp.Incarnation, theirs.State = test.boot, test.incarnation, test.state
+		expect(t, "entries for a peer with "+name, len(Better(list.View(), []uint8{uint8(ours.Bucket())}, []Row{theirs})), test.sent)
+	}
+}
+
+func TestApartNamesTheMembersOfAListWithoutThisNode(t *testing.T) {
+	ours := table("a", "b", "c").View()
+	for list, want := range map[string]string{"b a c": "[]", "b a": "[]", "b c": "[b c]", "b d": "[b d]"} {
+		theirs := table(strings.Fields(list)...).View()
+		buckets := Differ(Sums(ours), Sums(theirs))
+		apart := Apart(ours, buckets, Rows(theirs, buckets))
+		slices.Sort(apart)
+		expect(t, "the result for the list "+list, fmt.Sprint(apart), want)
+	}
+	expect(t, "the result for a peer that sends only its own entry", fmt.Sprint(Apart(ours, nil, All(table("b").View()))), "[b]")
 }
