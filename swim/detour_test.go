@@ -6,7 +6,20 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/sim"
 )
+
+// Only n0 connects the two halves of a group. The papers' three random relays often miss it, so the suspicions never end. Nekton's members
+// find that relay, and keep asking it.
+func TestTheOnlyWorkingRelayIsFoundAndRemembered(t *testing.T) {
+	for rules, want := range map[string]bool{"lifeguard": true, "nekton": false} {
+		g := newGroup(t, rules, 9, withRounds)
+		g.do("partition n1..n4 from n5..n8", "wait 20s")
+		suspicions := g.times(sim.Suspected, "", "")
+		g.do("wait 20s")
+		expect(t, rules+": there are still suspicions", len(*suspicions) > 0, want)
+	}
+}
 
 // The halves of a group reach each other only through one member, or through two. In a large group, a few members may be declared dead
 // before all have found those relays.

@@ -172,3 +172,17 @@ func (g group) longestGap(key func(sim.Passage) string) *time.Duration {
 	})
 	return longest
 }
+
+// withRounds gives a group of newGroup the dedicated gossip of package nekton.
+const withRounds = "set GossipInterval 200ms"
+
+// count counts the packets and frames from now on whose summary contains a text, such as "ping-req" or "n1 alive".
+func (g group) count(text string) *int {
+	count := new(int)
+	g.Passages(func(p sim.Passage) {
+		if strings.Contains(p.What, text) {
+			*count++
+		}
+	})
+	return count
+}

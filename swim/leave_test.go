@@ -2,6 +2,7 @@ package swim_test
 
 import (
 	"fmt"
+	"net/netip"
 	"runtime"
 	"slices"
 	"testing"
@@ -10,7 +11,21 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
 )
+
+// A member leaves while its packets are being lost. In SWIM it would exit unheard, and be declared failed. Here it stays until its leave
+// has been acked.
+func TestAMemberExitsOnlyAfterItsLeaveIsAcked(t *testing.T) {
+	g := newGroup(t, "nekton", 8, withRounds)
+	failed := g.times(sim.Failed, "", "")
+	g.do("partition n3 to others for 150ms", "leave n3", "wait 150ms")
+	expect(t, "n3 is running before the acks", g.Running("n3"), true)
+	g.do("wait 150ms", "expect others hold n3 left")
+	expect(t, "n3 is running after the acks", g.Running("n3"), false)
+	expect(t, "failures", len(*failed), 0)
+}
 
 func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
 	t.Parallel()
@@ -145,4 +160,79 @@ func TestAnUnansweredLeaveTriesEveryMember(t *testing.T) {
 			t.Errorf("%d of %d members were pinged, and done is %v", len(pinged), members, done)
 		}
 	}
+}
+
+func (n *node) expectDeparture(wantAcks, wantMissed int, wantDone bool) {
+	n.t.Helper()
+	if acks, missed, done := n.Departed(); acks != wantAcks || missed != wantMissed || done != wantDone {
+		n.t.Errorf("Departed returns %d, %d, %v; want %d, %d, %v", acks, missed, done, wantAcks, wantMissed, wantDone)
+	}
+}
+
+func TestALeaveIsDoneWhenThreeMembersThatStayHaveAcked(t *testing.T) {
+	n := newNode(t, 7)
+	n.expectDeparture(0, 0, false)
+	n.Leave(n.now)
+	pings := n.take()
+	n.answer(pings.packet(probe.Ping, "n1"))
+	n.answer(pings.packet(probe.Ping, "n2"))
+	n.Leave(n.now) // A second call changes nothing.
+	n.expectDeparture(2, 5, false)
+
+	n.gossip(n.update("n2", member.Left, ""), n.update("n3", member.Left, ""))
+	n.answer(pings.packet(probe.Ping, "n3"))
+	n.answer(pings.packet(probe.Ping, "n4"))
+	n.expectDeparture(4, 3, false)
+
+	n.answer(pings.packet(probe.Ping, "n5"))
+	n.expectDeparture(5, 2, true)
+}
+
+func TestALeaveDoesNotWaitForMembersThatAreGone(t *testing.T) {
+	n := newNode(t, 3)
+	n.silent = []string{"n2", "n3"}
+	n.Leave(n.now)
+	dial := n.run(100*ms).dial(swim.FramePing, "n2")
+	n.Refused(n.now, &dial)
+	n.gossip(n.update("n3", member.Left, ""))
+	n.run(0)
+	n.expectDeparture(1, 0, true)
+}
+
+func TestALeavePingsALimitedNumberOfMembers(t *testing.T) {
+	for waits, want := range map[bool]int{false: 64, true: 10} {
+		n := newNode(t, 100, func(cfg *swim.Config) { cfg.ByesWait = waits })
+		n.Leave(n.now)
+		n.expectDeparture(0, 100, false)
+		expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
+		expectAtMost(t, "further pings", len(n.run(0).packets(probe.Ping)), 2)
+	}
+}
+
+func TestRecentLeavesArePassedOnToMembersOnly(t *testing.T) {
+	n := newNode(t, 3)
+	n.gossip(n.update("n2", member.Left, ""))
+	n.run(900 * ms)
+	n.Leave(n.now)
+	out := n.take()
+	expect(t, "pinged, including the member that may still wait for an ack", out.receivers(probe.Ping), "n1, n2, n3")
+	expect(t, "updates for a member", updatesIn(out.packet(probe.Ping, "n1")), "n0 left, n2 left")
+	n.Ping(n.now, probe.Peer{Name: "n9", Addr: addrOf("n9")})
+	expect(t, "updates for an unlisted peer", updatesIn(n.take().packet(probe.Ping, "n9")), "")
+}
+
+func TestAnIsolatedNodeStillSendsItsLeave(t *testing.T) {
+	n := newNode(t, 2)
+	n.isolate()
+	n.Leave(n.now)
+	ping := n.take().packet(probe.Ping, "n1")
+	expect(t, "updates", updatesIn(ping), "n0 left")
+	expect(t, "the instance that they are for", ping.For, swim.Mark("n1", n.life))
+}
+
+func TestANodeThatHasLeftDoesNotJoinAgain(t *testing.T) {
+	n := newNode(t, 1)
+	n.Leave(n.now)
+	n.Join(n.now, []netip.AddrPort{addrOf("n9")})
+	expect(t, "push-pulls", len(n.run(time.Minute).dials(swim.FrameOpen)), 0)
 }

@@ -8,6 +8,17 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
+// One of two members fails, and three nodes join. They never list the failed member, so they cannot confirm its suspicion. Lifeguard
+// waits for their confirmations all the same. Nekton's rules use the shortest timeout.
+func TestNewcomersAreNotExpectedToConfirm(t *testing.T) {
+	detection := func(rules string) time.Duration {
+		g := newGroup(t, rules, 2, withRounds)
+		return g.do("poweroff n1", "start x1..x3", "expect n0 hold n1 dead within 1m")
+	}
+	expectBetween(t, "detection under Lifeguard", detection("lifeguard"), 24*time.Second, 35*time.Second)
+	expectAtMost(t, "detection under nekton's rules", detection("nekton"), 6*time.Second)
+}
+
 // A member fails, and others join at once or a second later. The failure is detected as soon as without them.
 func TestNewcomersDoNotDelayDetection(t *testing.T) {
 	testkit.SkipIfShort(t)

@@ -7,7 +7,24 @@ import (
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/sim"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+	"github.com/nekton-go/nekton/swim/repair"
 )
+
+// One member wrongly declares another dead. In the papers, every receiver of that update removes the member. Under nekton's rules the
+// receiver pings it first, which gives it the chance to refute.
+func TestAnotherMembersDeadUpdateIsVerified(t *testing.T) {
+	n := newNode(t, 4, underLifeguard)
+	n.gossip(n.update("n2", member.Dead, "n1"))
+	n.expectState("n2", member.Dead)
+
+	n = newNode(t, 4)
+	out := n.gossip(n.update("n2", member.Dead, "n1"))
+	n.expectState("n2", member.Suspect)
+	expect(t, "updates in the ping", updatesIn(out.packet(probe.Ping, "n2")), "n2 suspect")
+}
 
 // A member that is running, and can be reached now and then, is not declared dead.
 func TestNoLiveMemberIsDeclaredFailed(t *testing.T) {
@@ -87,4 +104,23 @@ func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
 		}
 		g.expectNoFalsePositive()
 	}
+}
+
+// A peer's list may be from the other side of a partition. A member that is dead there has to refute, but is not suspected.
+func TestADisputedMemberIsToldToRefute(t *testing.T) {
+	n := newNode(t, 4)
+	n.Frame(n.now, nil, &swim.Frame{Kind: swim.FrameRest, From: n.rows("n1")[0], Rows: []repair.Row{{Claim: n.update("n2", member.Dead, "")}}})
+	ping := n.take().packet(probe.Ping, "n2")
+	expect(t, "updates for the disputed member", updatesIn(ping), "n2 suspect")
+	expect(t, "the accuser", ping.Claims[0].From, "n0")
+	expect(t, "updates for another member", updatesIn(n.ackTo("n3")), "")
+	n.expectState("n2", member.Alive)
+}
+
+func TestAnAccusersPingReqsConfirmItsSuspicion(t *testing.T) {
+	n := newNode(t, 4)
+	n.lose("n2", member.Suspect)
+	n.gossip(n.update("n2", member.Suspect, "n1"))
+	pingReq := n.run(2*time.Second).packet(probe.PingReq, "n3")
+	expect(t, "the accuser in a ping-req", pingReq.Claims[0].From, "n0")
 }

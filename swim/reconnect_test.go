@@ -8,6 +8,14 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
+// The sides of a partition declare each other dead. In SWIM that is final. Here, under all rules, members keep trying the addresses of the
+// dead, so the sides merge again.
+func TestTheSidesOfAPartitionFindEachOtherAgain(t *testing.T) {
+	g := joinedGroup(t, 6, 0)
+	g.do("partition n0..n2 from n3..n5", "wait 1m", "expect n0..n2 hold n3..n5 dead", "expect n3..n5 hold n0..n2 dead")
+	g.do("heal", "expect agreed within 10s")
+}
+
 func TestAPartitionInHalvesHeals(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()

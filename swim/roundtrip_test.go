@@ -6,6 +6,18 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
+// The network becomes so slow that many acks take longer than ProbeTimeout. The papers' members keep asking relays, which adds to the load.
+// Nekton's members measure the round trips, and wait.
+func TestTimeoutsAdaptToASlowNetwork(t *testing.T) {
+	for rules, want := range map[string]bool{"lifeguard": true, "nekton": false} {
+		g := newGroup(t, rules, 8)
+		g.do("delay 400ms", "wait 1m")
+		pingReqs := g.count("ping-req")
+		g.do("wait 30s")
+		expect(t, rules+": relays are still asked", *pingReqs > 0, want)
+	}
+}
+
 // Where all packets are late, members soon wait longer, and send no more than on a fast network. A host failure is still detected, and
 // as quickly as before once the network is fast again.
 func TestHighLatencyCostsNoExtraPackets(t *testing.T) {

@@ -8,6 +8,19 @@ import (
 	"github.com/nekton-go/nekton/sim"
 )
 
+// A failure goes unnoticed until the failed member is probed. With the papers' round-robin, a member can wait several periods for its next
+// ping. On the shared schedule it gets one in every period.
+func TestTheSharedScheduleLeavesNoMemberUnprobed(t *testing.T) {
+	longestWait := func(rules string) time.Duration {
+		g := newGroup(t, rules, 8)
+		gap := g.longestGap(func(p sim.Passage) string { return p.To })
+		g.do("wait 1m")
+		return *gap
+	}
+	expectBetween(t, "the longest wait under Lifeguard", longestWait("lifeguard"), 3*time.Second, 15*time.Second)
+	expect(t, "the longest wait under nekton's rules", longestWait("nekton"), time.Second)
+}
+
 // When one of 64 hosts loses power, the first member declares it dead after 8.4 s, and the last a moment later.
 func TestAHostFailureIsDetected(t *testing.T) {
 	testkit.SkipIfShort(t)
