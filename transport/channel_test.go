@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"log"
 	"net"
 	"os"
 	"runtime"
@@ -338,9 +337,7 @@ func TestCloseFreesThePortAlsoInAHandler(t *testing.T) {
 }
 
 func TestUnreadMessagesAreLoggedOnce(t *testing.T) {
-	var logged testkit.Log
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
+	logged := captureLog(t)
 	readOne := func(_ string, c types.MessageChannel) { _ = c.RcvData(new(int)) }
 	serveVirtually(t, 0, readOne, func(t *testing.T, call func() net.Conn) {
 		for _, step := range []struct{ messages, warnings int }{{1, 0}, {2, 1}, {2, 1}} {

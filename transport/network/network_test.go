@@ -97,7 +97,6 @@ func TestWhoDoesNotLiveRefusesAndWhoIsSwitchedOffSaysNothing(t *testing.T) {
 	s.b.PowerOff()
 	s.a.Dial(addr(2), handler{s, "off"})
 	s.Run(time.Hour)
-	refused := syscall.ECONNREFUSED.Error()
 	s.expect(t, "2ms nobody: "+refused, "1.002s stopped: "+refused)
 }
 
@@ -159,7 +158,6 @@ func TestARouterThatRestartsEndsConnectionsAndNothingElse(t *testing.T) {
 	s.Run(time.Second)
 	s.a.Dial(addr(2), handler{s, "ours"})
 	s.Run(time.Second)
-	reset := syscall.ECONNRESET.Error()
 	s.expect(t, "2ms ours: opened", "1.001s ours: "+reset, "1.001s theirs: "+reset, "2.002s ours: opened")
 }
 
