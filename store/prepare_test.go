@@ -1,0 +1,97 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nekton-go/nekton/types"
+)
+
+// rewrite sets a key to a value of 8 kB that differs from the previous one in a few bytes.
+func rewrite(owner *Store, key types.StoreKey, serial int) error {
+	value := make([]byte, 8000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // It never fails.
+	copy(value, fmt.Sprint(serial))
+	return owner.Map("o").Prepare(key, value)(owner, wall)
+}
+
+// syncedPair returns an owner of a large value, and a replica that has it.
+func syncedPair(t *testing.T) (owner, replica *Store) {
+	owner = ownerOf(t)
+	expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
+	return owner, replicaOf(t, news(owner))
+}
+
+func TestGossipCarriesOnlyTheDifferenceSinceTheLastRound(t *testing.T) {
+	owner, replica := syncedPair(t)
+	for serial := 1; serial <= 50; serial++ {
+		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		delta, budget := owner.AppendNewsDiffs(nil, "o", 1, unlimited), MaxDelta
+		if _, err := replica.MergeDiffs(delta, true, &budget); err != nil || len(delta) > 100 {
+			t.Fatalf("change %d takes %d bytes, and the error is %v", serial, len(delta), err)
+		}
+	}
+	expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
+}
+
+func TestADifferenceIsKeptUntilTheSecondExpiry(t *testing.T) {
+	owner, replica := syncedPair(t)
+	expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
+	for _, want := range []bool{true, false} {
+		owner.ExpireDiffs()
+		expect(t, "the delta is small", len(owner.AppendDeltaDiffs(nil, "o", replica.AppendDigest(nil, "o"))) < 100, want)
+	}
+}
+
+func TestAMissedDifferenceIsAGapAndADuplicateCostsNothing(t *testing.T) {
+	owner, replica := syncedPair(t)
+	var deltas [][]byte
+	for serial := 1; serial <= 2; serial++ {
+		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		deltas = append(deltas, owner.AppendNewsDiffs(nil, "o", 1, unlimited))
+	}
+	for _, step := range []struct {
+		delta          int
+		rebuilt, lacks bool
+	}{{1, false, true}, {0, true, true}, {1, true, false}, {1, false, false}} {
+		budget := MaxDelta
+		_, err := replica.MergeDiffs(deltas[step.delta], true, &budget)
+		expect(t, fmt.Sprintf("%+v: the error", step), err, nil)
+		expect(t, fmt.Sprintf("%+v: rebuilt", step), budget < MaxDelta, step.rebuilt)
+		expect(t, fmt.Sprintf("%+v: lacks", step), replica.Lacks("o"), step.lacks)
+	}
+}
+
+func TestADifferenceFromAnotherValueIsReportedAndSkipped(t *testing.T) {
+	owner, _ := syncedPair(t)
+	impostor := ownerOf(t)
+	set(t, impostor, "k", strings.Repeat("x", 8000))
+	replica, budget := replicaOf(t, news(impostor)), MaxDelta
+	expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
+	_, err := replica.MergeDiffs(owner.AppendNewsDiffs(nil, "o", 1, unlimited), true, &budget)
+	expect(t, "the error is ErrMalformed", errors.Is(err, ErrMalformed), true)
+	expect(t, "the replica lacks the change", replica.Lacks("o"), true)
+}
+
+func TestAPreparedValueIsSubjectToTheLimits(t *testing.T) {
+	owner := newStoreWith(t, Config{Self: "o", MaxValue: 8000})
+	expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
+	value, _ := owner.Get("o", "k")
+	err := owner.Map("o").Prepare("k", slices.Concat(value, []byte("x")))(owner, wall)
+	expect(t, "the error is ErrValueTooLarge", errors.Is(err, ErrValueTooLarge), true)
+}
+
+// Kept differences count with their key, so 17 changes of this one would exceed the limit of 16 MiB if each counted anew.
+func TestRepeatedChangesDoNotUseUpTheRoomForDifferences(t *testing.T) {
+	key := types.StoreKey(strings.Repeat("k", 1<<20))
+	owner := newStoreWith(t, Config{Self: "o", MaxKey: len(key)})
+	for serial := range 20 {
+		owner.Retire("o")
+		expect(t, "the error of the change", rewrite(owner, key, serial), nil)
+	}
+	expect(t, "the last change is a difference", len(owner.AppendNewsDiffs(nil, "o", 1, unlimited)) < len(key)+100, true)
+}
