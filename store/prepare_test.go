@@ -95,3 +95,23 @@ func TestRepeatedChangesDoNotUseUpTheRoomForDifferences(t *testing.T) {
 	}
 	expect(t, "the last change is a difference", len(owner.AppendNewsDiffs(nil, "o", 1, unlimited)) < len(key)+100, true)
 }
+
+// A step is its base version, the distance to its own version, and a difference with its length. The version 0 marks an entry with steps.
+func TestADeltaWithMalformedStepsIsRejectedWhole(t *testing.T) {
+	for name, test := range map[string]struct {
+		steps, replica string
+		err            error
+	}{
+		"consecutive steps":        {"\x01\x01\x01x" + "\x02\x01\x01x", "a=1", nil},
+		"a gap between two steps":  {"\x01\x01\x01x" + "\x05\x01\x01x", "", ErrMalformed},
+		"a step that goes nowhere": {"\x01\x00\x01x", "", ErrMalformed},
+		"a truncated step":         {"\x01\x01\x09x", "", ErrMalformed},
+	} {
+		replica, budget := newStore(t, "r"), MaxDelta
+		_, err := replica.MergeDiffs(raw("o", 0, 9, false, "a", 9, []byte("1"), "k", 0, []byte(test.steps)), true, &budget)
+		if !errors.Is(err, test.err) {
+			t.Errorf("%s: got the error %v, want %v", name, err, test.err)
+		}
+		expect(t, name+": the replica", show(replica, "o"), test.replica)
+	}
+}
