@@ -210,3 +210,25 @@ func TestATimeoutBeyondTheRangeOfTimeNeverComes(t *testing.T) {
 	r.m.HandleTimeout(math.MaxInt64)
 	r.wantStatus("a", suspect)
 }
+
+// An event would replace the status that the application has set.
+func TestAnInputThatChangesNothingRaisesNoEvent(t *testing.T) {
+	r := twoSites(t, types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS)
+	if err := r.m.SetStatus("a", types.NODE_STATUS_DOWN); err != nil {
+		t.Fatal(err)
+	}
+	r.m.TakeChanges()
+	r.alive("b")
+	r.m.SetSelfDomain(r.now, r.m.SelfDomain())
+	r.m.HandleConflict(r.now, false)
+	r.m.HandlePeerMap(r.now, "b", nil)
+	r.wantChanges()
+}
+
+func TestARivalQuorumSuspendsThisOne(t *testing.T) {
+	r := inDomains(t, StartConfig{})
+	r.m.HandleConflict(r.now, true)
+	r.wantStatus("a", suspect)
+	r.m.HandleConflict(r.now, false)
+	r.wantStatus("a", up)
+}
