@@ -80,8 +80,12 @@ func plant(t *testing.T, root, path, code, by string) {
 	if slices.Contains([]string{"apitest", "chaos", "perftest"}, folder) {
 		folder = "internal/test/" + folder
 	}
+	var gcflags string
+	if folder == "lease" { // Its tests take longer to optimize than to run.
+		gcflags = "-N -l -dwarf=false"
+	}
 	test := exec.Command("go", "test", "-overlay", overlay, "-vet", "off", "-failfast", "-timeout", "5m", "-run", "^"+name,
-		"-skip", "Stories/.*/trace", "./"+folder)
+		"-gcflags="+gcflags, "-skip", "Stories/.*/trace", "./"+folder)
 	test.Dir = root
 	out, err := test.CombinedOutput()
 	switch {

@@ -23,7 +23,7 @@ var valuesMutants = []mutant{
 	{"the targets of a round get different changes", "perftest.TestSimultaneousChangesNeedNoRepair", "internal/node/values/values.go",
 		"r.makeFresh(m.Name)", ""},
 	{"fresh changes queue up", "perftest.TestChangesDoNotQueueUp", "internal/node/values/fresh.go", "r.fresh.fullRounds++", ""},
-	{"relays dial no suspect", "perftest.TestAMemberThatOnlyARelaysTCP", "swim/probe/silent.go", "; again {", "; again || true {"},
+	{"relays dial no suspect", "swim.TestAMemberThatOnlyARelaysTCP", "swim/probe/silent.go", "; again {", "; again || true {"},
 	{"a failed pull ends the backoff from other peers", "internal/node/values.TestAFailedPullEndsNoBackoff", "internal/node/values/pull.go",
 		"return b.ends <= now", "return true"},
 	{"a difference applies to any version", "store.TestDifferencesYieldOnly", "store/diff.go",
