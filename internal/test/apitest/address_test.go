@@ -505,7 +505,9 @@ func TestTheFirstNodeMayHaveAnyOwnAddressAsItsSeed(t *testing.T) {
 		virtual(t, 0, nil, func(c *cluster) {
 			s := newSite(c)
 			s.plug("x lo 127.0.0.1", "x docker 172.17.0.1", "x lan 10.99.0.1", "y lan 10.99.0.2")
-			x := s.start(func(config *nekton.Config) { config.Name, config.Network, config.Join = "x", s.machines["x"], []string{seed} })
+			x := s.start(func(config *nekton.Config) {
+				config.Name, config.Network, config.Join = "x", s.machines["x"], []string{seed}
+			})
 			for range 3 {
 				ctx, cancel := context.WithTimeout(s.Context(), 100*time.Millisecond)
 				if err := x.WaitJoined(ctx); err != nil {
