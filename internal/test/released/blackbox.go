@@ -111,7 +111,7 @@ func (s *suite) privatePart(object types.Object, hooks map[string]bool) string {
 
 // isTestHelper reports whether an internal package only serves tests, and shows nothing of the library.
 func isTestHelper(path string) bool {
-	return strings.HasSuffix(path, "/leak") || strings.HasSuffix(path, "/testkit")
+	return strings.HasSuffix(path, "/leak") || strings.HasSuffix(path, "/testkit") || strings.HasSuffix(path, "/heartbeat")
 }
 
 func isPackageLevel(object types.Object) bool { return object.Parent() == object.Pkg().Scope() }
