@@ -129,7 +129,7 @@ func TestALateMemberIsNotRefusedWhileACallStops(t *testing.T) {
 		w.locked(func() { w.slow[key] = 6 * ttl })
 		go w.group("d").Drain(w.t.Context())
 		time.Sleep(time.Second)
-		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 300)
+		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 140) // not even a roster's difference passes
 		w.Restart("e")
 		w.await("all keys", 9*ttl, func() bool { return w.allRun() && len(w.keysOf("d")) == 0 })
 	})
