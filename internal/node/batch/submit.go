@@ -152,6 +152,7 @@ func (b *Batcher) submit(now time.Duration, to member.Member) {
 	if len(delta) == 0 { // The application has deleted a key that did not exist.
 		u.fresh = none
 		u.pending = nil
+		b.out.Confirmed = true
 		return
 	}
 	own, _, ok := parseDelta(delta)

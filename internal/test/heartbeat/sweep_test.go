@@ -3,9 +3,7 @@
 package heartbeat_test
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -47,10 +45,8 @@ func checkOrder(t *testing.T, cells []cell) {
 	}
 }
 
-// checkGoals has the bounds for one change of each node every 2 s, at one count of nodes. It judges the median bytes of the cells,
-// because the random phases decide whether a change is always in flight. Anti-entropy then adds up to 2 kB/s.
-func checkGoals(t *testing.T, cells []cell) {
-	c := slices.SortedFunc(slices.Values(cells), func(a, b cell) int { return cmp.Compare(a.bytes, b.bytes) })[len(cells)/2]
+// checkGoals has the bounds for one change of each node every 2 s.
+func checkGoals(t *testing.T, c cell) {
 	maxBytes, maxMedian := 4000.0, 100*time.Millisecond
 	switch {
 	case c.api == "nekton":
@@ -59,16 +55,11 @@ func checkGoals(t *testing.T, cells []cell) {
 		maxBytes = 2000
 	case c.nodes < 8: // these are too few changes for batches
 		maxMedian = 400 * time.Millisecond
-	case c.nodes <= 12:
+	case c.nodes <= 12 && c.size <= 5000:
 		maxBytes = 3000
 	}
-	if c.bytes > maxBytes {
-		t.Errorf("%d nodes send %.0f B/s each, want at most %.0f", c.nodes, c.bytes, maxBytes)
-	}
-	for _, c := range cells {
-		if c.delay(50) > maxMedian || c.delay(99) > 1500*time.Millisecond {
-			t.Errorf("%d nodes with %d bytes are late, want a median of at most %v", c.nodes, c.size, maxMedian)
-		}
+	if c.bytes > maxBytes || c.delay(50) > maxMedian || c.delay(99) > 1500*time.Millisecond {
+		t.Errorf("%d nodes with %d bytes: want at most %.0f B/s and a median of %v", c.nodes, c.size, maxBytes, maxMedian)
 	}
 }
 
@@ -82,8 +73,8 @@ func TestAChangeCostsTheSameAtEverySize(t *testing.T) {
 		t.Run(api, func(t *testing.T) {
 			cells := sweep(t, load{api: api}, counts, sizes)
 			checkOrder(t, cells)
-			for row := range slices.Chunk(cells, len(sizes)) {
-				checkGoals(t, row)
+			for _, c := range cells {
+				checkGoals(t, c)
 			}
 		})
 	}
@@ -118,4 +109,18 @@ func TestALongGossipIntervalStartsNoBatchesForFewChanges(t *testing.T) {
 	if r.udpBytes > 900 {
 		t.Error(r)
 	}
+}
+
+// A change that waits for its batch must not look like a divergence, for which each node would open a connection every 2 s. A batch in
+// flight still does, and in some runs the probes keep meeting one.
+func TestAChangeThatWaitsForItsBatchCausesNoPushPull(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for range 12 {
+		r := load{api: "gossip", nodes: 8, size: 100, period: 190 * time.Millisecond}.measure(t)
+		if r.connections < 0.05 {
+			return
+		}
+		t.Log(r)
+	}
+	t.Error("every run has push-pulls")
 }
