@@ -38,6 +38,9 @@ type node struct {
 	nekton.Network
 	dials atomic.Int64
 
+	// uplink limits the bytes of UDP per second, unless it is zero.
+	uplink atomic.Int64
+
 	publish  func(value []byte)
 	watch    func(read func(value []byte))
 	stats    func() nekton.Stats

@@ -146,3 +146,18 @@ func TestBatchesFitTheUplinkOfGossip(t *testing.T) {
 		}
 	}
 }
+
+// Gossip takes 2.5 to 2.8 kB/s of UDP here, and has a p99 of 0.6 s.
+func TestMostlyEmptyBatchesFitTheUplinkOfGossip(t *testing.T) {
+	l := load{api: "gossip", nodes: 9, size: 2000}
+	l.network = func(c *cluster) { c.Delay(nektontest.Link{}, 30*time.Millisecond, 33*time.Millisecond) }
+	l.fault = func(c *cluster) {
+		c.Lose(0.02)
+		c.limitUplinks(3500)
+	}
+	t.Run("distant", bound{l, 99, 1600 * time.Millisecond}.check)
+	l.fault = nil
+	if r := l.measure(t); r.udpBytes > 3500 {
+		t.Errorf("without a limit: %v", r)
+	}
+}
