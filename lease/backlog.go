@@ -47,6 +47,17 @@ func (b *backlog) insert(h *holder) {
 	b.isOverdue[h] = false
 }
 
+// remove drops the waiting renewals of some holders.
+func (b *backlog) remove(holders []*holder) {
+	for _, h := range holders {
+		delete(b.isOverdue, h)
+	}
+	b.queue = slices.DeleteFunc(b.queue, func(q queued) bool {
+		_, isQueued := b.isOverdue[q.holder]
+		return !isQueued
+	})
+}
+
 // waiting yields the holders that have not stopped, in the order in which take returns them.
 func (b *backlog) waiting() iter.Seq[*holder] {
 	return func(yield func(*holder) bool) {

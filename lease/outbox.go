@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,11 +36,10 @@ type outbox struct {
 	// announced is the most compact format that the voter takes, and announcer is the Instance of the voter that has said so.
 	announced format
 	announcer uint64
-	// isFirstRound is true from the first answer of that instance until the next renewals are due.
-	isFirstRound bool
 
 	// A renewal waits in byID for a summary. It waits in inFull if the receipt has not marked it, or if the voter takes no summaries.
-	byID, inFull *backlog
+	// inBulk has copies from inFull, for large batches: see flush.
+	byID, inFull, inBulk *backlog
 
 	latency   time.Duration // the moving average of the time for a request
 	isFailing bool          // the latest renewal got no answer, or was refused for a reason that affects all leases
@@ -53,7 +53,7 @@ func (l *Leases) outboxOf(voter string) *outbox {
 	l.outboxMu.Lock()
 	defer l.outboxMu.Unlock()
 	if l.outboxes[voter] == nil {
-		l.outboxes[voter] = &outbox{Leases: l, voter: voter, byID: newBacklog(), inFull: newBacklog()}
+		l.outboxes[voter] = &outbox{Leases: l, voter: voter, byID: newBacklog(), inFull: newBacklog(), inBulk: newBacklog()}
 	}
 	return l.outboxes[voter]
 }
@@ -62,7 +62,6 @@ func (l *Leases) outboxOf(voter string) *outbox {
 func (o *outbox) noteFormat(instance uint64, as format) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.isFirstRound = o.isFirstRound || instance != o.announcer
 	o.announcer, o.announced = instance, as
 }
 
@@ -80,7 +79,6 @@ func (o *outbox) add(voters []string, holders []*holder) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.voters = voters
-	o.isFirstRound = false
 	if o.formatLocked() == asSummary {
 		o.byID.add(holders)
 	} else {
@@ -88,23 +86,34 @@ func (o *outbox) add(voters []string, holders []*holder) {
 	}
 }
 
-// flush starts requests until each backlog is empty or has reached maxInFlight. The end of each request flushes again.
+// flush starts the requests that have room. The end of each request flushes again.
+//
+// A voter that has lost its directory needs all renewals in full, before the next voter restarts. Only large batches are that quick, and
+// only small ones pass a black hole. So the renewals that have to wait for a small batch are also sent in large ones.
 func (o *outbox) flush(ctx context.Context, requests *sync.WaitGroup) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.drainLocked(ctx, requests, o.byID)
+	o.drainLocked(ctx, requests, o.inFull)
+	if o.inBulk.inFlight == 0 && o.formatLocked() == asSummary {
+		o.inBulk.add(slices.Collect(o.inFull.waiting()))
+	}
+	o.drainLocked(ctx, requests, o.inBulk)
+}
+
+// drainLocked starts requests until a backlog is empty or has reached maxInFlight.
+func (o *outbox) drainLocked(ctx context.Context, requests *sync.WaitGroup, b *backlog) {
 	voters := o.voters
-	for _, b := range []*backlog{o.byID, o.inFull} {
-		for len(b.queue) > 0 && b.inFlight < maxInFlight && ctx.Err() == nil {
-			holders, as := o.takeLocked(b)
-			if len(holders) == 0 {
-				break
-			}
-			b.inFlight++
-			spawn.Go(requests, func() {
-				o.send(ctx, b, as, voters, holders)
-				o.flush(ctx, requests)
-			})
+	for len(b.queue) > 0 && b.inFlight < maxInFlight && ctx.Err() == nil {
+		holders, as := o.takeLocked(b)
+		if len(holders) == 0 {
+			return
 		}
+		b.inFlight++
+		spawn.Go(requests, func() {
+			o.send(ctx, b, as, voters, holders)
+			o.flush(ctx, requests)
+		})
 	}
 }
 
@@ -113,6 +122,8 @@ func (o *outbox) takeLocked(b *backlog) ([]*holder, format) {
 	switch {
 	case b == o.byID:
 		return b.take(o.summaryLengthLocked()), asSummary
+	case b == o.inBulk:
+		return b.take(maxBatch), asBatch
 	case o.formatLocked() == asSingle:
 		return b.take(1), asSingle
 	}
@@ -137,6 +148,9 @@ func (o *outbox) send(ctx context.Context, from *backlog, as format, voters []st
 	if as != asSingle && errors.Is(err, nekton.ErrNoHandler) { // The voter was rolled back while the request was on its way.
 		o.announced = asSingle
 		again = holders
+	}
+	if from == o.inBulk && !errors.Is(err, context.DeadlineExceeded) {
+		o.inFull.remove(holders)
 	}
 	o.inFull.add(again)
 }

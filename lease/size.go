@@ -25,13 +25,14 @@ func (o *outbox) summaryLengthLocked() (length int) {
 	return length
 }
 
-// batchLengthLocked returns how many of the waiting renewals go in the next batch. A batch is small unless that would cost leases.
+// batchLengthLocked returns how many of the waiting renewals go in the next batch. A batch is small, unless that would cost leases and
+// the voter takes no summaries.
 func (o *outbox) batchLengthLocked() (length int) {
 	size := len(o.node.Name()) + len(encodeJSON(batch{Voters: o.voters}))
 	for h := range o.inFull.waiting() {
 		size += h.renewalSize + len(",")
 		if size > smallBody && length > 0 {
-			if o.needsLargeBatchesLocked(length, h.ttl) {
+			if o.formatLocked() == asBatch && o.needsLargeBatchesLocked(length, h.ttl) {
 				return maxBatch
 			}
 			break
@@ -43,14 +44,8 @@ func (o *outbox) batchLengthLocked() (length int) {
 
 // needsLargeBatchesLocked reports whether batches of the given length would be late: the request slots cannot carry that many, or opening
 // their connections takes much of a TTL.
-//
-// A voter that takes summaries needs each renewal in full only once, but before the next voter restarts, so its first round is large. What
-// it still lacks goes in small batches, unless single renewals could not deliver it within a TTL, for which the demand counts three.
 func (o *outbox) needsLargeBatchesLocked(length int, ttl time.Duration) bool {
 	roundTrip := slices.Min(o.recent[:])
 	renewalsInFlight := float64(o.totalDemand.Load()) * roundTrip.Hours()
-	if o.formatLocked() == asSummary {
-		return o.isFirstRound || renewalsInFlight/3 > slotsPerVoter
-	}
 	return renewalsInFlight > float64(slotsPerVoter*length) || roundTrip > ttl/5
 }
