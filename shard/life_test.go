@@ -201,7 +201,7 @@ func TestCrashLoopsDelayOtherStartsByABoundedTime(t *testing.T) {
 
 func TestACoordinatorWhoseRostersReachNobodyIsReplaced(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for members, mtu := range map[int]int{10: 900, 16: 1252} { // The larger roster can also pass as a difference.
+	for members, mtu := range map[int]int{5: 140, 10: 900, 16: 1252} { // The larger MTUs let differences of a roster pass.
 		t.Run(fmt.Sprint(members, " members"), func(t *testing.T) {
 			play(t, setup{members: members}, func(w *world) {
 				w.LimitMTU(nektontest.Link{To: w.coordinator()}, mtu)

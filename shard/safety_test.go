@@ -116,7 +116,7 @@ func TestASlowCallDelaysOnlyItsOwnKey(t *testing.T) {
 // The member reaches the voters, but no roster reaches it. It must not hold up the others for good.
 func TestAMemberThatAcknowledgesNothingIsRefused(t *testing.T) {
 	play(t, setup{members: 5}, func(w *world) {
-		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 300)
+		w.LimitMTU(nektontest.Link{To: "d", OneWay: true}, 140) // not even a roster's difference passes
 		w.Restart("e")
 		w.await("the keys of a restarted member", 4*ttl, func() bool { return len(w.keysOf("e")) > 0 })
 	})
