@@ -154,6 +154,18 @@ func TestAnIsolatedNodeCollectsNoInventedMembers(t *testing.T) {
 	}
 }
 
+// The invariant "traffic" judges this too. The node reads a full buffer at once, and takes seconds to ping each invented member.
+func TestAPausedNodeDoesNotAmplifyItsBacklog(t *testing.T) {
+	for _, wire := range []string{"off", "on"} {
+		for pause := 30 * time.Second; pause < 40*time.Second; pause += 700 * time.Millisecond {
+			t.Run(fmt.Sprintf("memberlist %s, %v", wire, pause), func(t *testing.T) {
+				doAll(t, "set Memberlist "+wire, "start n0,n1", "wait 1s",
+					"pause n1 for "+pause.String(), "attack n1 with strangers for 30s", "wait 2m", "expect agreed")
+			})
+		}
+	}
+}
+
 // Such a node drops real candidates too, and finds them again.
 func TestAMassStartRecoversFromAnOutage(t *testing.T) {
 	for _, wire := range []string{"off", "on"} {

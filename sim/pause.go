@@ -31,6 +31,8 @@ func (p *process) suspend(d time.Duration, timersFirst func() bool) {
 		if p.pauses > 0 || !p.runs() {
 			return
 		}
+		// The count of traffic begins just after the pause, so that it has both the queued packets and the paced pings that they cause.
+		p.sent, p.got, p.countedAt = 0, 0, p.resumed+1
 		waiting := p.inbox
 		p.inbox, p.ticking, p.wake = nil, false, p.cluster.Now()
 		if timersFirst() {
