@@ -1,8 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"image/color"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -10,6 +13,7 @@ import (
 	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
 
 	"github.com/nekton-go/nekton/internal/lab/tables"
 )
@@ -69,7 +73,23 @@ func chart(file string, size sizes, rows []tables.Row) error {
 	p.NominalY(labels...)
 	p.HideX()
 	p.X.Max = 1.55 // this leaves room for the legend
-	return p.Save(24*vg.Centimeter, 10*vg.Centimeter, file)
+	return save(p, 24*vg.Centimeter, file)
+}
+
+// save writes a picture with a margin, which Plot.Save lacks. The file's extension selects the format.
+func save(p *plot.Plot, width vg.Length, file string) error {
+	const height, margin = 11 * vg.Centimeter, 3 * vg.Millimeter
+	canvas, err := draw.NewFormattedCanvas(width, height, strings.ToLower(strings.TrimPrefix(filepath.Ext(file), ".")))
+	if err != nil {
+		return err
+	}
+	p.Draw(draw.Crop(draw.New(canvas), margin, -margin, margin, -margin))
+	out, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	_, err = canvas.WriteTo(out)
+	return errors.Join(err, out.Close())
 }
 
 func newPlot(title string) *plot.Plot {

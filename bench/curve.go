@@ -46,5 +46,5 @@ func curve(file string, results []result) error {
 	p.Y.Tick.Marker = plot.ConstantTicks{{Value: 1e3, Label: "1 kB"}, {Value: 1e4, Label: "10 kB"}, {Value: 1e5, Label: "100 kB"}}
 	p.Y.Min /= 2
 	p.Y.Max *= 2
-	return p.Save(20*vg.Centimeter, 10*vg.Centimeter, file)
+	return save(p, 20*vg.Centimeter, file)
 }
