@@ -4,6 +4,7 @@ package shard
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -210,6 +211,19 @@ func TestACoordinatorWhoseRostersReachNobodyIsReplaced(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The voters' answers reach this coordinator, so only the missing acknowledgments reveal the fault. Long new names make a long difference.
+func TestACoordinatorWhoseDifferencesReachNobodyIsReplaced(t *testing.T) {
+	testkit.SkipIfShort(t)
+	play(t, setup{members: 6}, func(w *world) {
+		w.LimitMTU(nektontest.Link{From: w.coordinator(), OneWay: true}, 576)
+		for i := range byte(6) {
+			w.Start(fmt.Sprintf("%x", sha256.Sum224([]byte{i})))
+		}
+		w.Restart("d")
+		w.await("the keys of a restarted member", 2*time.Minute, w.allRun)
+	})
 }
 
 func TestACallCanTellWhyItWasCanceled(t *testing.T) {

@@ -61,5 +61,5 @@ var valuesMutants = []mutant{
 		"		delete(s.records, id)\n		delete(s.lacking, id)\n", "		delete(s.records, id)\n"},
 	{"departed members are not bounded", ".TestEverNewNamesLevelOff", "cluster.go",
 		"m), m\n	c.forgetLocked()", "m), m\n	c.maxGone++"},
-	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "cluster.go", "	c.prune(l)\n", ""},
+	{"a stalled event loop keeps every name", ".TestEverNewNamesLevelOff", "backlog.go", "	c.prune(l)\n", ""},
 }
