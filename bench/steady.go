@@ -76,8 +76,6 @@ func (b *bench) largeRows() {
 	load.warmUp = 5 * time.Second // memberlist's queues fill, and nekton's batches begin
 	s := b.compareSteady(kinds, load)
 	b.allSteadyRows("{large} members, each 1 change/s: ", s)
-	b.figure("{large} members, between memberlist's push-pulls: TCP connections per node and second", plain,
-		func(i int) float64 { return s[i].Dials })
 
 	s[0] = b.measureSteady(tunedMemberlist(func(c *memberlist.Config) { c.EnableCompression = false }), load)
 	const what = "{large} members, memberlist without compression: "
