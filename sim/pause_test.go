@@ -28,8 +28,8 @@ func TestAStallBlocksAProcessInsideItsNextProbe(t *testing.T) {
 			t.Errorf("%q: a produced %d packets and %d left it, want %d and 0", fault, a.sent, len(left), begun)
 		}
 		c.Run(time.Millisecond)
-		if len(left) != a.sent || left[0] != end {
-			t.Errorf("%q: of %d packets, these left a: %v, want all at %v", fault, a.sent, left, end)
+		if len(left) != begun+a.sent || left[0] != end { // The count restarts when the process resumes.
+			t.Errorf("%q: of %d packets, these left a: %v, want all at %v", fault, begun+a.sent, left, end)
 		}
 		if err := c.Do("expect agreed within 30s"); err != nil {
 			t.Errorf("%q: %v", fault, err)
