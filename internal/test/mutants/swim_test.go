@@ -1,7 +1,5 @@
 package mutants
 
-import ()
-
 // Bugs in the protocol core.
 var swimMutants = []mutant{
 	// The rules of the papers.
