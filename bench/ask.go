@@ -78,10 +78,10 @@ func sendMany(messages int) (lost int64, err error) {
 	return int64(messages) - nodes[0].messages.Load(), nil
 }
 
-// roundTrips are sequential calls: the duration of each, and the CPU time per call at both ends, in seconds.
+// roundTrips are sequential calls: the duration of each, their mean, and the CPU time per call at both ends, in seconds.
 type roundTrips struct {
-	took []float64
-	cpu  float64
+	took      []float64
+	mean, cpu float64
 }
 
 // measure makes count calls, after one that opens the connection.
@@ -92,6 +92,7 @@ func (r *roundTrips) measure(count int, call func() error) error {
 		began := time.Now()
 		err = call()
 		r.took = append(r.took, time.Since(began).Seconds())
+		r.mean += r.took[i] / float64(count)
 	}
 	after, _ := used()
 	r.cpu = (after - before) / float64(count)
@@ -119,7 +120,7 @@ func (b *bench) askRows() {
 	client, err := rpc.Dial("tcp", listener.Addr().String())
 	b.check(err)
 	defer client.Close()
-	var took, cpu [2][]float64
+	var took, mean, cpu [2][]float64
 	for range b.size.runs { // in turns, so that both meet the same load of the machine
 		var trips [2]roundTrips
 		b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
@@ -127,11 +128,15 @@ func (b *bench) askRows() {
 			return trips[1].measure(b.size.calls, func() error { _, err := n.Ask(ctx, "node-0", "echo", body); return err })
 		}))
 		for i, r := range trips {
-			took[i], cpu[i] = append(took[i], r.took...), append(cpu[i], r.cpu)
+			took[i] = append(took[i], r.took...)
+			mean[i] = append(mean[i], r.mean)
+			cpu[i] = append(cpu[i], r.cpu)
 		}
 	}
 	const what = "`Ask` of 100 B, against net/rpc: "
-	b.percentiles(what+"round trip", func(i int) []float64 { return took[i] })
+	// The p50 of the calls varies by half between runs, so it would pick a winner by chance.
+	b.times(what+"mean round trip", func(i int) []float64 { return mean[i] })
+	b.figure(what+"round trip, p99", duration, func(i int) float64 { return percentilesOf(took[i])[1] })
 	b.times(what+"CPU time of both ends", func(i int) []float64 { return cpu[i] })
 }
 

@@ -27,7 +27,7 @@ func chartedRows() []string {
 		"Idle: bytes per node and second",
 		"{members} members, each 1 change/s: bytes per node and second",
 		"{members} members, each 1 change/s: packets per node and second",
-		"Heap per further member, up to {3*members}",
+		"Heap per further member, with a value of 20 bytes",
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/gob"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -47,7 +48,8 @@ type record struct {
 
 // readRow compares reading the unchanged records of all peers with decoding them.
 func (b *bench) readRow(shape string, r record) {
-	g := gossip.New("127.0.0.1:0", "reader", 1, types.GossipIntervals{}, "v2", "cluster", "")
+	g, err := gossip.NewNode(gossip.Config{Name: "reader", Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	b.check(err)
 	for i := range b.size.members {
 		id := types.NodeId(name(i))
 		g.AddNode(id, types.NODE_STATUS_UP, true, "")
