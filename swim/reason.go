@@ -30,6 +30,7 @@ func (c *Core) probeFor(now time.Duration, m member.Member, why probe.Reason) {
 	if why.IsStranger() && m.Stamp.Life != c.admission.failed {
 		c.admission.failed = member.Life{}
 	}
+	c.reportProbe(m.Name)
 	c.handleOutcome(now, c.probes.Ask(now, m, why))
 }
 

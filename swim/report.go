@@ -12,6 +12,9 @@ import (
 type report struct {
 	stats Stats
 	unmet []Unmet
+
+	// quiet has the unmet candidates that have not been announced again. They may have exited, so the rounds of a search do not count.
+	quiet []string
 }
 
 // Stats counts events since New.
@@ -87,6 +90,9 @@ const maxUnmet = 8
 func (c *Core) Unmet() []Unmet { return c.report.unmet }
 
 func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, responded bool) {
+	if !responded && slices.Contains(c.report.quiet, candidate.Name) {
+		return
+	}
 	unmet := slices.Clone(c.report.unmet) // the caller may still hold the old list
 	since := now
 	if i := slices.IndexFunc(unmet, func(u Unmet) bool { return u.Claim.Name == candidate.Name }); i >= 0 {
@@ -96,7 +102,13 @@ func (c *Core) reportAdmission(now time.Duration, candidate member.Claim, respon
 		unmet = slices.Delete(unmet, i, i+1)
 	}
 	if !responded && !c.CutOff() {
+		c.report.quiet = append(c.report.quiet[max(0, len(c.report.quiet)+1-maxUnmet):], candidate.Name)
 		unmet = append(unmet[max(0, len(unmet)+1-maxUnmet):], Unmet{candidate, now, since})
 	}
 	c.report.unmet = unmet
+}
+
+// reportProbe notes a new reason to probe a member. For a candidate, that is another announcement.
+func (c *Core) reportProbe(target string) {
+	c.report.quiet = slices.DeleteFunc(c.report.quiet, func(name string) bool { return name == target })
 }
