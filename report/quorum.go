@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nekton-go/nekton/internal/logs"
 )
@@ -64,6 +65,9 @@ func (c *Cluster) sides() map[string]int {
 				}
 			}
 		}
+		if joined == next && r.awaitsReconnect(&c.Nodes[0]) {
+			continue
+		}
 		for _, name := range append(peers, r.Name) {
 			if _, placed := side[name]; !placed {
 				side[name] = joined
@@ -72,6 +76,18 @@ func (c *Cluster) sides() map[string]int {
 		next = max(next, joined+1)
 	}
 	return side
+}
+
+// reconnectTime is how long a cluster needs for two attempts to reach its seeds.
+const reconnectTime = 12 * time.Second
+
+// awaitsReconnect reports whether a node has just restarted, and a survivor has yet to find it. If all seeds restart, they form a cluster
+// of their own until then, although no link is broken.
+func (r *Reply) awaitsReconnect(survivor *Reply) bool {
+	self, _ := r.Sees(r.Name)
+	listed, _ := survivor.Sees(r.Name)
+	hasLostPeer := slices.ContainsFunc(r.Members, func(m Member) bool { return m.State == Failed })
+	return r.Joined && r.Time.Sub(r.Began) < reconnectTime && listed.Instance != self.Instance && !hasLostPeer
 }
 
 func (m *Member) isLive() bool { return m.State == Alive || m.State == Suspect }

@@ -21,7 +21,7 @@ type survey struct {
 
 	// isolated has the nodes that reach no peer, unless the peers' own failures explain that.
 	isolated map[string]bool
-	// failedAfterJoin has the members that some node reports as failed and not as a pending join.
+	// failedAfterJoin has the members that some node reports as suspect or failed, and not as a pending join.
 	failedAfterJoin map[string]bool
 }
 
@@ -49,7 +49,7 @@ func (c *Cluster) survey() *survey {
 				continue
 			}
 			s.views[m.Name] = append(s.views[m.Name], view{m, r})
-			if m.State == Failed && !r.Alone && !unmet[m.Name] {
+			if (m.State == Failed || m.State == Suspect) && !r.Alone && !unmet[m.Name] {
 				s.failedAfterJoin[m.Name] = true
 			}
 		}

@@ -1,0 +1,75 @@
+package report_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/report"
+)
+
+// The member b returns after a has tested its path in the second survey, but in time to answer the query.
+func TestAnOutageThatEndsDuringASurveyIsNoBrokenLink(t *testing.T) {
+	for path, err := range map[report.Path]error{
+		report.Hanging: report.ErrHangs, report.Refusing: report.ErrEnded, report.Nothing: report.ErrNoHost,
+	} {
+		look := func(state string, err error) *report.Cluster {
+			a, b := report.Member{Name: "a", State: report.Alive}, report.Member{Name: "b", State: report.Alive}
+			tested := report.Member{Name: "b", State: state, Path: path}
+			return &report.Cluster{Nodes: []report.Reply{
+				{Answer: report.Answer{Name: "a", Joined: true, Members: []report.Member{a, tested}}},
+				{Answer: report.Answer{Name: "b", Joined: true, Members: []report.Member{a, b}}, Err: err},
+			}}
+		}
+		for before, want := range map[string]int{report.Failed: 0, report.Suspect: 0, report.Alive: 1} {
+			if found := look(report.Alive, nil).Findings(look(before, err)); len(found) != want {
+				t.Errorf("%s, after b was %s: got %+v, want %d findings", path, before, found, want)
+			}
+		}
+	}
+}
+
+// The seeds a and b list each other, and the survivor c lists their first processes as failed.
+func TestRestartedSeedsAreAPartitionOnlyIfNoSurvivorReconnects(t *testing.T) {
+	for name, test := range map[string]struct {
+		uptime   time.Duration
+		instance uint64
+		lost     []report.Member
+		want     bool
+	}{
+		"they have just restarted":        {11 * time.Second, 2, nil, false},
+		"no survivor has reconnected":     {13 * time.Second, 2, nil, true},
+		"the survivor has lost these two": {11 * time.Second, 1, nil, true},
+		"they have lost the survivor":     {11 * time.Second, 2, []report.Member{{Name: "c", State: report.Failed}}, true},
+	} {
+		now := time.Now()
+		survivor := report.Answer{Name: "c", Joined: true, Time: now, Members: []report.Member{
+			{Name: "a", State: report.Failed, Instance: 1}, {Name: "b", State: report.Failed, Instance: 1}, {Name: "c", State: report.Alive},
+		}}
+		seeds := []report.Member{
+			{Name: "a", State: report.Alive, Instance: test.instance}, {Name: "b", State: report.Alive, Instance: test.instance},
+		}
+		c := report.Cluster{Nodes: []report.Reply{{Answer: survivor}}}
+		for _, seed := range seeds {
+			answer := report.Answer{Name: seed.Name, Joined: true, Time: now, Began: now.Add(-test.uptime), Members: append(seeds, test.lost...)}
+			c.Nodes = append(c.Nodes, report.Reply{Answer: answer})
+		}
+		found := c.Findings(nil)
+		if isPartition := len(found) > 0 && found[0].Kind == report.Partition; isPartition != test.want {
+			t.Errorf("%s: got %+v", name, found)
+		}
+	}
+}
+
+// The new node a has heard of x, whose host has just failed. Only b has met x.
+func TestAFailingMemberIsNoJoinerWithAWrongAddress(t *testing.T) {
+	for state, want := range map[string]int{report.Suspect: 0, report.Failed: 0, report.Left: 1} {
+		live := []report.Member{{Name: "a", State: report.Alive}, {Name: "b", State: report.Alive}}
+		c := report.Cluster{Nodes: []report.Reply{
+			{Answer: report.Answer{Name: "a", Joined: true, Alive: 2, Members: live, Unmet: []report.Unmet{{Name: "x"}}}},
+			{Answer: report.Answer{Name: "b", Joined: true, Alive: 2, Members: append(live, report.Member{Name: "x", State: state})}},
+		}}
+		if found := c.Findings(nil); len(found) != want {
+			t.Errorf("x is %s: got %+v, want %d findings", state, found, want)
+		}
+	}
+}
