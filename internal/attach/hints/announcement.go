@@ -2,6 +2,9 @@
 // node's [Index] collects what the members have published. Safety does not depend on either.
 //
 // It is not part of package lease, because a node has hints whether or not the application imports that.
+//
+// Voters could announce their grants instead, but that would multiply the gossip by the number of voters, and a grant does not prove an
+// election. Asking the voters at each lookup would turn a watch into steady traffic.
 package hints
 
 import (
