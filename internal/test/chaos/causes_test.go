@@ -166,8 +166,23 @@ const trueCauses invariant = "true-causes"
 func (w *world) checkCauses() {
 	for _, text := range slices.Sorted(maps.Keys(w.diagnoses)) {
 		at := w.diagnoses[text]
-		w.check(trueCauses, isAllowed(w.features, text), "at %v: %s", at, text)
+		w.check(trueCauses, isAllowed(w.features, text) || w.isTrueOverflow(text, at), "at %v: %s", at, text)
 	}
+}
+
+// isTrueOverflow reports whether a warning is about a full queue to which the workload has just sent more requests than it holds.
+func (w *world) isTrueOverflow(text string, at time.Duration) bool {
+	const queueLength = 1000
+	sent := map[*machine]int{}
+	for _, r := range w.requests {
+		if r.at <= at && at < r.at+r.limit && strings.HasSuffix(text, "topic="+r.topic) {
+			sent[r.to]++
+		}
+		if sent[r.to] > queueLength {
+			return strings.Contains(text, "handler queue is full")
+		}
+	}
+	return false
 }
 
 // watch runs the doctor and looks at the dashboard by turns, on one process after the other, until ctx ends.

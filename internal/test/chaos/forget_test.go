@@ -4,12 +4,13 @@ package chaos
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/nekton-go/nekton"
 )
 
-// Forgetting changes no assumption of any invariant, even if the member only seems to have failed because of a partition.
+// Apart from keepsAsVoter, forgetting changes no invariant, even if the member only seems to have failed because of a partition.
 
 // forgetFailed plans an operator who forgets every failed member for a while, without asking why it has failed.
 func (p *planner) forgetFailed(at time.Duration) time.Duration {
@@ -30,6 +31,15 @@ func (p *process) forgetFailed() {
 		}
 		if err := p.current.Forget(m.Name); !errors.Is(err, nekton.ErrCannotForget) {
 			p.note("forgets %s: %v", m.Name, err)
+			p.w.mu.Lock()
+			p.w.forgotten = append(p.w.forgotten, m.Instance)
+			p.w.mu.Unlock()
 		}
 	}
+}
+
+// keepsAsVoter reports whether a node has a forgotten process on its own voter list, which is stale. Such a node keeps the failure.
+func (w *world) keepsAsVoter(p *process, m nekton.Member) bool {
+	_, missing := p.current.Voters()
+	return slices.Contains(w.forgotten, m.Instance) && slices.Contains(missing, m.Name)
 }

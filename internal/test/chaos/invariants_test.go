@@ -268,7 +268,7 @@ func (w *world) checkOwners() {
 			if (age - grace).Abs() < skew {
 				return
 			}
-			if m.State == nekton.Failed && age < grace {
+			if m.State == nekton.Failed && age < grace && !w.keepsAsVoter(p, m) {
 				members, newcomer = append(members, m), newcomer || age > w.since(p.began)
 			}
 		}

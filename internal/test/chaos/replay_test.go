@@ -132,6 +132,12 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		{seed: 32820950, deployments: true},
 		singleFault(crashes, 194447601),
 		singleFault(massLeaves, 220731337),
+		singleFault(massLeaves, 176424447),
+		singleFault(massLeaves, 176424466),
+		singleFault(massLeaves, 176424503),
+		singleFault(pauses, 176424447),
+		singleFault(hostFailures, 176424461),
+		singleFault(hostFailures, 176424500),
 		singleFault(strays, 99877085),
 		singleFault(partitions, 220022258),
 		singleFault(brokenLinks, 167171372),
@@ -143,7 +149,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 	}
 	for _, seed := range []uint64{
 		232, 2388, 2932, 4097, 5134, 5819, 10060, 10638, 50917, 60144, 62713, 63376, 65861281, 106920576, 106920828, 194447798, 194451001,
-		239307747, 239307794, 239308171, 239308367,
+		176424475, 239307747, 239307794, 239308171, 239308367,
 	} {
 		runs = append(runs, selection{seed: seed})
 	}

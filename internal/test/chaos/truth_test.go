@@ -40,6 +40,8 @@ type truth struct {
 	conflict bool       // a process has started with a stale list, and the lists still differ
 	rivals   []*process // that ended during a conflict, which goes on for the nodes that still list them
 
+	forgotten []uint64 // the instance IDs of the processes that an operator has forgotten
+
 	broadcasts []*broadcast
 	delivered  int // how many of them were checked for delivery
 	requests   []*request
