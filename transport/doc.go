@@ -8,6 +8,10 @@
 // [Network.Listen] adds a node to an in-memory network that can inject loss, delay and partitions. [Streams] manages a
 // node's TCP connections, and limits the resources that unauthenticated peers can use.
 //
+// A Transport runs no loop by itself. Its caller reads packets and accepts connections, each in a goroutine, until Close ends those
+// calls. The caller also frames its messages, sets deadlines, and closes each connection. [IsRefused] recognizes the error of Dial that
+// package swim takes as evidence of a crash.
+//
 // Four types in nekton are named Network:
 //
 //	nekton.Network      an interface through which an application carries its node's traffic

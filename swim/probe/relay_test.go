@@ -40,7 +40,7 @@ func TestARelayDropsAVeryLateAck(t *testing.T) {
 
 // Lifeguard §IV-A: the nack is sent after 80 % of the prober's wait, and a later ack is still forwarded.
 func TestARelayNacksInTimeAndForwardsOneLateAck(t *testing.T) {
-	r := newRig(t, 3)
+	r := newRig(t, 3, func(cfg *Config) { cfg.Rules = member.Lifeguard })
 	r.receive("n2", Message{Kind: PingReq, Name: "n1", Addr: numbered(1).Addr, Wait: time.Second})
 	r.run(950 * ms)
 	out := r.Receive(r.now, r.sends[0].To, Message{Kind: Ack, Seq: r.sends[0].Msg.Seq}, r.view)
