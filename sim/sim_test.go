@@ -67,7 +67,7 @@ func TestVacuousExpectationsFail(t *testing.T) {
 		"expect b hold d dead within 2562047h47m": "",
 	} {
 		c := New(LAN())
-		err := c.Play("start a,b,c,d\nwait 3s\nvoters all\nkill c,d\npublish a colour\npublish a table of 9223372036854775807\n"+
+		err := c.Play("start a,b,c,d\nwait 3s\nvoters all\nkill c,d\npublish a colour\npublish a table of 2147483647\n"+
 			"wait 1s\nstart a,late over 1h\n"+line, io.Discard)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", line, err, want)
