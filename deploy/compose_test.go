@@ -50,6 +50,7 @@ type cluster struct {
 	project
 	checked    time.Time // the logs have been searched for false positives until then
 	quietUntil time.Time // a restarted scheduler grants no lease until then
+	recovered  time.Time // the end of the latest fault
 	table      []string
 }
 
@@ -145,6 +146,10 @@ func (c *cluster) rotateKey() {
 // inject runs a fault and its recovery.
 func (c *cluster) inject(f fault) {
 	<-time.After(time.Until(c.quietUntil))
+	if f.state == report.Left {
+		// A scheduler lingers before it leaves if another one has only just returned.
+		<-time.After(time.Until(c.recovered.Add(lease.MaxTerm)))
+	}
 	before := c.awaitJob(time.Now(), "")
 	leader, began := before.by, time.Now()
 	c.docker(f.do, victim, leader)
@@ -174,6 +179,7 @@ func (c *cluster) inject(f fault) {
 	}
 	c.awaitAlive(voters, memberCount)
 	c.awaitJob(time.Now(), "")
+	c.recovered = time.Now()
 	falsePositives := c.falsePositives(func(l line) bool {
 		if failed := cmp.Or(l.match[1], l.match[2]); failed == victim || failed == leader {
 			return f.state == report.Failed && l.at.After(began) && l.at.Before(undone)

@@ -2,6 +2,7 @@
 x-scheduler: &scheduler
   image: ${COMPOSE_PROJECT_NAME}-go # any local image will do, since the program is static
   volumes: ["${NEKTON_CONTAINERS}/scheduler:/scheduler:ro"]
+  stop_grace_period: 15s
   dns: 127.0.0.1
   dns_search: .
 
