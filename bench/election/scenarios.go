@@ -32,6 +32,7 @@ func scenarios() []scenario {
 	return slices.Concat([]scenario{
 		{"Full restart", fullRestart},
 		{"Rolling restart, 2 s apart", rollingRestart},
+		{"Rolling restart with `Linger`", lingeringRestart},
 		{"Leader killed", signalLeader(syscall.SIGKILL, seconds)},
 		{"Leader paused", signalLeader(syscall.SIGSTOP, seconds)},
 	}, slices.Repeat([]scenario{handover}, handovers), []scenario{
@@ -58,17 +59,28 @@ func fullRestart(c *cluster) ([]figure, error) {
 }
 
 func rollingRestart(c *cluster) ([]figure, error) {
+	gap, _, err := restartInTurn(c, syscall.SIGTERM)
+	return seconds(gap), err
+}
+
+func lingeringRestart(c *cluster) ([]figure, error) {
+	gap, took, err := restartInTurn(c, lingerSignal)
+	return append(seconds(gap), figure{": duration, s", took.Seconds()}), err
+}
+
+// restartInTurn returns the longest time without a leader, and the time from the first signal to the last start.
+func restartInTurn(c *cluster, signal syscall.Signal) (gap, took time.Duration, err error) {
 	began := time.Now()
 	for i := range size {
-		c.nodes[i].stop(syscall.SIGTERM)
+		c.nodes[i].stop(signal)
 		c.servers[i].stop(syscall.SIGTERM)
 		if err := c.start(i); err != nil {
-			return nil, err
+			return 0, 0, err
 		}
 		time.Sleep(2 * time.Second)
 	}
-	gap, err := c.history.longestGap(began)
-	return seconds(gap), err
+	gap, err = c.history.longestGap(began)
+	return gap, c.started.Sub(began), err
 }
 
 // signalLeader returns a scenario that signals the leading application process, and replaces it once another one leads.
