@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -19,6 +21,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/report"
 )
 
 // A process is a nekton agent that runs within the test.
@@ -85,6 +88,30 @@ func TestAgentsMeetAndPart(t *testing.T) {
 	a.line(`b left`)
 	a.line(`a lost the majority: alive are \[a\], missing \[b\]`)
 	a.exits(exitOK)
+}
+
+func TestWANGivesAnAgentTheTimingOfItsWorkers(t *testing.T) {
+	settingsAt := func(addr string) map[string]string {
+		_, out, errs := runs(t, "members", "-json", addr)
+		var answer report.Answer
+		if err := json.Unmarshal([]byte(out), &answer); err != nil {
+			t.Fatal(err, errs)
+		}
+		return answer.Settings
+	}
+	worker, err := nekton.Start(nekton.Config{Name: "worker", Listen: "127.0.0.1:0", Timing: nekton.WAN(), Logger: quiet()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer worker.Kill()
+	self, _ := worker.Member("worker")
+	want := settingsAt(self.Addr.String())
+	if got := settingsAt(launch(t, "-wan").line(`listens on (\S+)`)); !maps.Equal(got, want) {
+		t.Errorf("with -wan, the settings are %v, want %v", got, want)
+	}
+	if got := settingsAt(launch(t).line(`listens on (\S+)`)); maps.Equal(got, want) {
+		t.Errorf("without -wan, the settings are also %v", got)
+	}
 }
 
 // A member may publish 1 MiB under each of many keys. The lines stay short, and tell of every change.
