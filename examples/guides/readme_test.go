@@ -4,40 +4,41 @@ package guides
 
 import (
 	"context"
-	"errors"
+	"log"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/transport"
 )
 
-func TestTheOverviewElectsALeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for the voters' quiet period")
-	}
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	var leaders atomic.Int32
+func TestTheOverviewShowsMembersValuesAndQuorum(t *testing.T) {
+	testkit.SkipIfShort(t)
 	var nodes sync.WaitGroup
-	addrs := freeAddrs(t, 3)
-	for i, name := range []string{"a", "b", "c"} {
+	defer nodes.Wait()
+	addrs := freeAddrs(t, 2)
+	start := func(name, addr, role string, out *testkit.Log) (stop func()) {
+		ctx, stop := context.WithCancel(t.Context())
 		nodes.Go(func() {
-			err := overview(ctx, name, addrs[i], addrs, func(ctx context.Context, _ int64) error {
-				leaders.Add(1)
-				stop()
-				<-ctx.Done()
-				return ctx.Err()
-			})
-			if !errors.Is(err, context.Canceled) {
+			if err := overview(ctx, log.New(out, "", 0), name, addr, addrs, role); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		})
+		return stop
 	}
-	if nodes.Wait(); leaders.Load() != 1 {
-		t.Errorf("%d leaders, want 1", leaders.Load())
+	var a, b testkit.Log
+	stopA := start("a", addrs[0], "web", &a)
+	defer stopA()
+	stopB := start("b", addrs[1], "cache", &b)
+	defer stopB()
+	await := func(out *testkit.Log, text string) {
+		testkit.Eventually(t, text, func() bool { return out.Count(text) > 0 })
 	}
+	await(&b, "a joined map[role:web]")
+	await(&a, "b joined map[role:cache]")
+	await(&a, "quorum: true")
+	stopB()
+	await(&a, "b gone: left map[role:cache] quorum: false")
 }
 
 // freeAddrs returns loopback addresses whose ports were free a moment ago.
