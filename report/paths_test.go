@@ -185,3 +185,18 @@ func TestALinkIsConfirmedWhicheverEndIsBlamed(t *testing.T) {
 		}
 	}
 }
+
+// In a large cluster, one end of a link may have been silent for minutes before the link was cut.
+func TestADirectionWorksOnlyIfATestHasArrived(t *testing.T) {
+	now := time.Now()
+	end := func(name, peer string, silence time.Duration) report.Reply {
+		tested := report.Member{Name: peer, State: report.Alive, Path: report.Nothing, Heard: now.Add(-silence)}
+		return report.Reply{Answer: report.Answer{Name: name, Joined: true, Time: now, Members: []report.Member{tested}}}
+	}
+	for silence, want := range map[time.Duration]string{29 * time.Second: "one-way block", 31 * time.Second: "two-way block"} {
+		c := report.Cluster{Nodes: []report.Reply{end("a", "b", silence), end("b", "a", 3*time.Minute)}}
+		if found := c.Findings(nil); len(found) != 1 || found[0].Kind != want {
+			t.Errorf("a has heard from b %v ago: got %+v, want %s", silence, found, want)
+		}
+	}
+}
