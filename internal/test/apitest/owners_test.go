@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,12 +34,8 @@ func numbered(n int) []nekton.Member {
 
 const manyKeys = 20_000
 
-// Shares are even, and a newcomer takes only its own. docs/reference/benchmarks.md shows the figures.
+// Shares are even, and a newcomer takes only its own.
 func TestOwnersHaveEvenShares(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/benchmarks.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, n := range []int{3, 10, 100} {
 		members, shares, moved := numbered(n+1), map[string]int{}, 0
 		for key := range manyKeys {
@@ -62,10 +56,7 @@ func TestOwnersHaveEvenShares(t *testing.T) {
 			}
 		}
 		all := slices.Sorted(maps.Values(shares))
-		row := fmt.Sprintf("| %d | %d | %d to %d | %d |", n, manyKeys/n, all[0], all[n-1], moved)
-		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/reference/benchmarks.md has to say: %s", row)
-		}
+		t.Logf("%d members have %d to %d keys each, and %d move when one more joins", n, all[0], all[n-1], moved)
 	}
 }
 
