@@ -75,8 +75,8 @@ func (s *survey) kindOf(name string) kind {
 	return k
 }
 
-// maxWitnesses is how many nodes besides the first addKinds asks for metadata.
-const maxWitnesses = 3
+// maxMetadataQueries is how many nodes besides the first addKinds asks for metadata.
+const maxMetadataQueries = 3
 
 // addKinds adds metadata to the replies of AskAll, if the name of a failed member suggests that it has a replacement. The first node may
 // have started after the failure, so the oldest nodes are asked for what it lacks.
@@ -93,13 +93,13 @@ func addKinds(ctx context.Context, from Source, replies []Reply) {
 	byAge := slices.SortedStableFunc(slices.Values(replies[1:]), func(a, b Reply) int { return a.Began.Compare(b.Began) })
 	asked := 0
 	for _, r := range byAge {
-		if asked == maxWitnesses || !slices.ContainsFunc(r.Members, func(m Member) bool { return wanted[m.Name] }) {
+		if asked == maxMetadataQueries || !slices.ContainsFunc(r.Members, func(m Member) bool { return wanted[m.Name] }) {
 			continue
 		}
 		asked++
-		witness := ask(ctx, from, "", Question{Summary: true, Of: r.Name})
-		if witness.Err == nil && !witness.Stranger && !witness.Truncated {
-			copyValues(r.Members, &witness.Answer, wanted)
+		reply := ask(ctx, from, "", Question{Summary: true, Of: r.Name})
+		if reply.Err == nil && !reply.Stranger && !reply.Truncated {
+			copyValues(r.Members, &reply.Answer, wanted)
 		}
 	}
 }
