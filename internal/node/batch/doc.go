@@ -33,7 +33,7 @@
 //	│ standby │                                                  │ collecting │
 //	└─────────┘ ◀───────── it yields to another series ───────── └────────────┘
 //	      ▲                        ┌─────────┐                          │ changes are rare, too many, or mostly gossiped,
-//	      └───── 25 intervals ──── │ resting │ ◀────────────────────────┘ or the member is no longer a candidate
+//	      └───── 25 intervals ──── │ resting │ ◀────────────────────────┘ or the member is no longer eligible
 //	                               └─────────┘
 //
 // # Design
