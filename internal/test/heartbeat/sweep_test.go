@@ -112,15 +112,26 @@ func TestALongGossipIntervalStartsNoBatchesForFewChanges(t *testing.T) {
 }
 
 // A change that waits for its batch must not look like a divergence, for which each node would open a connection every 2 s. A batch in
-// flight still does, and in some runs the probes keep meeting one.
+// flight does look like one, so this network has no latency. About one run in twenty has push-pulls even so, and every run does if the
+// fingerprint covers the waiting changes. The test therefore judges the majority of its runs.
 func TestAChangeThatWaitsForItsBatchCausesNoPushPull(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for range 12 {
-		r := load{api: "gossip", nodes: 8, size: 100, period: 190 * time.Millisecond}.measure(t)
-		if r.connections < 0.05 {
-			return
-		}
+	const (
+		majority       = 7    // of 13 runs
+		maxConnections = 0.05 // per node and second; a tenth of what a lasting divergence causes
+	)
+	l := load{api: "gossip", nodes: 8, size: 100, period: 190 * time.Millisecond, network: (*cluster).Heal}
+	var quiet, busy int
+	for quiet < majority && busy < majority {
+		r := l.measure(t)
 		t.Log(r)
+		if r.connections < maxConnections {
+			quiet++
+		} else {
+			busy++
+		}
 	}
-	t.Error("every run has push-pulls")
+	if busy == majority {
+		t.Errorf("%d of %d runs have push-pulls", busy, quiet+busy)
+	}
 }
