@@ -138,6 +138,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		singleFault(pauses, 176424447),
 		singleFault(hostFailures, 176424461),
 		singleFault(hostFailures, 176424500),
+		singleFault(reusedAddress, 126000001),
 		singleFault(strays, 99877085),
 		singleFault(partitions, 220022258),
 		singleFault(brokenLinks, 167171372),
