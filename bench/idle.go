@@ -17,12 +17,14 @@ func (b *bench) measureRest(start kind) rest {
 	size := b.size
 	all, _ := b.startOnLoopback(start)
 	defer stopAll(all)
+	knowsMost := func(m peer) bool { return m.known() >= size.members*9/10 } // memberlist misses some until its next push-pull
+	until(b.T, time.Now(), all, knowsMost)
 	time.Sleep(size.window) // until all news is told
 	cpu, garbage := used()
 	time.Sleep(size.window)
 	moreCPU, moreGarbage := used()
 	for _, m := range all {
-		if m.known() < size.members*9/10 { // memberlist misses some until its next push-pull
+		if !knowsMost(m) {
 			b.Fatalf("a member knows %d of %d", m.known(), size.members)
 		}
 	}
