@@ -36,7 +36,7 @@ func conditions() []condition {
 
 func freeze(w *world) {
 	for _, n := range w.victims() {
-		n.wire.frozen.Store(true)
+		n.socket.frozen.Store(true)
 	}
 }
 

@@ -50,8 +50,8 @@ func (w *world) victims() []*node { return w.nodes[w.condition.healthy:] }
 
 func (w *world) measure() outcome {
 	for _, n := range w.healthy() {
-		n.wire.bytes.Store(0)
-		n.wire.dials.Store(0)
+		n.socket.bytes.Store(0)
+		n.socket.dials.Store(0)
 	}
 	w.mu.Lock()
 	w.expected, w.delays = 0, nil
@@ -64,8 +64,8 @@ func (w *world) measure() outcome {
 	defer w.mu.Unlock()
 	o := outcome{FalseFailures: float64(w.falseFailures)}
 	for _, n := range w.healthy() {
-		o.Bytes += float64(n.wire.bytes.Load()) / nodeSeconds
-		o.Connections += float64(n.wire.dials.Load()) / nodeSeconds * 60
+		o.Bytes += float64(n.socket.bytes.Load()) / nodeSeconds
+		o.Connections += float64(n.socket.dials.Load()) / nodeSeconds * 60
 	}
 	delivered := len(w.delays)
 	if w.expected > 0 {
