@@ -60,3 +60,32 @@ func TestTheFirstBroadcastInAQuietClusterWaitsOneIntervalAtMost(t *testing.T) {
 		}
 	})
 }
+
+// Each broadcast goes to three of six peers, so a peer misses all 30 by chance once in a billion times.
+func TestBroadcastsThatNoNodeRelaysReachRandomPeers(t *testing.T) {
+	for name, next := range map[string]func(*Memberlist){
+		"alone":             func(*Memberlist) {},
+		"before UpdateNode": func(m *Memberlist) { _ = m.UpdateNode(0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes, programs := newLAN(t).startPrograms(7)
+				time.Sleep(10 * time.Second)
+				for range 30 {
+					for i, p := range programs[:3] {
+						p.queue.QueueBroadcast(message(fmt.Sprint(i)))
+						next(nodes[i])
+						time.Sleep(710 * time.Millisecond)
+					}
+				}
+				for sender := range 3 {
+					for i, p := range programs {
+						if i != sender && !p.has(fmt.Sprint("message ", sender)) {
+							t.Errorf("node %d never hears node %d", i, sender)
+						}
+					}
+				}
+			})
+		})
+	}
+}

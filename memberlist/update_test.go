@@ -3,6 +3,8 @@
 package memberlist
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -86,6 +88,40 @@ func TestAQuickRestartAnnouncesItsNewVersions(t *testing.T) {
 				return slices.ContainsFunc(a.Members(), func(n *Node) bool { return n.Name == "b" && n.DCur == version })
 			})
 			_ = b.Shutdown()
+		}
+	})
+}
+
+func TestUpdateNodeSucceedsWithinASecondOnALAN(t *testing.T) {
+	for _, size := range []int{2, 3, 7} {
+		for _, pause := range []time.Duration{100 * time.Millisecond, 1100 * time.Millisecond} {
+			t.Run(fmt.Sprint(size, " nodes, every ", pause), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					nodes, programs := newLAN(t).startPrograms(size)
+					var calls sync.WaitGroup
+					for i := range 20 {
+						calls.Go(func() {
+							programs[0].setMeta(fmt.Sprint(i))
+							if err := nodes[0].UpdateNode(time.Second); err != nil {
+								t.Errorf("call %d: %v", i, err)
+							}
+						})
+						time.Sleep(pause)
+					}
+					calls.Wait()
+					eventually(t, "all have the last update", func() bool { return allShow(nodes, "n0", "19") })
+				})
+			})
+		}
+	}
+}
+
+func TestUpdateNodeFailsIfItsCopiesTakeLongerThanItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := newLAN(t).startPrograms(2)
+		time.Sleep(10 * time.Second)
+		if err := nodes[0].UpdateNode(150 * time.Millisecond); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("UpdateNode returns %v", err)
 		}
 	})
 }
