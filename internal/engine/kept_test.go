@@ -33,6 +33,8 @@ type pair struct {
 	client, server *engine.Engine
 	dialed, open   atomic.Int32 // connections of the client
 	handled        atomic.Int32
+	dialsHang      atomic.Bool
+	hung           atomic.Int32 // dials
 }
 
 func withPair(t *testing.T, test func(p *pair)) {
@@ -121,6 +123,11 @@ type countingHost struct {
 }
 
 func (h countingHost) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if h.p.dialsHang.Load() {
+		h.p.hung.Add(1)
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	conn, err := h.Network.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
