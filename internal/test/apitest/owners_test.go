@@ -132,6 +132,33 @@ func TestANodeChoosesTheSameOwnersAsTheFunction(t *testing.T) {
 	})
 }
 
+func TestTheLastMemberOwnsEveryKeyWhileItCloses(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		n := c.nodes[0]
+		self, _ := n.Member("n0")
+		expectSelf := func(when string) {
+			owners := n.Owners("key", 2)
+			if len(owners) != 1 || owners[0].Name != self.Name || owners[0].Addr != self.Addr || owners[0].State != nekton.Left {
+				t.Errorf("%s, the owners are %v", when, owners)
+			}
+		}
+		n.Handle("locate", func(nekton.Message) ([]byte, error) {
+			time.Sleep(50 * time.Millisecond)
+			expectSelf("during Close")
+			return nil, nil
+		})
+		time.AfterFunc(time.Millisecond, func() { _ = n.Close() })
+		if _, err := n.Ask(c.Context(), "n0", "locate", nil); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(time.Hour)
+		expectSelf("after Close")
+		if owners := n.Owners("key", 0); len(owners) > 0 {
+			t.Errorf("for a count of 0, the owners are %v", owners)
+		}
+	})
+}
+
 // While their lists differ, members may choose other owners. docs/reference/benchmarks.md has the figures, which -v prints.
 func TestOwnersDifferForSeconds(t *testing.T) {
 	testkit.SkipIfShort(t)
