@@ -58,6 +58,32 @@ func TestCutLinksAreFoundAmong50Nodes(t *testing.T) {
 	}
 }
 
+// A node tests only four accused members, so the nodes have to choose different ones.
+func TestEachOfManyFailedMembersGetsItsCause(t *testing.T) {
+	for _, c := range []struct{ running, blocked, crashed int }{{4, 4, 0}, {4, 5, 0}, {4, 1, 4}, {3, 2, 7}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			play(t, false, c.running+c.blocked+c.crashed, 3, func(w *world) {
+				blocked := w.names[c.running:][:c.blocked]
+				for _, name := range blocked {
+					w.Firewall(link{To: name, OneWay: true})
+					time.Sleep(10 * time.Second)
+				}
+				time.Sleep(40 * time.Second)
+				for _, name := range w.names[c.running+c.blocked:] {
+					w.stop(name, false)
+				}
+				time.Sleep(40 * time.Second)
+				found := w.doctor(w.client("laptop", "n00"))
+				for _, name := range blocked {
+					if !slices.ContainsFunc(found, func(f report.Finding) bool { return f.Kind == "one-way block" && slices.Contains(f.Members, name) }) {
+						w.t.Errorf("the firewall of %s is missing in\n%s", name, describe(found))
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestBlockedUDPEverywhereIsOneFinding(t *testing.T) {
 	for _, size := range []int{3, 4, 9, 10, 24} {
 		play(t, false, size, 3, func(w *world) {
