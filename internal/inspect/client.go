@@ -44,7 +44,7 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 		}
 	}
 	if err != nil {
-		return a, err
+		return a, WithEnd(ctx, err)
 	}
 	err = c.Wire.ParseFrame(b, &answer)
 	if err != nil && !errors.Is(err, wirev2.ErrCluster) {
@@ -66,6 +66,26 @@ func (c *Client) Query(ctx context.Context, address string, q report.Question) (
 	}
 	return a, &engine.RefusedError{Reason: logs.Sentence(answer.Refusal)}
 }
+
+// WithEnd makes the error of a query also wrap the error and the cause of ctx, if that has ended. The text stays the same, because it is
+// the diagnosis, which findings quote.
+func WithEnd(ctx context.Context, err error) error {
+	end := ctx.Err()
+	if deadline, ok := ctx.Deadline(); ok && end == nil && time.Until(deadline) <= 0 {
+		end = context.DeadlineExceeded // A dial can notice the deadline before the context does.
+	}
+	if end == nil {
+		return err
+	}
+	return &endedError{err, errors.Join(end, context.Cause(ctx))}
+}
+
+type endedError struct {
+	error
+	end error
+}
+
+func (e *endedError) Unwrap() []error { return []error{e.error, e.end} }
 
 // exchange sends a frame, and returns the response frame.
 func (c *Client) exchange(ctx context.Context, address string, frame []byte) (response []byte, err error) {

@@ -92,7 +92,7 @@ func (in *Inspector) ServeQuery(s *transport.Stream, framing seal.Framing, f *sw
 func (in *Inspector) Answer(ctx context.Context, q report.Question) (report.Answer, error) {
 	state, err := in.answerState(ctx, q, true)
 	if err != nil {
-		return report.Answer{}, err
+		return report.Answer{}, WithEnd(ctx, err)
 	}
 	return answerIn(state)
 }

@@ -355,6 +355,37 @@ func TestStrangersDoNotLockOutTheOperator(t *testing.T) {
 	})
 }
 
+func TestInspectWrapsTheEndOfItsContext(t *testing.T) {
+	virtual(t, 3, nil, func(c *cluster) {
+		c.Split([]string{"n1"})
+		c.Pause("n2")
+		cause := errors.New("the caller gave up")
+		visitor := nekton.Config{Network: c.Host("laptop")}
+		for _, q := range []struct {
+			from        report.Source
+			address, of string
+			want        error
+		}{
+			{c.nodes[0], "n1", "", report.ErrNoHost},
+			{c.nodes[0], "", "n1", report.ErrNoHost},
+			{visitor, "n2", "", report.ErrHangs},
+		} {
+			ctx, stop := context.WithTimeoutCause(c.Context(), time.Second/10, cause)
+			defer stop()
+			_, err := q.from.Inspect(ctx, q.address, report.Question{Of: q.of})
+			if !errors.Is(err, q.want) || !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, cause) {
+				c.Errorf("after a deadline: %v", err)
+			}
+			ctx, cancel := context.WithCancelCause(c.Context())
+			time.AfterFunc(time.Second/10, func() { cancel(cause) })
+			_, err = q.from.Inspect(ctx, q.address, report.Question{Of: q.of})
+			if !errors.Is(err, context.Canceled) || !errors.Is(err, cause) {
+				c.Errorf("after a cancellation: %v", err)
+			}
+		}
+	})
+}
+
 // The host of one address may be down, and its error hides nothing about the others.
 func TestOneAddressThatAnswersIsEnoughToAsk(t *testing.T) {
 	virtual(t, 2, nil, func(c *cluster) {
