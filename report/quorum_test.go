@@ -76,9 +76,11 @@ func TestQuorumIsReportedFirst(t *testing.T) {
 			want: []string{"Quorum lost on n1,n2: 2 of 5 voters available, 3 needed. Missing: n3,n4,n5 (unreachable). " +
 				"If this is a network partition, {n3,n4,n5} may have quorum", "Host unreachable: n3 (10.0.0.3:7946), n4 (10.0.0.4:7946), n5 ("}},
 		{name: "a partition into equal halves", voters: all[:4], outside: true, quorum: "none",
-			fault:  func(w *world) { leave("n5")(w); w.Split(all[:2]) },
-			advice: "(n3,n4) are stopped, or can have no quorum by their own list and nobody takes this step on their side: remove them",
-			want:   []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
+			fault: func(w *world) { leave("n5")(w); w.Split(all[:2]) },
+			advice: "(n3,n4) are stopped: remove them on every remaining node. Call Node.SetVoters only once you are sure, or both sides can " +
+				"have quorum. You may treat running voters as stopped if two conditions both hold. First, their own list cannot give them quorum. " +
+				"Second, nobody takes this step on their side",
+			want: []string{"Quorum lost on n1,n2: 2 of 4", "Quorum lost on n3,n4: 2 of 4", "Network partition: {n1,n2} cannot reach {n3,n4}"}},
 		{name: "equally long voter lists", voters: all[:2], quorum: "none",
 			fault: func(w *world) { w.nodes["n4"].SetVoters("n4", "n5"); w.nodes["n5"].SetVoters("n4", "n5") },
 			want: []string{
