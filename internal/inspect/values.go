@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/nekton-go/nekton/internal/inspect/pathtest"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )
@@ -67,7 +68,7 @@ func show(v Value) (shown any, cost int) {
 const maxExcerpt = 64 << 10
 
 // ExcerptLifetime is how long an Excerpt is needed: for as long as the failure is reported.
-const ExcerptLifetime = recentFailure
+const ExcerptLifetime = pathtest.RecentFailure
 
 // An Excerpt is what queries show of a failed member's metadata. It outlasts that, as the evidence of which members can replace it.
 type Excerpt map[string]Value
