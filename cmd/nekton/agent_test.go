@@ -231,8 +231,11 @@ func TestAnAgentWhoseDepartureNobodyConfirms(t *testing.T) {
 
 func TestAnAgentThatCannotRun(t *testing.T) {
 	a := launch(t, "-name", "a")
-	if code, _, errs := runs(t, "agent", "-listen", a.line(`listens on (\S+)`)); code != exitFailed ||
-		!strings.Contains(errs, "address already in use") {
+	inUse := "address already in use"
+	if runtime.GOOS == "windows" {
+		inUse = syscall.Errno(10048).Error() // WSAEADDRINUSE
+	}
+	if code, _, errs := runs(t, "agent", "-listen", a.line(`listens on (\S+)`)); code != exitFailed || !strings.Contains(errs, inUse) {
 		t.Errorf("exits with %d: %s", code, errs)
 	}
 	// A supervisor starts it again and again. So it must not become a member first, and fail for the others each time.
