@@ -169,17 +169,3 @@ func (c *command) parse(help string) (rest []string, err error) {
 		rest = append(rest, c.Arg(0))
 	}
 }
-
-// read reads what the user has named, until ctx ends: it may be a terminal, or a pipe to which nobody writes.
-func read(ctx context.Context, all func() ([]byte, error)) ([]byte, error) {
-	var text []byte
-	var err error
-	done := make(chan struct{})
-	go func() { defer close(done); text, err = all() }()
-	select {
-	case <-done:
-		return text, err
-	case <-ctx.Done():
-		return nil, errInterrupted
-	}
-}
