@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -53,6 +54,10 @@ func TestLingerWaitsOnlyWhileItsVoteIsNeeded(t *testing.T) {
 					test.later(e)
 				}
 				e.holds.Wait()
+				synctest.Wait()
+				if lines := e.log.Count("still voting"); lines > 1 || (lines == 1) != (test.want > 0) {
+					t.Errorf("Linger logs %d lines for a wait of %v", lines, test.want)
+				}
 			})
 		})
 	}
