@@ -67,3 +67,38 @@ func TestValuesOutliveTheirOwners(t *testing.T) {
 		read("after a crash", 2*keys)
 	})
 }
+
+func TestValuesThatAreReadOutliveARollingRestartAndAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 20
+		loaded, caches := 0, map[string]*cache{}
+		c := nektontest.NewCluster(t, func(c nekton.Config) (*nekton.Node, error) {
+			node, err := nekton.Start(c)
+			if err == nil {
+				caches[c.Name] = newCache(node, func(string) []byte { loaded++; return nil })
+			}
+			return node, err
+		}, "a", "b", "c")
+		readAll := func() {
+			for key := range keys {
+				began := time.Now()
+				caches["a"].get(t.Context(), fmt.Sprint(key))
+				if took := time.Since(began); took > 400*time.Millisecond {
+					t.Errorf("a read takes %v", took)
+				}
+			}
+		}
+		c.WaitAgreed()
+		readAll()
+		for _, name := range []string{"a", "b", "c"} {
+			c.Restart(name)
+			c.WaitAgreed()
+			readAll()
+		}
+		c.Pause("b")
+		readAll()
+		if loaded != keys {
+			t.Errorf("%d values were loaded %d times", keys, loaded)
+		}
+	})
+}

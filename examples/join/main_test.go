@@ -100,3 +100,14 @@ func TestNodesMeetByRecordsAndByACommand(t *testing.T) {
 		}
 	}
 }
+
+// The script's child runs until its output is closed, or for 30 s.
+func TestAHungScriptEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	defer cancel()
+	began := time.Now()
+	_, err := output(ctx, []string{"sh", "-c", "for i in $(seq 30); do echo || exit; sleep 1; done & wait"})
+	if took := time.Since(began); err == nil || took > 20*time.Second {
+		t.Errorf("output returns %v after %v", err, took)
+	}
+}

@@ -5,6 +5,9 @@
 //	go run ./examples/limit -listen localhost:7002 -http localhost:8002 localhost:7001
 //
 // Then run curl localhost:8001 and curl localhost:8002, eleven times in total.
+//
+// The limit is approximate. A member that restarts forgets the requests that it has allowed, so each restart can give a client up to ten
+// more in that minute. During a network partition, each side allows ten, and so does a member that has not joined yet.
 package main
 
 import (
@@ -81,6 +84,7 @@ func (l *limiter) publish(ctx context.Context) {
 }
 
 // follow tracks the counts of the other members. A member's count applies until the minute ends, even if the member has failed or left.
+// But a restarted member replaces its count, and a new one never learns the counts of those that are gone.
 func (l *limiter) follow(ctx context.Context) {
 	for v := range nekton.Watch[count](ctx, l.node, "count") {
 		if v.Err == nil && v.Member.Name != l.node.Name() {

@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,19 +15,34 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
+// A server is the application on one host.
+type server struct {
+	*nekton.Node
+	*limiter
+	stop func()
+}
+
+func (s server) Close() error {
+	s.stop()
+	return s.Node.Close()
+}
+
+func start(c nekton.Config) (server, error) {
+	node, err := nekton.Start(c)
+	if err != nil {
+		return server{}, err
+	}
+	l := &limiter{node: node, others: map[string]count{}}
+	ctx, cancel := context.WithCancel(context.Background())
+	var group sync.WaitGroup
+	group.Go(func() { l.publish(ctx) })
+	group.Go(func() { l.follow(ctx) })
+	return server{node, l, func() { cancel(); group.Wait() }}, nil
+}
+
 func TestAllShareOneLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var limiters []*limiter
-		var group sync.WaitGroup
-		defer group.Wait()
-		ctx, stop := context.WithCancel(t.Context())
-		defer stop()
-		for _, node := range nektontest.NewCluster(t, nekton.Start, "a", "b", "c").Running() {
-			l := &limiter{node: node, others: map[string]count{}}
-			group.Go(func() { l.publish(ctx) })
-			group.Go(func() { l.follow(ctx) })
-			limiters = append(limiters, l)
-		}
+		limiters := slices.Collect(maps.Values(nektontest.NewCluster(t, start, "a", "b", "c").Running()))
 		time.Sleep(10 * time.Second)
 		for minute := range 3 {
 			allowed := 0
@@ -40,5 +57,29 @@ func TestAllShareOneLimit(t *testing.T) {
 			}
 			time.Sleep(30 * time.Second)
 		}
+	})
+}
+
+func TestOnlyARestartForgetsAMembersCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, start, "a", "b", "c")
+		expect := func(when, name string, want int) {
+			time.Sleep(3 * time.Second)
+			allowed := 0
+			for c.Running()[name].allow("client") {
+				allowed++
+			}
+			if allowed != want {
+				t.Errorf("%s, %s allows %d requests, want %d", when, name, allowed, want)
+			}
+			time.Sleep(time.Second)
+		}
+		expect("at first", "a", limit)
+		c.Restart("b")
+		expect("after a restart of b", "b", 0)
+		c.Crash("a")
+		expect("after a crash of a", "b", 0)
+		c.Start("a")
+		expect("after a restart of a", "b", limit)
 	})
 }

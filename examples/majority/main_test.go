@@ -30,3 +30,19 @@ func TestTheMinorityRefusesWrites(t *testing.T) {
 		}
 	})
 }
+
+func TestTheMinorityServesReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "store-0", "store-1")
+		c.Crash("store-1")
+		time.Sleep(10 * time.Second)
+		store := guard(c.Running()["store-0"], http.NotFoundHandler())
+		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
+			response := httptest.NewRecorder()
+			store.ServeHTTP(response, httptest.NewRequest(method, "/key", nil))
+			if response.Code == http.StatusServiceUnavailable {
+				t.Errorf("%s is rejected: %s", method, response.Body)
+			}
+		}
+	})
+}

@@ -3,6 +3,8 @@
 //
 //	go run ./examples/messages -listen localhost:7001
 //	go run ./examples/messages -listen localhost:7002 localhost:7001
+//
+// A process misses the broadcasts from before it joined, and those of a long partition. docs/messaging.md shows how a cache handles that.
 package main
 
 import (
@@ -39,21 +41,21 @@ func main() {
 	defer stop()
 	listen := flag.String("listen", "", "address to listen on")
 	flag.Parse()
-	node, err := nekton.Start(nekton.Config{Listen: *listen, Join: flag.Args()})
+	c := &cache{data: map[string]string{"user/17": "Ada", "user/18": "Grace"}}
+	node, err := nekton.Start(nekton.Config{Listen: *listen, Join: flag.Args(), Handlers: map[string]nekton.Handler{
+		"invalidate": {Func: func(m nekton.Message) ([]byte, error) {
+			c.drop(string(m.Body))
+			fmt.Printf("%s invalidated %s\n", m.From, m.Body)
+			return nil, nil
+		}},
+		"size": {Func: func(nekton.Message) ([]byte, error) {
+			return fmt.Append(nil, c.size()), nil
+		}},
+	}})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer node.Close()
-
-	c := &cache{data: map[string]string{"user/17": "Ada", "user/18": "Grace"}}
-	node.Handle("invalidate", func(m nekton.Message) ([]byte, error) {
-		c.drop(string(m.Body))
-		fmt.Printf("%s invalidated %s\n", m.From, m.Body)
-		return nil, nil
-	})
-	node.Handle("size", func(nekton.Message) ([]byte, error) {
-		return fmt.Append(nil, c.size()), nil
-	})
 	if err := node.WaitJoined(ctx); err != nil {
 		log.Print(err)
 		return
@@ -74,5 +76,6 @@ func main() {
 	if err := node.Broadcast("invalidate", []byte("user/17")); err != nil {
 		log.Print(err)
 	}
-	<-ctx.Done()
+	for range node.Events(ctx) { // ends on a signal, or when a newer process takes this node's name
+	}
 }

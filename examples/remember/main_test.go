@@ -24,7 +24,7 @@ func TestPeersAreRemembered(t *testing.T) {
 		var group sync.WaitGroup
 		start := func(ctx context.Context, name, host string) {
 			group.Go(func() {
-				c := nekton.Config{Name: name, Join: []string{"seed"}, Network: network.Host(host)}
+				c := nekton.Config{Cluster: "ours", Name: name, Join: []string{"seed"}, Network: network.Host(host)}
 				if err := run(ctx, c, filepath.Join(dir, name)); err != nil {
 					t.Log(err) // no peer confirms the last leave
 				}
@@ -43,7 +43,7 @@ func TestPeersAreRemembered(t *testing.T) {
 			start(ctx, name, host)
 			time.Sleep(time.Minute)
 		}
-		node, err := nekton.Start(nekton.Config{Name: "watcher", Join: []string{"c"}, Network: network.Host("watcher")})
+		node, err := nekton.Start(nekton.Config{Cluster: "ours", Name: "watcher", Join: []string{"c"}, Network: network.Host("watcher")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,4 +61,24 @@ func TestPeersAreRemembered(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnotherServiceAtARememberedAddressStaysApart(t *testing.T) {
+	for _, cluster := range []string{"ours", ""} {
+		file := filepath.Join(t.TempDir(), "peers")
+		synctest.Test(t, func(t *testing.T) {
+			others := nektontest.NewCluster(t, nekton.Start, "x", "y")
+			others.WaitAgreed()
+			x := others.Running()["x"]
+			if err := remember(x.Members(), file); err != nil {
+				t.Fatal(err)
+			}
+			ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer stop()
+			err := run(ctx, nekton.Config{Cluster: cluster, Name: "a", Network: others.Host("a")}, file)
+			if met := append(x.Members(), x.Gone()...); len(met) != 2 || (err != nil) != (cluster == "") {
+				t.Errorf("with the cluster name %q, the other service has met %v: %v", cluster, met, err)
+			}
+		})
+	}
 }

@@ -23,29 +23,33 @@ type scheduler struct {
 
 func (s scheduler) Close() error {
 	s.stop()
-	err := s.Node.Close()
 	<-s.done
-	return err
+	return leave(s.Node, lease.New(s.Node))
 }
 
-// No job runs twice in a second, whatever fails.
+// startCluster starts three schedulers, whose job is to call run.
+func startCluster(t *testing.T, run func(name string)) *nektontest.Cluster[scheduler] {
+	start := func(c nekton.Config) (scheduler, error) {
+		node, err := nekton.Start(c)
+		if err != nil {
+			return scheduler{}, err
+		}
+		ctx, stop := context.WithCancel(context.Background())
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			_ = schedule(ctx, lease.New(node), func(int64) { run(c.Name) })
+		}()
+		return scheduler{node, stop, done}, nil
+	}
+	return nektontest.NewCluster(t, start, "a", "b", "c")
+}
+
+// No job runs twice in a second under random faults. Their pauses stop only a host's traffic, and not its goroutines.
 func TestTheJobRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ran := make(chan string, 1000)
-		start := func(c nekton.Config) (scheduler, error) {
-			node, err := nekton.Start(c)
-			if err != nil {
-				return scheduler{}, err
-			}
-			ctx, stop := context.WithCancel(context.Background())
-			done := make(chan struct{})
-			go func() {
-				defer close(done)
-				_ = schedule(ctx, lease.New(node), func(int64) { ran <- c.Name })
-			}()
-			return scheduler{node, stop, done}, nil
-		}
-		c := nektontest.NewCluster(t, start, "a", "b", "c")
+		c := startCluster(t, func(name string) { ran <- name })
 		last, by := time.Now(), ""
 		c.RandomFaults(1, time.Hour, func() error {
 			for len(ran) > 0 {
@@ -59,6 +63,43 @@ func TestTheJobRunsOnce(t *testing.T) {
 		})
 		if time.Since(last) > time.Minute {
 			t.Errorf("nobody has run the job for %v", time.Since(last))
+		}
+	})
+}
+
+func TestTheJobKeepsRunningThroughARollingRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ran := make(chan time.Time, 1000)
+		c := startCluster(t, func(string) { ran <- time.Now() })
+		c.Delay(nektontest.Link{}, time.Millisecond/4, 2*time.Millisecond)
+		last := <-ran
+		for _, name := range []string{"a", "b", "c"} {
+			c.Restart(name)
+			time.Sleep(2 * time.Second)
+		}
+		for end := time.Now(); last.Before(end); {
+			next := <-ran
+			if gap := next.Sub(last); gap > ttl {
+				t.Errorf("the job has paused for %v", gap)
+			}
+			last = next
+		}
+	})
+}
+
+// A tick and the end of the context are both due, as after a pause. A select chooses between them at random.
+func TestAnOverdueTickStartsNoJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leases := lease.New(nektontest.NewCluster(t, nekton.Start, "a").Running()["a"])
+		for range 20 {
+			ctx, stop := context.WithCancel(t.Context())
+			_ = schedule(ctx, leases, func(int64) {
+				if ctx.Err() != nil {
+					t.Error("a job has started after the end of its context")
+				}
+				stop()
+				time.Sleep(2 * time.Second)
+			})
 		}
 	})
 }

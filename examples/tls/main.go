@@ -3,9 +3,12 @@
 //
 //	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -keyout ca.key -out ca.pem
 //	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:nekton \
-//	  -keyout node.key -out node.pem
+//	  -addext basicConstraints=critical,CA:FALSE -keyout node.key -out node.pem
 //	go run ./examples/tls -listen localhost:7001
 //	go run ./examples/tls -listen localhost:7002 -join localhost:7001
+//
+// These nodes have no UDP, and notice a crashed process only as they would a lost host: after about five seconds, instead of a fraction of
+// a second. Config.Keys encrypts the traffic without that cost.
 package main
 
 import (
