@@ -22,9 +22,15 @@ func (e *Engine) checkSystem() {
 	peer, found := e.node.TakeForeign()
 	e.mu.Unlock()
 	if found && e.pace.Due("foreign") {
-		message := "nekton: ignoring a process of another cluster at the address of a former member; set Config.Cluster"
-		if e.cfg.Wire.Memberlist() {
+		var message string
+		switch {
+		case e.cfg.Wire.Memberlist():
 			message = "nekton: ignoring a process of another cluster at the address of a former member; set Config.Label"
+		case e.cfg.IsClusterSet:
+			message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute"
+		default:
+			message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute; " +
+				"if clusters share addresses, set Config.Cluster"
 		}
 		e.cfg.Logger.Warn(message, "addr", peer.Addr, "name", peer.Name)
 	}
