@@ -1,7 +1,7 @@
 // Command hello is the first program of the guides. It prints membership events, metadata and quorum. Start it in two terminals:
 //
-//	go run ./examples/hello -name a -listen localhost:7001
-//	go run ./examples/hello -name b -listen localhost:7002 localhost:7001
+//	go run ./examples/hello -name a -listen localhost:7001 localhost:7001 localhost:7002
+//	go run ./examples/hello -name b -listen localhost:7002 localhost:7001 localhost:7002
 package main
 
 import (
