@@ -70,7 +70,7 @@ func TestTheRateOfDiscover(t *testing.T) {
 	}{
 		{"a node becomes alone", []string{"s", "a"}, []string{"s"}, 19, 21},
 		{"a seed becomes alone", []string{"s", "a"}, []string{"a"}, 19, 21},
-		{"two nodes lose their seed", []string{"s", "a", "b"}, []string{"s"}, 20, 42},
+		{"two nodes lose their seed", []string{"s", "a", "b"}, []string{"s"}, 15, 30},
 		{"another seed is live", []string{"s", "a", "b"}, []string{"s", "a"}, 0, 0},
 	} {
 		for _, crashes := range []bool{false, true} {
