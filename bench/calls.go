@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/dgryski/go-rendezvous"
+	"github.com/hashicorp/memberlist"
 
 	"github.com/nekton-go/nekton"
 )
@@ -46,6 +47,8 @@ func (b *bench) callRows() {
 		listed := timeCalls(b.size.calls/100, func(string) { m.list.Members() }, func(string) { n.Members() })
 		b.percentiles("`Members` among {table/10}", func(i int) []float64 { return listed[i] })
 
+		b.loopRow(m.list, n)
+
 		_, p := b.place(b.size.table / 10)
 		b.alone("Owner of a key among {table/10} members in a `Placement`, p50 / p99",
 			p50p99(timeCalls(b.size.calls, func(key string) { p.Owners(key, 1) })[0]))
@@ -59,5 +62,34 @@ func (b *bench) callRows() {
 		}
 		b.alone("`Get` of a string, p50 / p99", p50p99(timeCalls(b.size.calls, get)[0]))
 		b.alone("`Get` of a string: allocations", plain(testing.AllocsPerRun(1000, func() { get("") })))
+	})
+	b.dropInMembersRows()
+}
+
+// loopRow measures a loop that reads the name of each member.
+func (b *bench) loopRow(theirs *memberlist.Memberlist, ours *nekton.Node) {
+	length := 0
+	took := timeCalls(b.size.calls/10, func(string) {
+		for _, m := range theirs.Members() {
+			length += len(m.Name)
+		}
+	}, func(string) {
+		for m := range ours.EachMember() {
+			length += len(m.Name)
+		}
+	})
+	b.percentiles("`EachMember` among {table/10}, against a loop over `Members`", func(i int) []float64 { return took[i] })
+}
+
+func (b *bench) dropInMembersRows() {
+	others := b.size.table/10 - 1
+	theirs, _, stop := newMute(others)
+	defer stop()
+	ours := b.dropInAmid(others)
+	calls := []func(string){func(string) { theirs.list.Members() }, func(string) { ours.Members() }}
+	took := timeCalls(b.size.calls/10, calls...)
+	b.percentiles("The drop-in's `Members` among {table/10}", func(i int) []float64 { return took[i] })
+	b.figure("The drop-in's `Members` among {table/10}: allocations", plain, func(i int) float64 {
+		return testing.AllocsPerRun(1000, func() { calls[i]("") })
 	})
 }

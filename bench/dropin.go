@@ -15,6 +15,7 @@ const linkedGroup = "linked"
 
 type linkedFigures struct {
 	Crash, HostFailure, Change, IdleBytes float64
+	LateAckBytes                          float64
 	Steady                                steadyFigures
 }
 
@@ -22,7 +23,8 @@ func (b *bench) measureLinked() {
 	var l life
 	b.virtual(func(t *testing.T) { l.live(t, kinds[0], b.size.members) })
 	steady := b.measureSteady(kinds[0], b.wholeCycle())
-	b.check(b.out.Encode(linkedFigures{median(l.deaths), median(l.losses), median(l.values), median(l.bytes), steady}))
+	lateAcks := b.lateAckBytes(kinds[0])
+	b.check(b.out.Encode(linkedFigures{median(l.deaths), median(l.losses), median(l.values), median(l.bytes), lateAcks, steady}))
 }
 
 // dropInRows builds this program with memberlist and with the drop-in, so that the same code drives both.
@@ -41,5 +43,7 @@ func (b *bench) dropInRows() {
 	b.figure("Drop-in: all member lists show a host failure", duration, func(i int) float64 { return f[i].HostFailure })
 	b.figure("Drop-in: one metadata change reaches every node", duration, func(i int) float64 { return f[i].Change })
 	b.figure("Drop-in, idle: bytes per node and second", bytes, func(i int) float64 { return f[i].IdleBytes })
+	b.figure("Drop-in, 12 idle members, round trips of 2 s: bytes per node and second", bytes,
+		func(i int) float64 { return f[i].LateAckBytes })
 	b.wholeCycleRows("Drop-in, 1 change/s: ", [2]steadyFigures{f[0].Steady, f[1].Steady})
 }

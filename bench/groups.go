@@ -85,6 +85,7 @@ func groups() []group {
 		{"accuracy", oneCore, (*bench).accuracyRows},
 		{"suspicion", oneCore, (*bench).suspicionRows},
 		{"conditions", oneCore, (*bench).conditionRows},
+		{"late-acks", oneCore, (*bench).lateAckRows},
 		{"tuned", oneCore, (*bench).tunedRows},
 		{"zones", oneCore, (*bench).zoneRows},
 		{"memory", oneCore, (*bench).memoryRows},

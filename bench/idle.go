@@ -2,9 +2,11 @@ package main
 
 import (
 	"runtime"
+	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton/bench/posix"
+	"github.com/nekton-go/nekton/nektontest"
 )
 
 // A rest is what a node costs on loopback while nothing happens, per second.
@@ -46,4 +48,21 @@ func (b *bench) idleRows() {
 	}
 	b.figure("Idle: allocations per node and second", bytes, func(i int) float64 { return rests[i].garbage })
 	b.figure("Idle: CPU time per node and second", duration, func(i int) float64 { return rests[i].cpu })
+}
+
+// lateAckBytes returns what an idle node among twelve sends per second, when round trips take longer than a protocol period.
+func (b *bench) lateAckBytes(start kind) (sent float64) {
+	b.virtual(func(t *testing.T) {
+		c := newCluster(t, start, 12)
+		defer c.stop()
+		time.Sleep(calm)
+		c.Delay(nektontest.Link{}, time.Second, time.Second)
+		_, sent = c.traffic(calm)
+	})
+	return sent
+}
+
+func (b *bench) lateAckRows() {
+	sent := [2]float64{b.lateAckBytes(kinds[0]), b.lateAckBytes(kinds[1])}
+	b.figure("12 idle members, round trips of 2 s: bytes per node and second", bytes, func(i int) float64 { return sent[i] })
 }

@@ -24,7 +24,7 @@ func main() {
 		exit(agents(os.Args[2:]))
 	}
 	size := flag.Int("agents", 64, "number of agents, a multiple of 8 and at least 24")
-	rest := flag.Duration("rest", 30*time.Second, "duration of the idle measurement")
+	rest := flag.Duration("rest", 30*time.Second, "how long a cluster settles; the idle measurement takes three times as long")
 	hang := flag.Duration("hang", time.Minute, "duration of the phase in which eight agents are paused repeatedly")
 	root := flag.String("write", "", "write the table into the repository in this `directory`")
 	flag.Parse()
@@ -84,6 +84,10 @@ func compare(size int, rest, hang time.Duration, root string) error {
 		}
 		f[i].variant = v
 	}
+	fmt.Fprintln(os.Stderr, "measuring: all idle clusters")
+	if err := measureIdle(f, size, rest); err != nil {
+		return err
+	}
 	lines := table(size, f, programs)
 	fmt.Println(strings.Join(lines, "\n"))
 	if root == "" {
@@ -141,15 +145,27 @@ const (
 	hangs  = "hangs" // the names of agents that hang begin with this
 )
 
+// start starts the processes of a cluster, which have yet to join. The second third is for pauses, and the last third for kills.
+func (v variant) start(size int) (processes []*process, err error) {
+	for i := range 3 * groups {
+		prefix := []string{"group", hangs, "victim"}[i/groups]
+		agents := 1
+		if i < groups {
+			agents = size/groups - 2
+		}
+		p, err := startProcess(v.programs[i%2], fmt.Sprintf("%s%d-", prefix, i), agents, v.fast)
+		if err != nil {
+			endAll(processes)
+			return nil, err
+		}
+		processes = append(processes, p)
+	}
+	return processes, nil
+}
+
 func measure(v variant, size int, rest, hang time.Duration) (f figures, err error) {
 	var processes []*process
-	end := func() {
-		for _, p := range processes {
-			p.end()
-		}
-		processes = nil
-	}
-	defer end()
+	defer func() { endAll(processes) }()
 	do := func(what ...any) (answers []string) {
 		if err == nil {
 			answers, err = all(processes, what...)
@@ -157,17 +173,12 @@ func measure(v variant, size int, rest, hang time.Duration) (f figures, err erro
 		return answers
 	}
 	for range joins {
-		end()
-		for i := range 3 * groups { // the second third will be paused, and the last third killed
-			prefix, agents := []string{"group", hangs, "victim"}[i/groups], 1
-			if i < groups {
-				agents = size/groups - 2
-			}
-			p, err := startProcess(v.programs[i%2], fmt.Sprintf("%s%d-", prefix, i), agents, v.fast)
-			if err != nil {
-				return f, err
-			}
-			processes = append(processes, p)
+		endAll(processes)
+		if err == nil {
+			processes, err = v.start(size)
+		}
+		if err != nil {
+			return f, err
 		}
 		began := time.Now()
 		do("join", processes[0].addr)
@@ -176,10 +187,6 @@ func measure(v variant, size int, rest, hang time.Duration) (f figures, err erro
 	}
 
 	time.Sleep(rest) // until all news is told
-	before := sum(do("used"))
-	time.Sleep(rest)
-	after, units := sum(do("used")), rest.Seconds()*float64(size)
-	f.cpu, f.garbage = (after[0]-before[0])/units, (after[1]-before[1])/units
 
 	for i := range events {
 		began := time.Now()
@@ -227,14 +234,4 @@ func failed(answers []string) (names map[string]bool) {
 		}
 	}
 	return names
-}
-
-// sum adds what processes have used.
-func sum(answers []string) (total [2]float64) {
-	for _, answer := range answers {
-		var used [2]float64
-		_, _ = fmt.Sscan(answer, &used[0], &used[1])
-		total[0], total[1] = total[0]+used[0], total[1]+used[1]
-	}
-	return total
 }

@@ -64,6 +64,12 @@ func (p *process) end() {
 	_ = p.Wait()
 }
 
+func endAll(processes []*process) {
+	for _, p := range processes {
+		p.end()
+	}
+}
+
 // all has all processes do something at the same time.
 func all(processes []*process, what ...any) (answers []string, err error) {
 	answers, errs := make([]string, len(processes)), make([]error, len(processes))
