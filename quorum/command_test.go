@@ -232,11 +232,13 @@ func TestTheActiveMapIsComparedBothWaysAndCopied(t *testing.T) {
 		{"empty", domains(), suspect},
 		{"nil", nil, suspect},
 	} {
-		r := inDomains(t, StartConfig{})
-		r.m.UpdateActiveMap(r.now, c.to)
-		if got := r.m.SelfStatus(); got != c.status {
-			t.Errorf("%s: %v, want %v", c.name, got, c.status)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			r := inDomains(t, StartConfig{})
+			r.m.UpdateActiveMap(r.now, c.to)
+			if got := r.m.SelfStatus(); got != c.status {
+				t.Errorf("%s: %v, want %v", c.name, got, c.status)
+			}
+		})
 	}
 
 	given := domains("east", "west", "south")

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/nekton-go/nekton/types"
@@ -69,17 +70,19 @@ func TestAVoterThatHasDeactivatedADomainCountsOnlyForAMajorityWithoutIt(t *testi
 
 func TestOtherProvidersAndLaterRunsIgnoreWhatPeersHaveSaid(t *testing.T) {
 	for _, provider := range []types.QuorumProvider{types.QUORUM_PROVIDER_FAILURE_DOMAINS, types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS} {
-		r := twoSites(t, provider)
-		r.m.HandlePeerRunning(r.now, "b", r.now+minute)
-		r.m.HandlePeerMap(r.now, "e", []string{"east"})
-		if provider == types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS {
-			r.m.Start(r.m.cfg)
-			r.alive("b", "e")
-		}
-		r.left("c", "d")
-		r.answer(false, "c", "d")
-		r.wantStatus("a", up)
-		r.left("b")
-		r.wantStatus("b", types.NODE_STATUS_DOWN)
+		t.Run(fmt.Sprint("provider=", provider), func(t *testing.T) {
+			r := twoSites(t, provider)
+			r.m.HandlePeerRunning(r.now, "b", r.now+minute)
+			r.m.HandlePeerMap(r.now, "e", []string{"east"})
+			if provider == types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS {
+				r.m.Start(r.m.cfg)
+				r.alive("b", "e")
+			}
+			r.left("c", "d")
+			r.answer(false, "c", "d")
+			r.wantStatus("a", up)
+			r.left("b")
+			r.wantStatus("b", types.NODE_STATUS_DOWN)
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/nekton-go/nekton/types"
@@ -32,23 +33,27 @@ func TestAnAlivePeerBecomesUpAndRaisesNodeAliveOnce(t *testing.T) {
 
 func TestAnAlivePeerBecomesUpWhateverItWas(t *testing.T) {
 	for _, was := range []types.NodeStatus{invalid, down, neverGossiped, out, suspect, suspDown} {
-		r := startRig(t, "", StartConfig{})
-		r.m.AddNode("b", was, true, "")
-		r.alive("b")
-		r.wantStatus("b", up)
+		t.Run(fmt.Sprint("was=", was), func(t *testing.T) {
+			r := startRig(t, "", StartConfig{})
+			r.m.AddNode("b", was, true, "")
+			r.alive("b")
+			r.wantStatus("b", up)
+		})
 	}
 }
 
 func TestByDefaultAndNoopALostPeerIsDownAtOnce(t *testing.T) {
 	for _, kind := range []types.QuorumProvider{types.QUORUM_PROVIDER_DEFAULT, types.QUORUM_PROVIDER_NOOP} {
-		r := startRig(t, "east", StartConfig{Provider: kind})
-		r.cluster("east", "a", "west", "b c")
-		r.alive("b", "c")
-		r.left("b")
-		r.wantStatus("b", down)
-		r.wantAsked()
-		r.left("b")
-		r.wantStatus("b", down)
+		t.Run(fmt.Sprint("kind=", kind), func(t *testing.T) {
+			r := startRig(t, "east", StartConfig{Provider: kind})
+			r.cluster("east", "a", "west", "b c")
+			r.alive("b", "c")
+			r.left("b")
+			r.wantStatus("b", down)
+			r.wantAsked()
+			r.left("b")
+			r.wantStatus("b", down)
+		})
 	}
 }
 
@@ -130,19 +135,21 @@ func TestAPeerThatIsAliveAgainEndsTheQuestion(t *testing.T) {
 }
 
 func TestARemovedPeerLeavesNothingBehind(t *testing.T) {
-	for _, remove := range []func(r *rig){
-		func(r *rig) { _, _ = r.m.RemoveNode("d"), r.m.RemoveNode("f") },
-		func(r *rig) { r.cluster("east", "a b", "west", "c e") },
+	for name, remove := range map[string]func(r *rig){
+		"RemoveNode":    func(r *rig) { _, _ = r.m.RemoveNode("d"), r.m.RemoveNode("f") },
+		"UpdateCluster": func(r *rig) { r.cluster("east", "a b", "west", "c e") },
 	} {
-		r := inDomains(t, StartConfig{})
-		r.left("d", "f")
-		remove(r)
-		r.wantNoDeadline()
-		r.answer(false, "c", "e")
-		r.cluster("east", "a b", "west", "c d e", "south", "f")
-		r.pass(10 * minute)
-		r.wantStatus("d", down)
-		r.wantStatus("f", down)
+		t.Run(name, func(t *testing.T) {
+			r := inDomains(t, StartConfig{})
+			r.left("d", "f")
+			remove(r)
+			r.wantNoDeadline()
+			r.answer(false, "c", "e")
+			r.cluster("east", "a b", "west", "c d e", "south", "f")
+			r.pass(10 * minute)
+			r.wantStatus("d", down)
+			r.wantStatus("f", down)
+		})
 	}
 }
 
@@ -267,10 +274,12 @@ func TestAPeerThatIsOutOfQuorumItselfStillCounts(t *testing.T) {
 	for status, want := range map[types.NodeStatus]int{
 		invalid: 0, up: 1, down: 0, neverGossiped: 0, out: 1, suspect: 1, suspDown: 0, 99: 0,
 	} {
-		r := startRig(t, "", StartConfig{})
-		r.m.AddNode("b", status, true, "")
-		if got := r.m.tally().Alive; got != want {
-			t.Errorf("%v counts for %d, want %d", status, got, want)
-		}
+		t.Run(fmt.Sprint("status=", status), func(t *testing.T) {
+			r := startRig(t, "", StartConfig{})
+			r.m.AddNode("b", status, true, "")
+			if got := r.m.tally().Alive; got != want {
+				t.Errorf("%v counts for %d, want %d", status, got, want)
+			}
+		})
 	}
 }

@@ -74,7 +74,8 @@ func randomLife(t *rapid.T) {
 			w.m.SetSelfDomain(w.now, d)
 		},
 		"add": func(t *rapid.T) {
-			id, status := anyID.Draw(t, "id"), anyStatus.Draw(t, "status")
+			id := anyID.Draw(t, "id")
+			status := anyStatus.Draw(t, "status")
 			w.m.AddNode(id, status, rapid.Bool().Draw(t, "member"), anyDomain.Draw(t, "domain"))
 			if _, known := w.status[id]; !known {
 				w.status[id] = status

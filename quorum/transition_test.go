@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/nekton-go/nekton/types"
@@ -61,40 +62,48 @@ func TestEveryEventInEveryStatusLeadsWhereTheTableSays(t *testing.T) {
 		{down, types.UPDATE_CLUSTER_DOMAINS_ACTIVE_MAP, down, down},
 		{down, types.TIMEOUT, down, down},
 	} {
-		if got := Next(c.status, c.event, true); got != c.inQuorum {
-			t.Errorf("%v, %v, in quorum: got %v, want %v", c.status, c.event, got, c.inQuorum)
-		}
-		if got := Next(c.status, c.event, false); got != c.not {
-			t.Errorf("%v, %v, not in quorum: got %v, want %v", c.status, c.event, got, c.not)
-		}
+		t.Run(fmt.Sprint(c.event, " in ", c.status), func(t *testing.T) {
+			if got := Next(c.status, c.event, true); got != c.inQuorum {
+				t.Errorf("%v, %v, in quorum: got %v, want %v", c.status, c.event, got, c.inQuorum)
+			}
+			if got := Next(c.status, c.event, false); got != c.not {
+				t.Errorf("%v, %v, not in quorum: got %v, want %v", c.status, c.event, got, c.not)
+			}
+		})
 	}
 }
 
 func TestNoCellOfTheTableIsBlank(t *testing.T) {
 	for _, s := range []types.NodeStatus{out, up, suspect, down} {
-		for _, e := range events {
-			for _, q := range []bool{true, false} {
-				switch got := Next(s, e, q); got {
-				case out, up, suspect, down:
-				default:
-					t.Errorf("%v, %v, %v leads to %v, which is no own status", s, e, q, got)
+		t.Run(fmt.Sprint("status=", s), func(t *testing.T) {
+			for _, e := range events {
+				for _, q := range []bool{true, false} {
+					switch got := Next(s, e, q); got {
+					case out, up, suspect, down:
+					default:
+						t.Errorf("%v, %v, %v leads to %v, which is no own status", s, e, q, got)
+					}
 				}
 			}
-		}
+		})
 	}
 }
 
 func TestAnEventOrStatusThatDoesNotExistChangesNothing(t *testing.T) {
 	for _, s := range []types.NodeStatus{invalid, neverGossiped, suspDown, 99} {
-		for _, e := range events {
-			if got := Next(s, e, true); got != s {
-				t.Errorf("%v, %v: got %v", s, e, got)
+		t.Run(fmt.Sprint("status=", s), func(t *testing.T) {
+			for _, e := range events {
+				if got := Next(s, e, true); got != s {
+					t.Errorf("%v, %v: got %v", s, e, got)
+				}
 			}
-		}
+		})
 	}
 	for _, e := range []types.StateEvent{7, 255} {
-		if got := Next(up, e, false); got != up {
-			t.Errorf("%v: got %v, want UP", e, got)
-		}
+		t.Run(fmt.Sprint("event=", e), func(t *testing.T) {
+			if got := Next(up, e, false); got != up {
+				t.Errorf("%v: got %v, want UP", e, got)
+			}
+		})
 	}
 }

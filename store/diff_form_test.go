@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/nekton-go/nekton/internal/diffstore"
@@ -29,33 +30,36 @@ func TestEachLevelGetsOnlyItsDifferences(t *testing.T) {
 		{[]int{64 << 10, 64<<10 + 1}, diffstore.AnySize},
 		{[]int{diff.MaxValue, diff.MaxValue}, diffstore.AnySize},
 	} {
-		owner, relay := largeValues(t, 1, c.sizes[0])
-		relay.Retire("o")
-		digest, sender := relay.AppendDigest(nil, "o"), diffstore.Open(owner)
-		for _, size := range c.sizes[1:] {
-			setPrepared(t, owner, "0", bytes.Repeat([]byte("x"), size))
-		}
-		if _, err := mergeDiffs(relay, sender.Delta("o", digest, diffstore.AnySize)); err != nil || relay.Hash("o") != owner.Hash("o") {
-			t.Errorf("%v: the value has not arrived: %v", c.sizes, err)
-		}
-		expect := func(level diffstore.Level, deltas ...[]byte) {
-			t.Helper()
-			want := c.needs
-			if level < c.needs {
-				want = diffstore.None
+		t.Run(fmt.Sprint("sizes=", c.sizes), func(t *testing.T) {
+			owner, relay := largeValues(t, 1, c.sizes[0])
+			relay.Retire("o")
+			digest := relay.AppendDigest(nil, "o")
+			sender := diffstore.Open(owner)
+			for _, size := range c.sizes[1:] {
+				setPrepared(t, owner, "0", bytes.Repeat([]byte("x"), size))
 			}
-			for i, delta := range deltas {
-				if got := levelOfDelta(delta); got != want {
-					t.Errorf("%v: delta %d for level %d needs level %d, want %d", c.sizes, i, level, got, want)
+			if _, err := mergeDiffs(relay, sender.Delta("o", digest, diffstore.AnySize)); err != nil || relay.Hash("o") != owner.Hash("o") {
+				t.Errorf("%v: the value has not arrived: %v", c.sizes, err)
+			}
+			expect := func(level diffstore.Level, deltas ...[]byte) {
+				t.Helper()
+				want := c.needs
+				if level < c.needs {
+					want = diffstore.None
+				}
+				for i, delta := range deltas {
+					if got := levelOfDelta(delta); got != want {
+						t.Errorf("%v: delta %d for level %d needs level %d, want %d", c.sizes, i, level, got, want)
+					}
 				}
 			}
-		}
-		for _, s := range []*Store{owner, relay} {
-			expect(diffstore.MidSize, s.AppendDeltaDiffs(nil, "o", digest), s.AppendNewsDiffs(nil, "o", 9, 2*MaxDelta))
-			for level := range diffstore.AnySize + 1 {
-				expect(level, diffstore.Open(s).Delta("o", digest, level), diffstore.Open(s).News("o", 9, 2*MaxDelta, 1000, level))
+			for _, s := range []*Store{owner, relay} {
+				expect(diffstore.MidSize, s.AppendDeltaDiffs(nil, "o", digest), s.AppendNewsDiffs(nil, "o", 9, 2*MaxDelta))
+				for level := range diffstore.AnySize + 1 {
+					expect(level, diffstore.Open(s).Delta("o", digest, level), diffstore.Open(s).News("o", 9, 2*MaxDelta, 1000, level))
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -72,14 +76,16 @@ func TestGossipHasADifferenceUpToItsShareOfTheValue(t *testing.T) {
 		{9000, 1000, 1000, false, true},
 		{1000, 400, 150, true, false}, // a value that fits a packet must not depend on a fetch
 	} {
-		owner, _ := largeValues(t, 1, c.size)
-		sender := diffstore.Open(owner)
-		setPrepared(t, owner, "0", append(make([]byte, c.changed), bytes.Repeat([]byte("x"), c.size-c.changed)...))
-		forNode := levelOfDelta(sender.News("o", 9, unlimited, c.longest, diffstore.AnySize)) != diffstore.None
-		alone := levelOfDelta(owner.AppendNewsDiffs(nil, "o", 9, unlimited)) != diffstore.None
-		if forNode != c.forNode || alone != c.alone {
-			t.Errorf("%+v: there is a difference for a node: %v, and from AppendNewsDiffs: %v", c, forNode, alone)
-		}
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			owner, _ := largeValues(t, 1, c.size)
+			sender := diffstore.Open(owner)
+			setPrepared(t, owner, "0", append(make([]byte, c.changed), bytes.Repeat([]byte("x"), c.size-c.changed)...))
+			forNode := levelOfDelta(sender.News("o", 9, unlimited, c.longest, diffstore.AnySize)) != diffstore.None
+			alone := levelOfDelta(owner.AppendNewsDiffs(nil, "o", 9, unlimited)) != diffstore.None
+			if forNode != c.forNode || alone != c.alone {
+				t.Errorf("%+v: there is a difference for a node: %v, and from AppendNewsDiffs: %v", c, forNode, alone)
+			}
+		})
 	}
 }
 

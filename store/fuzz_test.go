@@ -59,7 +59,7 @@ func FuzzDigest(f *testing.F) {
 			t.Fatal(err)
 		}
 		delta := s.AppendDelta(nil, "x", b)
-		if order > 0 && len(delta) == 0 || err != nil && len(delta) > 0 {
+		if (order > 0 && len(delta) == 0) || (err != nil && len(delta) > 0) {
 			t.Fatalf("%x: order %d, error %v, delta %x", b, order, err, delta)
 		}
 		if len(delta) > 0 {

@@ -18,24 +18,27 @@ func liveHeap() int {
 // The limits count Store.Size, so they bound the heap only if a replica takes no more than that.
 func TestKeysTakeNoMoreHeapThanTheLimitsCount(t *testing.T) {
 	for _, keys := range []int{10, 40, 1000} {
-		var deltas [][]byte
-		for i := range 10_000 / keys {
-			id := types.NodeId(fmt.Sprint("node-", i))
-			owner := newStore(t, id)
-			for key := range keys {
-				set(t, owner, fmt.Sprint("tag-", key), "fourteen bytes")
+		t.Run(fmt.Sprint("keys=", keys), func(t *testing.T) {
+			var deltas [][]byte
+			for i := range 10_000 / keys {
+				id := types.NodeId(fmt.Sprint("node-", i))
+				owner := newStore(t, id)
+				for key := range keys {
+					set(t, owner, fmt.Sprint("tag-", key), "fourteen bytes")
+				}
+				deltas = append(deltas, owner.AppendDelta(nil, id, nil))
 			}
-			deltas = append(deltas, owner.AppendDelta(nil, id, nil))
-		}
-		replicas, before := newStore(t, "self"), liveHeap()
-		for _, delta := range deltas {
-			if _, err := replicas.Merge(delta, false); err != nil {
-				t.Fatal(err)
+			replicas := newStore(t, "self")
+			before := liveHeap()
+			for _, delta := range deltas {
+				if _, err := replicas.Merge(delta, false); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		if heap := liveHeap() - before; heap > replicas.bytes {
-			t.Errorf("maps of %d keys take %d bytes, and count as %d", keys, heap, replicas.bytes)
-		}
-		runtime.KeepAlive(deltas)
+			if heap := liveHeap() - before; heap > replicas.bytes {
+				t.Errorf("maps of %d keys take %d bytes, and count as %d", keys, heap, replicas.bytes)
+			}
+			runtime.KeepAlive(deltas)
+		})
 	}
 }

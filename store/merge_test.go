@@ -186,9 +186,11 @@ func TestComparingSaysWhoLacksSomething(t *testing.T) {
 		{"they have a gap", high, gap.AppendDigest(nil, "a"), 1},
 		{"we have a gap", gap, high.AppendDigest(nil, "a"), -1},
 	} {
-		if got, err := tt.s.Compare("a", tt.digest); got != tt.want || err != nil {
-			t.Errorf("%s: %d, %v, want %d", tt.name, got, err, tt.want)
-		}
+		t.Run(tt.name, func(t *testing.T) {
+			if got, err := tt.s.Compare("a", tt.digest); got != tt.want || err != nil {
+				t.Errorf("%s: %d, %v, want %d", tt.name, got, err, tt.want)
+			}
+		})
 	}
 	if _, err := low.Compare("a", []byte{1, 2}); !errors.Is(err, ErrMalformed) {
 		t.Errorf("half a digest: %v", err)

@@ -136,13 +136,15 @@ func TestInputOverALimitIsRejectedAndChangesNothing(t *testing.T) {
 // The search for entries that fit ends after maxMisses, so a packet costs the same for a map of any size.
 func TestAppendNewsLooksAtFewEntries(t *testing.T) {
 	for large, wantSmall := range map[int]bool{maxMisses: true, maxMisses + 1: false} {
-		s, err := New(Config{Self: "a"})
-		err = errors.Join(err, s.Set(time.Time{}, "small", nil))
-		for i := range large {
-			err = errors.Join(err, s.Set(time.Time{}, types.StoreKey(fmt.Sprint(i)), make([]byte, 200)))
-		}
-		if got := len(s.AppendNews(nil, "a", 3, 100)) > 0; got != wantSmall || err != nil {
-			t.Errorf("behind %d large entries, the small one is sent: %v, %v", large, got, err)
-		}
+		t.Run(fmt.Sprint("large=", large), func(t *testing.T) {
+			s, err := New(Config{Self: "a"})
+			err = errors.Join(err, s.Set(time.Time{}, "small", nil))
+			for i := range large {
+				err = errors.Join(err, s.Set(time.Time{}, types.StoreKey(fmt.Sprint(i)), make([]byte, 200)))
+			}
+			if got := len(s.AppendNews(nil, "a", 3, 100)) > 0; got != wantSmall || err != nil {
+				t.Errorf("behind %d large entries, the small one is sent: %v, %v", large, got, err)
+			}
+		})
 	}
 }

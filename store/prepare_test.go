@@ -30,7 +30,8 @@ func TestGossipCarriesOnlyTheDifferenceSinceTheLastRound(t *testing.T) {
 	owner, replica := syncedPair(t)
 	for serial := 1; serial <= 50; serial++ {
 		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
-		delta, budget := owner.AppendNewsDiffs(nil, "o", 1, unlimited), MaxDelta
+		delta := owner.AppendNewsDiffs(nil, "o", 1, unlimited)
+		budget := MaxDelta
 		if _, err := replica.MergeDiffs(delta, true, &budget); err != nil || len(delta) > 100 {
 			t.Fatalf("change %d takes %d bytes, and the error is %v", serial, len(delta), err)
 		}
@@ -70,7 +71,8 @@ func TestADifferenceFromAnotherValueIsReportedAndSkipped(t *testing.T) {
 	owner, _ := syncedPair(t)
 	impostor := ownerOf(t)
 	set(t, impostor, "k", strings.Repeat("x", 8000))
-	replica, budget := replicaOf(t, news(impostor)), MaxDelta
+	replica := replicaOf(t, news(impostor))
+	budget := MaxDelta
 	expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
 	_, err := replica.MergeDiffs(owner.AppendNewsDiffs(nil, "o", 1, unlimited), true, &budget)
 	expect(t, "the error is ErrMalformed", errors.Is(err, ErrMalformed), true)
@@ -107,11 +109,14 @@ func TestADeltaWithMalformedStepsIsRejectedWhole(t *testing.T) {
 		"a step that goes nowhere": {"\x01\x00\x01x", "", ErrMalformed},
 		"a truncated step":         {"\x01\x01\x09x", "", ErrMalformed},
 	} {
-		replica, budget := newStore(t, "r"), MaxDelta
-		_, err := replica.MergeDiffs(raw("o", 0, 9, false, "a", 9, []byte("1"), "k", 0, []byte(test.steps)), true, &budget)
-		if !errors.Is(err, test.err) {
-			t.Errorf("%s: got the error %v, want %v", name, err, test.err)
-		}
-		expect(t, name+": the replica", show(replica, "o"), test.replica)
+		t.Run(name, func(t *testing.T) {
+			replica := newStore(t, "r")
+			budget := MaxDelta
+			_, err := replica.MergeDiffs(raw("o", 0, 9, false, "a", 9, []byte("1"), "k", 0, []byte(test.steps)), true, &budget)
+			if !errors.Is(err, test.err) {
+				t.Errorf("%s: got the error %v, want %v", name, err, test.err)
+			}
+			expect(t, name+": the replica", show(replica, "o"), test.replica)
+		})
 	}
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -150,8 +151,10 @@ func TestTheAddressBehindANetAddrIsNeverIPv4Mapped(t *testing.T) {
 		{nil, netip.AddrPort{}},
 		{&net.UnixAddr{Name: "10.0.0.1:7"}, ap("10.0.0.1:7")}, // a type that only has a text
 	} {
-		if got := AddrOf(tt.in); got != tt.want {
-			t.Errorf("%v: got %v, want %v", tt.in, got, tt.want)
-		}
+		t.Run(fmt.Sprint(tt.in), func(t *testing.T) {
+			if got := AddrOf(tt.in); got != tt.want {
+				t.Errorf("%v: got %v, want %v", tt.in, got, tt.want)
+			}
+		})
 	}
 }

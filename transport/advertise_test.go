@@ -67,7 +67,8 @@ func TestAdvertiseChoosesTheFirstUsableAddressOfTheRightFamily(t *testing.T) {
 			var sources, local []netip.Addr
 			for _, s := range tt.local {
 				if s == "|" {
-					sources, local = local, nil
+					sources = local
+					local = nil
 				} else {
 					local = append(local, netip.MustParseAddr(s))
 				}

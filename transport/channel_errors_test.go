@@ -18,7 +18,8 @@ import (
 )
 
 func TestAChannelLogsWhyItDoesNotRun(t *testing.T) {
-	logged, taken := captureLog(t), listen(t, "127.0.0.1:0").LocalAddr().String()
+	logged := captureLog(t)
+	taken := listen(t, "127.0.0.1:0").LocalAddr().String()
 	server := NewRunnableMessageChannel(taken, answer)
 	server.RunOnRcvData(0)
 	expect(t, "lines about a port in use", logged.Count("cannot listen"), 1)
@@ -66,7 +67,8 @@ func TestAValueThatIsNotJSONIsNotSent(t *testing.T) {
 
 // captureLog collects the default logger's output until the test ends.
 func captureLog(t *testing.T) *testkit.Log {
-	logged, usual := new(testkit.Log), log.Writer()
+	logged := new(testkit.Log)
+	usual := log.Writer()
 	t.Cleanup(func() { log.SetOutput(usual) })
 	log.SetOutput(logged)
 	return logged

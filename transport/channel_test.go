@@ -5,6 +5,7 @@ package transport
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -133,27 +134,29 @@ func TestWhatAPeerSendsWrongIsAnErrorToTheReceiver(t *testing.T) {
 		{"no JSON", "\x00\x00\x00\x01{\x00\x00\x00\x04\"ok\"", nil, true},
 		{"another type", "\x00\x00\x00\x011\x00\x00\x00\x04\"ok\"", nil, true},
 	} {
-		heard := make(chan [2]error, 1)
-		addr, stop := serve(t, patience, func(_ string, c types.MessageChannel) {
-			var s string
-			first := c.RcvData(&s)
-			select {
-			case heard <- [2]error{first, c.RcvData(&s)}:
-			default:
+		t.Run(tt.about, func(t *testing.T) {
+			heard := make(chan [2]error, 1)
+			addr, stop := serve(t, patience, func(_ string, c types.MessageChannel) {
+				var s string
+				first := c.RcvData(&s)
+				select {
+				case heard <- [2]error{first, c.RcvData(&s)}:
+				default:
+				}
+			})
+			receives(t, "the end of the one who only knocked", heard)
+			conn, err := net.Dial("tcp", addr)
+			if err != nil {
+				t.Fatal(err)
 			}
+			_, _ = conn.Write([]byte(tt.sent))
+			_ = conn.Close()
+			got := receives(t, tt.about, heard)
+			if got[0] == nil || (tt.want != nil && !errors.Is(got[0], tt.want)) || (got[1] == nil) != tt.goesOn {
+				t.Errorf("%s: %v, and then %v", tt.about, got[0], got[1])
+			}
+			stop()
 		})
-		receives(t, "the end of the one who only knocked", heard)
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = conn.Write([]byte(tt.sent))
-		_ = conn.Close()
-		got := receives(t, tt.about, heard)
-		if got[0] == nil || tt.want != nil && !errors.Is(got[0], tt.want) || (got[1] == nil) != tt.goesOn {
-			t.Errorf("%s: %v, and then %v", tt.about, got[0], got[1])
-		}
-		stop()
 	}
 }
 
@@ -183,14 +186,16 @@ func serveVirtually(t *testing.T, ioDeadline time.Duration, handler types.OnMess
 
 func TestASilentPeerIsNotWaitedForWithoutEnd(t *testing.T) {
 	for ioDeadline, want := range map[time.Duration]time.Duration{0: 5 * time.Minute, time.Second: time.Second} {
-		var heard error
-		listen := func(_ string, c types.MessageChannel) { heard = c.RcvData(new(string)) }
-		serveVirtually(t, ioDeadline, listen, func(t *testing.T, call func() net.Conn) {
-			began := time.Now()
-			_, _ = io.Copy(io.Discard, call())
-			if took := time.Since(began).Round(time.Second); took != want || !errors.Is(heard, os.ErrDeadlineExceeded) {
-				t.Errorf("after %v instead of %v: %v", took, want, heard)
-			}
+		t.Run(fmt.Sprint("ioDeadline=", ioDeadline), func(t *testing.T) {
+			var heard error
+			listen := func(_ string, c types.MessageChannel) { heard = c.RcvData(new(string)) }
+			serveVirtually(t, ioDeadline, listen, func(t *testing.T, call func() net.Conn) {
+				began := time.Now()
+				_, _ = io.Copy(io.Discard, call())
+				if took := time.Since(began).Round(time.Second); took != want || !errors.Is(heard, os.ErrDeadlineExceeded) {
+					t.Errorf("after %v instead of %v: %v", took, want, heard)
+				}
+			})
 		})
 	}
 }

@@ -20,21 +20,23 @@ func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 		"exempt":           {func(s *Stream) { s.Exempt() }, 0},
 		"no longer exempt": {func(s *Stream) { s.Exempt()() }, 1},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			p := newPair(t, StreamsConfig{Member: func(netip.Addr) bool { return false }}, func(s *Stream) error {
-				test.prepare(s)
-				time.Sleep(time.Minute)
-				return nil
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair(t, StreamsConfig{Member: func(netip.Addr) bool { return false }}, func(s *Stream) error {
+					test.prepare(s)
+					time.Sleep(time.Minute)
+					return nil
+				})
+				defer p.close()
+				for range maxIncoming / strangersShare {
+					p.begin(linger)
+				}
+				time.Sleep(2 * silence)
+				ended := p.begin(linger)
+				synctest.Wait()
+				expect(t, name+": rejected connections", p.b.Rejected(), test.rejected)
+				expect(t, name+": the new connection has ended", len(ended) > 0, test.rejected > 0)
 			})
-			defer p.close()
-			for range maxIncoming / strangersShare {
-				p.begin(linger)
-			}
-			time.Sleep(2 * silence)
-			ended := p.begin(linger)
-			synctest.Wait()
-			expect(t, name+": rejected connections", p.b.Rejected(), test.rejected)
-			expect(t, name+": the new connection has ended", len(ended) > 0, test.rejected > 0)
 		})
 	}
 }
@@ -71,7 +73,8 @@ func TestANewConnectionWaitsBrieflyBeforeItEvictsAnother(t *testing.T) {
 			{"no slot becomes free", func(*Stream) {}, grace, 1},
 			{"the others have been idle for long enough", func(*Stream) {}, 0, 2},
 		} {
-			previous, waited := last, time.Duration(0)
+			previous := last
+			waited := time.Duration(0)
 			time.AfterFunc(time.Millisecond, func() { step.event(previous) })
 			last, waited = connect()
 			expect(t, step.name+": the wait", waited, step.wait)

@@ -14,7 +14,7 @@ func FuzzMessageChannel(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m := messages{in: bufio.NewReader(bytes.NewReader(b))}
 		text, err := m.read()
-		if err == nil && (len(text)+4 > len(b) || int(binary.BigEndian.Uint32(b)) != len(text)) || cap(text) > 2*len(b)+1024 {
+		if (err == nil && (len(text)+4 > len(b) || int(binary.BigEndian.Uint32(b)) != len(text))) || cap(text) > 2*len(b)+1024 {
 			t.Errorf("%d of %d bytes, and room for %d: %v", len(text), len(b), cap(text), err)
 		}
 	})

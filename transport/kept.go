@@ -23,7 +23,8 @@ type exhaustionReporter interface{ OnExhausted(func()) }
 // descriptors, or shortly after those have run out. Whenever they run out, giveWay is called, and should end the connection if it is idle.
 // It must not block.
 func (s *Stream) Keep(giveWay func()) bool {
-	pool, limit := s.conn.pool, descriptorLimit()/keptShare
+	pool := s.conn.pool
+	limit := descriptorLimit() / keptShare
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
 	if uint64(len(pool.kept)) >= limit || time.Since(pool.scarce) < scarceFor {

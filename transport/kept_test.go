@@ -4,6 +4,7 @@ package transport
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"syscall"
@@ -26,38 +27,40 @@ func (*exhaustedTransport) Dial(context.Context, netip.AddrPort) (net.Conn, erro
 
 func TestIdleConnectionsGiveWayWhenDescriptorsRunOut(t *testing.T) {
 	for _, inDial := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			n := NewNetwork()
-			exhausted := &exhaustedTransport{Transport: listenIn(t, n, "10.0.0.2:7")}
-			p := &pair{n, NewStreams(listenIn(t, n, "10.0.0.1:7"), StreamsConfig{}), NewStreams(exhausted, StreamsConfig{})}
-			defer p.close()
-			kept := make(chan bool, 1)
-			go p.b.Serve(func(s *Stream) error {
-				kept <- s.Keep(s.EndIdleRead)
-				return linger(s)
-			})
-			connect := func(wantKept bool) <-chan error {
-				ended := p.begin(linger)
-				expect(t, "the connection is kept", <-kept, wantKept)
+		t.Run(fmt.Sprint("inDial=", inDial), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := NewNetwork()
+				exhausted := &exhaustedTransport{Transport: listenIn(t, n, "10.0.0.2:7")}
+				p := &pair{n, NewStreams(listenIn(t, n, "10.0.0.1:7"), StreamsConfig{}), NewStreams(exhausted, StreamsConfig{})}
+				defer p.close()
+				kept := make(chan bool, 1)
+				go p.b.Serve(func(s *Stream) error {
+					kept <- s.Keep(s.EndIdleRead)
+					return linger(s)
+				})
+				connect := func(wantKept bool) <-chan error {
+					ended := p.begin(linger)
+					expect(t, "the connection is kept", <-kept, wantKept)
+					synctest.Wait()
+					return ended
+				}
+
+				idle := connect(true)
+				time.Sleep(idleAfter)
+				recent := connect(true)
+				if inDial {
+					expectError(t, "Open", p.b.Open(t.Context(), ap("10.0.0.1:7"), linger), syscall.EMFILE)
+				} else {
+					exhausted.acceptFailed()
+				}
 				synctest.Wait()
-				return ended
-			}
+				expect(t, "the idle connection has ended", len(idle) > 0, true)
+				expect(t, "the recent connection has ended", len(recent) > 0, false)
 
-			idle := connect(true)
-			time.Sleep(idleAfter)
-			recent := connect(true)
-			if inDial {
-				expectError(t, "Open", p.b.Open(t.Context(), ap("10.0.0.1:7"), linger), syscall.EMFILE)
-			} else {
-				exhausted.acceptFailed()
-			}
-			synctest.Wait()
-			expect(t, "the idle connection has ended", len(idle) > 0, true)
-			expect(t, "the recent connection has ended", len(recent) > 0, false)
-
-			connect(false)
-			time.Sleep(scarceFor)
-			connect(true)
+				connect(false)
+				time.Sleep(scarceFor)
+				connect(true)
+			})
 		})
 	}
 }

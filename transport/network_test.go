@@ -33,9 +33,11 @@ func TestANetworkRefusesAddressesThatAreNone(t *testing.T) {
 		{"10.0.0.1:7", cannotListen},
 		{"[::ffff:10.0.0.1]:7", cannotListen},
 	} {
-		if _, err := n.Listen(tt.addr); problemOf(err) != tt.want {
-			t.Errorf("%q: got %v, want problem %q", tt.addr, err, tt.want)
-		}
+		t.Run(tt.addr, func(t *testing.T) {
+			if _, err := n.Listen(tt.addr); problemOf(err) != tt.want {
+				t.Errorf("%q: got %v, want problem %q", tt.addr, err, tt.want)
+			}
+		})
 	}
 	if _, err := n.Listen("10.0.0.1:7"); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("an address that is taken: %v", err)
@@ -118,7 +120,8 @@ func TestACutLosesPacketsInItsDirectionAndHoldsUpStreamsInBoth(t *testing.T) {
 			t.Error(err)
 		}
 		time.AfterFunc(time.Second, mend)
-		begin, got := time.Now(), make([]byte, 4)
+		begin := time.Now()
+		got := make([]byte, 4)
 		if _, err := io.ReadFull(held[0], got); err != nil || string(got) != "late" || time.Since(begin) < time.Second ||
 			time.Since(begin) > 3*time.Second {
 			t.Errorf("what was written meanwhile arrives after %v as %q, %v", time.Since(begin), got, err)

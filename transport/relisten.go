@@ -70,7 +70,8 @@ func (k *keptListener) replace(cause error) error {
 		return fmt.Errorf("%w, and listening again has failed: %w", ErrListenerLost, err)
 	}
 	k.mu.Lock()
-	k.current, k.failures = l, 0
+	k.current = l
+	k.failures = 0
 	closed := k.closed
 	k.mu.Unlock()
 	if closed {

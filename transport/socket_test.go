@@ -151,28 +151,30 @@ func TestPortZeroFindsAPortForBothProtocols(t *testing.T) {
 		{name: "the address is unusable", want: errTCP, least: 1, most: 1, tcpFails: func(int) bool { return true }},
 		{name: "a given port is not replaced", port: 50000, udpTakenBelow: 50001, want: errUDP, least: 1, most: 1},
 	} {
-		tries, open := 0, 0
-		tcp := func(port uint16) (net.Listener, error) {
-			if tries++; c.tcpFails != nil && c.tcpFails(tries) {
-				return nil, errTCP
+		t.Run(c.name, func(t *testing.T) {
+			tries, open := 0, 0
+			tcp := func(port uint16) (net.Listener, error) {
+				if tries++; c.tcpFails != nil && c.tcpFails(tries) {
+					return nil, errTCP
+				}
+				open++
+				return fakeListener{port: cmp.Or(port, uint16(49999+tries)), open: &open}, nil
 			}
-			open++
-			return fakeListener{port: cmp.Or(port, uint16(49999+tries)), open: &open}, nil
-		}
-		var bound uint16
-		l, _, err := onOnePort(c.port, tcp, func(port uint16) (*net.UDPConn, error) {
-			if port >= 50000 && int(port) < c.udpTakenBelow {
-				return nil, errUDP
+			var bound uint16
+			l, _, err := onOnePort(c.port, tcp, func(port uint16) (*net.UDPConn, error) {
+				if port >= 50000 && int(port) < c.udpTakenBelow {
+					return nil, errUDP
+				}
+				bound = port
+				return new(net.UDPConn), nil
+			})
+			if err == nil && AddrOf(l.Addr()).Port() == bound && bound >= firstDynamicPort {
+				l.Close()
 			}
-			bound = port
-			return new(net.UDPConn), nil
+			if !errors.Is(err, c.want) || tries < c.least || tries > c.most || open != 0 {
+				t.Errorf("%s: %v after %d tries, with UDP on port %d and %d other listeners open", c.name, err, tries, bound, open)
+			}
 		})
-		if err == nil && AddrOf(l.Addr()).Port() == bound && bound >= firstDynamicPort {
-			l.Close()
-		}
-		if !errors.Is(err, c.want) || tries < c.least || tries > c.most || open != 0 {
-			t.Errorf("%s: %v after %d tries, with UDP on port %d and %d other listeners open", c.name, err, tries, bound, open)
-		}
 	}
 }
 

@@ -31,7 +31,7 @@ type occurrence struct {
 }
 
 func (o *occurrence) before(p *occurrence) bool {
-	return o.at < p.at || o.at == p.at && o.order < p.order
+	return o.at < p.at || (o.at == p.at && o.order < p.order)
 }
 
 // Now implements [Clock].

@@ -70,7 +70,7 @@ func (f *injected) concerns(h hop) bool {
 	if f.Stateful && h.reply {
 		h.from, h.to = h.to, h.from
 	}
-	return (f.Only == Everything || f.Only == h.what || f.Only == Entry && h.what == Packets) && h.size >= f.Above &&
+	return (f.Only == Everything || f.Only == h.what || (f.Only == Entry && h.what == Packets)) && h.size >= f.Above &&
 		(f.Between == nil || f.Between(h.from, h.to))
 }
 
@@ -93,7 +93,8 @@ func (n *Network) latency(h hop) (sum time.Duration) {
 
 // travel draws the random part of a transmission's latency, and the number of copies that arrive.
 func (n *Network) travel(h hop) (took time.Duration, copies int) {
-	took, copies = n.Fastest, 1
+	took = n.Fastest
+	copies = 1
 	if n.Slowest > n.Fastest {
 		took += time.Duration(n.rand.Int64N(int64(n.Slowest - n.Fastest)))
 	}
@@ -104,7 +105,7 @@ func (n *Network) travel(h hop) (took time.Duration, copies int) {
 		if !f.concerns(h) {
 			continue
 		}
-		if f.Lose >= 1 || f.Lose > 0 && n.rand.Float64() < f.Lose {
+		if f.Lose >= 1 || (f.Lose > 0 && n.rand.Float64() < f.Lose) {
 			return 0, 0
 		}
 		if f.Repeat > 0 && n.rand.Float64() < f.Repeat {
@@ -141,7 +142,8 @@ func (n *Network) book(h hop, bytes int) (took time.Duration) {
 	if rate == 0 {
 		return 0
 	}
-	now, takes := n.clock.Now(), time.Duration(bytes)*time.Second/time.Duration(rate)
+	now := n.clock.Now()
+	takes := time.Duration(bytes) * time.Second / time.Duration(rate)
 	h.from.sends = max(now, h.from.sends) + takes
 	h.to.gets = max(h.from.sends, h.to.gets+takes)
 	return h.to.gets - now

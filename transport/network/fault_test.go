@@ -40,17 +40,19 @@ func TestRandomLatenciesCoverTheirRange(t *testing.T) {
 		"Slowest": func(s *site) { s.Slowest += 10 * time.Millisecond },
 		"Delay":   func(s *site) { s.Break(Fault{Delay: 10 * time.Millisecond}) },
 	} {
-		s := newSite(t)
-		spread(s)
-		for range 100 {
-			s.a.Send(addr(2), nil)
-		}
-		s.Run(6 * time.Millisecond)
-		half := len(s.heard)
-		s.Run(5 * time.Millisecond)
-		if half < 35 || half > 65 || len(s.heard) != 100 {
-			t.Errorf("%s: %d of 100 packets arrive in the first half of the range, and %d in all of it", name, half, len(s.heard))
-		}
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			spread(s)
+			for range 100 {
+				s.a.Send(addr(2), nil)
+			}
+			s.Run(6 * time.Millisecond)
+			half := len(s.heard)
+			s.Run(5 * time.Millisecond)
+			if half < 35 || half > 65 || len(s.heard) != 100 {
+				t.Errorf("%s: %d of 100 packets arrive in the first half of the range, and %d in all of it", name, half, len(s.heard))
+			}
+		})
 	}
 }
 

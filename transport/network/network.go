@@ -86,7 +86,7 @@ func (h *Host) Stop() {
 func (h *Host) Exit() {
 	h.Close()
 	for _, s := range slices.Clone(h.streams) {
-		if s.isSending() || s.peer != nil && s.peer.isSending() {
+		if s.isSending() || (s.peer != nil && s.peer.isSending()) {
 			s.Reset()
 		} else {
 			s.Close()
@@ -120,7 +120,10 @@ func (h *Host) Interrupt(err error, told func(end *Host, inbound bool) bool) {
 }
 
 // PowerOff simulates a host failure: neither the process nor its OS responds any longer.
-func (h *Host) PowerOff() { h.server, h.off = nil, true }
+func (h *Host) PowerOff() {
+	h.server = nil
+	h.off = true
+}
 
 // Send sends a datagram. It does not retain packet.
 func (h *Host) Send(to netip.AddrPort, packet []byte) {

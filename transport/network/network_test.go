@@ -177,12 +177,14 @@ func TestAFirewallLetsNobodyInAndStreamsOut(t *testing.T) {
 
 func TestTheLowestRateApplies(t *testing.T) {
 	for _, rates := range [][]int{{10_000, 10_000_000}, {10_000_000, 10_000}, {10_000, 0}} {
-		s := newSite(t)
-		for _, rate := range rates {
-			s.Break(Fault{Rate: rate})
-		}
-		if took := s.book(hop{from: s.a, to: s.b, what: Streams}, 100_000); took != 10*time.Second {
-			t.Errorf("with limits of %v bytes per second, 100 kB take %v", rates, took)
-		}
+		t.Run(fmt.Sprint("rates=", rates), func(t *testing.T) {
+			s := newSite(t)
+			for _, rate := range rates {
+				s.Break(Fault{Rate: rate})
+			}
+			if took := s.book(hop{from: s.a, to: s.b, what: Streams}, 100_000); took != 10*time.Second {
+				t.Errorf("with limits of %v bytes per second, 100 kB take %v", rates, took)
+			}
+		})
 	}
 }

@@ -29,7 +29,8 @@ const (
 // orLost marks the passage as lost if lost is true.
 func (p Passage) orLost(lost bool) Passage {
 	if lost {
-		p.Took, p.Fate = 0, Lost
+		p.Took = 0
+		p.Fate = Lost
 	}
 	return p
 }

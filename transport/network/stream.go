@@ -68,7 +68,8 @@ func (s *Stream) connect(again time.Duration) {
 	}
 	n := s.host.network
 	to := n.at(s.addr)
-	syn, reply := hop{from: s.host, to: to, what: Streams}, hop{from: to, to: s.host, what: Streams, reply: true}
+	syn := hop{from: s.host, to: to, what: Streams}
+	reply := hop{from: to, to: s.host, what: Streams, reply: true}
 	roundTrip := n.latency(syn) + n.latency(reply)
 	if n.refuses(syn) {
 		n.opens(s, n.Fastest, Refused)
@@ -157,7 +158,7 @@ func (s *Stream) leave() {
 
 // flush sends the pending data, unless data is already in flight.
 func (s *Stream) flush() {
-	if s.flying || s.peer == nil || len(s.unsent) == 0 && s.last == nil {
+	if s.flying || s.peer == nil || (len(s.unsent) == 0 && s.last == nil) {
 		return
 	}
 	s.flying = true
@@ -175,7 +176,8 @@ func (s *Stream) flush() {
 func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again time.Duration) {
 	n := s.host.network
 	part := min(segments, window)
-	took, lost := n.book(s.hop(0), part*size), 0
+	took := n.book(s.hop(0), part*size)
+	lost := 0
 	if took > 0 && part < segments {
 		n.clock.After(took, func() {
 			switch {
