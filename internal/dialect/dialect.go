@@ -8,10 +8,19 @@ package dialect
 import (
 	"math/rand/v2"
 	"net/netip"
+	"time"
 
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/repair"
 )
+
+// RecentDeparture is how long every push-pull carries a tombstone, in case gossip has missed the peer. This wire protocol has no
+// fingerprints to skip equal entries, so an older tombstone is sent only to a peer that needs it. It stays in the list, where it still
+// keeps old updates from adding the member again.
+//
+// A join carries an older tombstone only if the peer's list names that member. The peer's application sees the list of a join and may
+// veto it, and memberlist would have dropped such an entry long ago.
+const RecentDeparture = time.Minute
 
 // A Dialect is one node's state for memberlist's wire protocol.
 type Dialect struct {
