@@ -7,7 +7,7 @@ import (
 )
 
 // Votes of peers that do not list this node are for others. Its own vote stays.
-func TestWhoDoesNotListUsDoesNotVoteForUs(t *testing.T) {
+func TestAPeerThatDoesNotListThisNodeGivesItNoVote(t *testing.T) {
 	r := startRig(t, "", StartConfig{})
 	r.cluster("", "a b c d e")
 	r.alive("b", "c", "d", "e")

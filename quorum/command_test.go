@@ -73,7 +73,7 @@ func TestStopLeavesNoDeadlineAndKeepsTheTable(t *testing.T) {
 	}
 }
 
-func TestAnotherStartForgetsWhatTheOldDetectorSawAndKeepsWhatTheApplicationWrote(t *testing.T) {
+func TestARestartResetsDetectedStatusesAndKeepsThoseOfTheApplication(t *testing.T) {
 	r := inDomains(t, StartConfig{})
 	r.left("f") // SUSPECT_DOWN
 	r.m.AddNode("g", up, true, "west")
@@ -261,7 +261,7 @@ func TestWithoutDomainsTheActiveMapHasNoEffect(t *testing.T) {
 	r.wantStatus("a", up)
 }
 
-func TestTheOwnDomainSwitchedOffAndOnTakesTheNodeOutAndBack(t *testing.T) {
+func TestQuorumFollowsTheActivationOfTheOwnDomain(t *testing.T) {
 	r := inDomains(t, StartConfig{})
 	r.m.UpdateActiveMap(r.now, domains("west", "south"))
 	r.wantStatus("a", suspect)
@@ -271,7 +271,7 @@ func TestTheOwnDomainSwitchedOffAndOnTakesTheNodeOutAndBack(t *testing.T) {
 	r.wantStatus("a", up)
 }
 
-func TestMovingIntoAnInactiveDomainIsFeltAtOnce(t *testing.T) {
+func TestMovingIntoAnInactiveDomainLosesQuorumAtOnce(t *testing.T) {
 	r := inDomains(t, StartConfig{})
 	r.m.SetSelfDomain(r.now, "north")
 	r.wantStatus("a", suspect)

@@ -43,7 +43,7 @@ func TestANodeThatIsNoMemberIsUpWhileTheMembersItSeesHaveAMajority(t *testing.T)
 	r.wantStatus("a", suspect)
 }
 
-func TestALossOfQuorumIsFirstASuspicionAndThenAFact(t *testing.T) {
+func TestALossOfQuorumIsSuspectUntilTheQuorumTimeout(t *testing.T) {
 	r := upOfThree(t, StartConfig{})
 	r.left("c")
 	r.wantStatus("a", up)
@@ -63,7 +63,7 @@ func TestALossOfQuorumIsFirstASuspicionAndThenAFact(t *testing.T) {
 	)
 }
 
-func TestEvenAndOddClustersLoseTheirQuorumWithTheMemberThatMakesHalf(t *testing.T) {
+func TestQuorumNeedsMoreThanHalfInEvenAndOddClusters(t *testing.T) {
 	ids := []types.NodeId{"b", "c", "d", "e", "f", "g", "h", "i", "j"}
 	for size := 1; size <= 10; size++ {
 		r := startRig(t, "", StartConfig{})
@@ -89,7 +89,7 @@ func TestEvenAndOddClustersLoseTheirQuorumWithTheMemberThatMakesHalf(t *testing.
 	}
 }
 
-func TestRecoveryLeavesTheTimerRunningAndItFindsTheNodeUp(t *testing.T) {
+func TestTheQuorumTimeoutHasNoEffectAfterARecovery(t *testing.T) {
 	r := upOfThree(t, StartConfig{})
 	r.left("b", "c")
 	r.pass(4 * second)
@@ -103,7 +103,7 @@ func TestRecoveryLeavesTheTimerRunningAndItFindsTheNodeUp(t *testing.T) {
 	r.wantNoDeadline()
 }
 
-func TestASecondLossGetsItsFullTime(t *testing.T) {
+func TestASecondLossOfQuorumRestartsTheTimeout(t *testing.T) {
 	r := upOfThree(t, StartConfig{})
 	r.left("b", "c")
 	r.pass(9 * second)
@@ -203,7 +203,7 @@ func TestAnOwnStatusWrittenByTheApplicationCountsUntilTheNextEvent(t *testing.T)
 	r.wantStatus("a", suspect)
 }
 
-func TestATimeoutBeyondTheRangeOfTimeNeverComes(t *testing.T) {
+func TestAHugeQuorumTimeoutDoesNotOverflow(t *testing.T) {
 	r := upOfThree(t, StartConfig{QuorumTimeout: math.MaxInt64})
 	r.left("b", "c")
 	r.wantNoDeadline()

@@ -115,7 +115,7 @@ func TestAPeerInTheOwnDomainIsDownAtOnceForTheNodeItselfIsASibling(t *testing.T)
 	r.wantAsked()
 }
 
-func TestADomainThatTurnsInactiveDecidesAtTheNextLoss(t *testing.T) {
+func TestADeactivationAppliesToAPeerAtItsNextLoss(t *testing.T) {
 	r := inDomains(t, StartConfig{})
 	r.left("d")
 	r.m.UpdateActiveMap(r.now, domains("east", "south"))
@@ -125,7 +125,7 @@ func TestADomainThatTurnsInactiveDecidesAtTheNextLoss(t *testing.T) {
 	r.wantStatus("d", down)
 }
 
-func TestAPeerThatIsAliveAgainEndsTheQuestion(t *testing.T) {
+func TestASiblingsAnswerIsIgnoredOnceTheLostPeerIsAlive(t *testing.T) {
 	r := inDomains(t, StartConfig{})
 	r.left("d")
 	r.alive("d")

@@ -158,7 +158,7 @@ func hasMajority(cfg StartConfig, nodes map[types.NodeId]Node, counted map[types
 	return isActive(nodes["a"].Domain) && balance > 0 // more than half, and not zero of zero
 }
 
-func TestWhateverHappensStatusesFollowAndVotesCount(t *testing.T) {
+func TestRandomInputsKeepStatusesAndQuorumConsistent(t *testing.T) {
 	testkit.SeedRapid(t)
 	rapid.Check(t, randomLife)
 }

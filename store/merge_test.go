@@ -40,7 +40,7 @@ func TestANewerValueWinsWhateverWasMissed(t *testing.T) {
 	}
 }
 
-func TestALostCounterLeavesNoGap(t *testing.T) {
+func TestLostUpdatesOfAnOverwrittenKeyLeaveNoGap(t *testing.T) {
 	a, b := newStore(t, "a"), newStore(t, "b")
 	set(t, a, "name", "x")
 	merge(t, b, news(a))
@@ -54,7 +54,7 @@ func TestALostCounterLeavesNoGap(t *testing.T) {
 	}
 }
 
-func TestNewsGoesLeastToldFirstAndALargeValueHoldsUpNone(t *testing.T) {
+func TestGossipPrefersLeastSentEntriesAndSkipsThoseThatDoNotFit(t *testing.T) {
 	a := newStore(t, "a")
 	told := func(copies, room int) string {
 		b := newStore(t, "b")
@@ -116,7 +116,7 @@ func TestADeletedKeyStaysDeletedAfterItsTombstoneExpires(t *testing.T) {
 	}
 }
 
-func TestAHigherLifeReplacesAndALowerOneIsIgnored(t *testing.T) {
+func TestALaterInstanceReplacesTheRecordAndAnEarlierOneIsIgnored(t *testing.T) {
 	old, young, b := newStore(t, "a"), newStore(t, "a"), newStore(t, "b")
 	old.Begin("a", Life{Generation: 1, Boot: 1})
 	young.Begin("a", Life{Generation: 1, Boot: 2})
@@ -162,7 +162,7 @@ func TestOurOwnMapIsNeverMerged(t *testing.T) {
 	}
 }
 
-func TestComparingSaysWhoLacksSomething(t *testing.T) {
+func TestCompareReportsWhichSideIsBehind(t *testing.T) {
 	none, low, high, gap := newStore(t, "x"), newStore(t, "a"), newStore(t, "a"), newStore(t, "x")
 	set(t, low, "k", "1")
 	merge(t, gap, news(low))
@@ -286,7 +286,7 @@ func TestAFloodIsBoundedForEachNodeAndForAll(t *testing.T) {
 
 // A long record comes in pieces, each of which counts by itself, so that a slow network carries one
 // in time.
-func TestALongRecordComesInPieces(t *testing.T) {
+func TestALargeRecordIsSplitAcrossDeltas(t *testing.T) {
 	owner, replica := newStoreWith(t, Config{Self: "o", MaxRecord: 16 << 20}), newStoreWith(t, Config{Self: "r", MaxRecord: 16 << 20})
 	for i := range 7 {
 		set(t, owner, fmt.Sprint("key", i), strings.Repeat("x", 1<<20))
@@ -306,7 +306,7 @@ func TestALongRecordComesInPieces(t *testing.T) {
 }
 
 // That also ends if the owner has forgotten deletions that the replica would need.
-func TestALongRecordComesAfterManyDeletions(t *testing.T) {
+func TestALargeRecordIsReplicatedAfterManyDeletions(t *testing.T) {
 	owner, replica := newStoreWith(t, Config{Self: "o"}), newStore(t, "r")
 	for i := range 3 {
 		set(t, owner, fmt.Sprint("key", i), strings.Repeat("x", 1<<20))
@@ -326,7 +326,7 @@ func TestALongRecordComesAfterManyDeletions(t *testing.T) {
 
 // A value that has no room is announced, also by copies that do not hold it yet. A copy knows that it lacks something until it
 // has it, or has no room for it.
-func TestACopyKnowsWhatItLacks(t *testing.T) {
+func TestAReplicaDetectsMissingUpdates(t *testing.T) {
 	owner, a, b := newStore(t, "o"), newStoreWith(t, Config{Self: "a", MaxValue: 1000}), newStore(t, "b")
 	life := Life{Boot: 1}
 	owner.Begin("o", life)

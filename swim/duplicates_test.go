@@ -12,13 +12,15 @@ import (
 // Nekton's rules count those copies, and stop early.
 func TestAnUpdateThatOthersAlreadyHaveIsSentLessOften(t *testing.T) {
 	for rules, want := range map[swim.Rules]int{swim.Lifeguard: 8, swim.Nekton: 5} {
-		n := newNode(t, 12, withoutRounds, func(cfg *swim.Config) { cfg.Rules = rules })
-		leave := n.update("n2", member.Left, "")
-		copies := len(n.gossip(leave).Packets)
-		n.gossip(leave, leave, leave)
-		for range 20 {
-			copies += len(n.ackTo("n3").Claims)
-		}
-		expect(t, fmt.Sprint("copies under ", rules), copies, want)
+		t.Run(fmt.Sprint("rules=", rules), func(t *testing.T) {
+			n := newNode(t, 12, withoutRounds, func(cfg *swim.Config) { cfg.Rules = rules })
+			leave := n.update("n2", member.Left, "")
+			copies := len(n.gossip(leave).Packets)
+			n.gossip(leave, leave, leave)
+			for range 20 {
+				copies += len(n.ackTo("n3").Claims)
+			}
+			expect(t, fmt.Sprint("copies under ", rules), copies, want)
+		})
 	}
 }

@@ -161,7 +161,8 @@ func (g group) times(kind sim.Kind, by, about string) *[]time.Duration {
 
 // longestGap returns the longest time between two pings with the same key, from now on.
 func (g group) longestGap(key func(sim.Passage) string) *time.Duration {
-	longest, last := new(time.Duration), map[string]time.Duration{}
+	longest := new(time.Duration)
+	last := map[string]time.Duration{}
 	g.Passages(func(p sim.Passage) {
 		if kind, _, _ := strings.Cut(p.What, ","); kind == "ping" {
 			if at, ok := last[key(p)]; ok {

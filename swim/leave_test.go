@@ -30,16 +30,18 @@ func TestAMemberExitsOnlyAfterItsLeaveIsAcked(t *testing.T) {
 func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{2, 5, 16} {
-		g := connectedGroup(t, size, size)
-		suspicions := g.times(sim.Suspected, "", "")
-		for i := range runs(8, 200) {
-			name := fmt.Sprint("n", 1+i%(size-1))
-			g.Leave(name, time.Second)
-			g.until(time.Second, "the process exits", func() bool { return !g.Running(name) })
-			g.dof("wait %dms", i*37%500)
-			g.do("start "+name+" through n0", "wait 4137ms")
-		}
-		expect(t, fmt.Sprint("suspicions among ", size), len(*suspicions), 0)
+		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
+			g := connectedGroup(t, size, size)
+			suspicions := g.times(sim.Suspected, "", "")
+			for i := range runs(8, 200) {
+				name := fmt.Sprint("n", 1+i%(size-1))
+				g.Leave(name, time.Second)
+				g.until(time.Second, "the process exits", func() bool { return !g.Running(name) })
+				g.dof("wait %dms", i*37%500)
+				g.do("start "+name+" through n0", "wait 4137ms")
+			}
+			expect(t, fmt.Sprint("suspicions among ", size), len(*suspicions), 0)
+		})
 	}
 }
 
@@ -111,16 +113,18 @@ func TestALeaveMayOvertakeTheJoin(t *testing.T) {
 	testkit.SkipIfShort(t)
 	t.Parallel()
 	for limit, timing := range map[time.Duration]sim.Settings{time.Second: sim.LAN(), 5 * time.Second: sim.Original()} {
-		for seed := range runs(20, 200) {
-			g := joinedGroup(t, 31, seed,
-				fmt.Sprint("set GossipInterval ", timing.GossipInterval), fmt.Sprint("set PushPullInterval ", timing.PushPullInterval),
-				fmt.Sprint("set ProbeInterval ", timing.ProbeInterval), fmt.Sprint("set ProbeTimeout ", timing.ProbeTimeout),
-				fmt.Sprint("set SuspicionMult ", timing.SuspicionMult))
-			g.do("start n31 through n0", "expect n31 hold n0 listed within 1s")
-			g.Leave("n31", time.Second)
-			g.wait(limit)
-			g.do("expect others hold n31 gone")
-		}
+		t.Run(fmt.Sprint("limit=", limit), func(t *testing.T) {
+			for seed := range runs(20, 200) {
+				g := joinedGroup(t, 31, seed,
+					fmt.Sprint("set GossipInterval ", timing.GossipInterval), fmt.Sprint("set PushPullInterval ", timing.PushPullInterval),
+					fmt.Sprint("set ProbeInterval ", timing.ProbeInterval), fmt.Sprint("set ProbeTimeout ", timing.ProbeTimeout),
+					fmt.Sprint("set SuspicionMult ", timing.SuspicionMult))
+				g.do("start n31 through n0", "expect n31 hold n0 listed within 1s")
+				g.Leave("n31", time.Second)
+				g.wait(limit)
+				g.do("expect others hold n31 gone")
+			}
+		})
 	}
 }
 
@@ -141,24 +145,26 @@ func TestALeaveDoesNotCopyTheList(t *testing.T) {
 
 func TestAnUnansweredLeaveTriesEveryMember(t *testing.T) {
 	for _, members := range []int{0, 1, 5, 64, 65, 200} {
-		core := coreAmong(members)
-		core.Leave(0)
-		var r swim.Ready
-		pinged := map[string]bool{}
-		for now, done := time.Duration(0), false; !done && now < time.Minute; now = r.Next {
-			core.Tick(now, now)
-			core.Ready(now, false, &r)
-			for _, p := range r.Packets {
-				pinged[p.To.Name] = true
+		t.Run(fmt.Sprint("members=", members), func(t *testing.T) {
+			core := coreAmong(members)
+			core.Leave(0)
+			var r swim.Ready
+			pinged := map[string]bool{}
+			for now, done := time.Duration(0), false; !done && now < time.Minute; now = r.Next {
+				core.Tick(now, now)
+				core.Ready(now, false, &r)
+				for _, p := range r.Packets {
+					pinged[p.To.Name] = true
+				}
+				var missed int
+				if _, missed, done = core.Departed(); missed != members {
+					t.Fatalf("after %v, %d of %d members have missed the leave", now, missed, members)
+				}
 			}
-			var missed int
-			if _, missed, done = core.Departed(); missed != members {
-				t.Fatalf("after %v, %d of %d members have missed the leave", now, missed, members)
+			if _, _, done := core.Departed(); !done || len(pinged) != members {
+				t.Errorf("%d of %d members were pinged, and done is %v", len(pinged), members, done)
 			}
-		}
-		if _, _, done := core.Departed(); !done || len(pinged) != members {
-			t.Errorf("%d of %d members were pinged, and done is %v", len(pinged), members, done)
-		}
+		})
 	}
 }
 
@@ -201,11 +207,13 @@ func TestALeaveDoesNotWaitForMembersThatAreGone(t *testing.T) {
 
 func TestALeavePingsALimitedNumberOfMembers(t *testing.T) {
 	for waits, want := range map[bool]int{false: 64, true: 10} {
-		n := newNode(t, 100, func(cfg *swim.Config) { cfg.ByesWait = waits })
-		n.Leave(n.now)
-		n.expectDeparture(0, 100, false)
-		expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
-		expectAtMost(t, "further pings", len(n.run(0).packets(probe.Ping)), 2)
+		t.Run(fmt.Sprint("waits=", waits), func(t *testing.T) {
+			n := newNode(t, 100, func(cfg *swim.Config) { cfg.ByesWait = waits })
+			n.Leave(n.now)
+			n.expectDeparture(0, 100, false)
+			expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
+			expectAtMost(t, "further pings", len(n.run(0).packets(probe.Ping)), 2)
+		})
 	}
 }
 

@@ -27,8 +27,10 @@ func TestANewInstanceIDIsDisseminated(t *testing.T) {
 
 func TestAPingFromAProcessWithTheSameNameIsReported(t *testing.T) {
 	for target, want := range map[string]int{"n0": 1, "a previous owner of the address": 0} {
-		n := newNode(t, 1)
-		n.Receive(n.now, addrOf("n9"), &swim.Packet{From: "n0", Probe: probe.Message{Kind: probe.Ping, Name: target}})
-		expect(t, "rivals after a ping for "+target, len(n.take().Rivals), want)
+		t.Run(target, func(t *testing.T) {
+			n := newNode(t, 1)
+			n.Receive(n.now, addrOf("n9"), &swim.Packet{From: "n0", Probe: probe.Message{Kind: probe.Ping, Name: target}})
+			expect(t, "rivals after a ping for "+target, len(n.take().Rivals), want)
+		})
 	}
 }

@@ -15,12 +15,14 @@ import (
 // SWIM §3.1: a member sends one ping and on average one ack per period, in a group of any size.
 func TestTheLoadIsIndependentOfTheGroupSize(t *testing.T) {
 	for _, size := range []int{4, 16, 55} {
-		g := newGroup(t, "swim", size)
-		before := g.Traffic.Packets
-		g.do("wait 40s")
-		if load := float64(g.Traffic.Packets-before) / float64(size) / 40; load < 1.95 || load > 2.05 {
-			t.Errorf("each of %d members sends %.2f packets per period, want 2", size, load)
-		}
+		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
+			g := newGroup(t, "swim", size)
+			before := g.Traffic.Packets
+			g.do("wait 40s")
+			if load := float64(g.Traffic.Packets-before) / float64(size) / 40; load < 1.95 || load > 2.05 {
+				t.Errorf("each of %d members sends %.2f packets per period, want 2", size, load)
+			}
+		})
 	}
 }
 
@@ -37,12 +39,14 @@ func TestIndirectProbesBridgeABrokenLink(t *testing.T) {
 // SWIM §4.1: an update that is only piggybacked reaches all members within λ ln n periods, with the paper's λ = 3.
 func TestPiggybackedUpdatesSpreadInLogarithmicTime(t *testing.T) {
 	for _, size := range []int{16, 55} {
-		g := newGroup(t, "swim", size)
-		failed := g.times(sim.Failed, "", "n7")
-		g.do("poweroff n7", "expect others hold n7 dead within 3m")
-		if took := (*failed)[size-2] - (*failed)[0]; took.Seconds() > 3*math.Log(float64(size)) {
-			t.Errorf("the update takes %v to reach %d members", took, size)
-		}
+		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
+			g := newGroup(t, "swim", size)
+			failed := g.times(sim.Failed, "", "n7")
+			g.do("poweroff n7", "expect others hold n7 dead within 3m")
+			if took := (*failed)[size-2] - (*failed)[0]; took.Seconds() > 3*math.Log(float64(size)) {
+				t.Errorf("the update takes %v to reach %d members", took, size)
+			}
+		})
 	}
 }
 
@@ -103,20 +107,24 @@ func TestConfirmationsShortenASuspicion(t *testing.T) {
 // Lifeguard §IV-B: the suspicions of a member that receives nothing are not confirmed, and last β = 6 times as long as with SWIM.
 func TestAnUnconfirmedSuspicionLastsLonger(t *testing.T) {
 	for rules, want := range map[string]time.Duration{"swim": 4 * time.Second, "lifeguard": 24 * time.Second} {
-		g := newGroup(t, rules, 8)
-		suspected, failed := g.times(sim.Suspected, "n3", ""), g.times(sim.Failed, "n3", "")
-		g.do("partition others to n3", "wait 30s")
-		if took := (*failed)[0] - (*suspected)[0]; took != want {
-			t.Errorf("%s: the first suspicion lasted %v, want %v", rules, took, want)
-		}
+		t.Run(rules, func(t *testing.T) {
+			g := newGroup(t, rules, 8)
+			suspected, failed := g.times(sim.Suspected, "n3", ""), g.times(sim.Failed, "n3", "")
+			g.do("partition others to n3", "wait 30s")
+			if took := (*failed)[0] - (*suspected)[0]; took != want {
+				t.Errorf("%s: the first suspicion lasted %v, want %v", rules, took, want)
+			}
+		})
 	}
 }
 
 // Lifeguard §IV-C: a suspect that has missed all gossip about its suspicion learns of it from the next ping. With SWIM it never does.
 func TestAPingTellsASuspectOfItsSuspicion(t *testing.T) {
 	for rules, want := range map[string]string{"swim": "suspect", "lifeguard": "alive"} {
-		g := newGroup(t, rules, 8, "set SuspicionMult 60")
-		g.do("partition n3 from others for 25s", "wait 25s", "expect n0 hold n3 suspect", "wait 8s", "expect n0 hold n3 "+want)
+		t.Run(rules, func(t *testing.T) {
+			g := newGroup(t, rules, 8, "set SuspicionMult 60")
+			g.do("partition n3 from others for 25s", "wait 25s", "expect n0 hold n3 suspect", "wait 8s", "expect n0 hold n3 "+want)
+		})
 	}
 }
 
@@ -125,7 +133,8 @@ func TestTheSharedScheduleNoticesAFailureWithinTwoPeriods(t *testing.T) {
 	g := newGroup(t, "nekton", 24, "set GossipInterval 200ms")
 	for i := 1; i <= 16; i++ {
 		name := fmt.Sprint("n", i)
-		failedAt, suspected := g.Now(), g.times(sim.Suspected, "", name)
+		failedAt := g.Now()
+		suspected := g.times(sim.Suspected, "", name)
 		g.do("poweroff "+name, "expect others hold "+name+" gone within 12s", "wait 3333ms")
 		if took := (*suspected)[0] - failedAt; took > 2*time.Second {
 			t.Errorf("%s was suspected after %v", name, took)

@@ -93,16 +93,18 @@ func TestAForgivenPauseIsTheSameAtAnySize(t *testing.T) {
 		sizes = append(sizes, 300)
 	}
 	for _, size := range sizes {
-		g := startingGroup(t, size, 0, "set ForgivenPause 3s")
-		g.do("wait 10s")
-		for i := range runs(15, 60) {
-			victim := fmt.Sprint("n", 1+i%(size-1))
-			g.wait(5*time.Second + phase(i))
-			g.do("pause "+victim+" for 3s", "wait 10s")
-			g.do("poweroff "+victim, "expect agreed within 5s")
-			g.do("start "+victim+" through n0", "expect agreed within 20s")
-		}
-		g.expectNoFalsePositive()
+		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
+			g := startingGroup(t, size, 0, "set ForgivenPause 3s")
+			g.do("wait 10s")
+			for i := range runs(15, 60) {
+				victim := fmt.Sprint("n", 1+i%(size-1))
+				g.wait(5*time.Second + phase(i))
+				g.do("pause "+victim+" for 3s", "wait 10s")
+				g.do("poweroff "+victim, "expect agreed within 5s")
+				g.do("start "+victim+" through n0", "expect agreed within 20s")
+			}
+			g.expectNoFalsePositive()
+		})
 	}
 }
 

@@ -78,9 +78,11 @@ func (g group) addFailedMembers(count int) {
 func TestASeedThatStartsLateIsFoundWithinASecond(t *testing.T) {
 	t.Parallel()
 	for _, late := range []time.Duration{50 * ms, 500 * ms, 3 * time.Second, 8 * time.Second} {
-		g := emptyGroup(t, int(late), "start n1..n7 through n0")
-		g.wait(late)
-		g.do("start n0 through n0", "expect others hold n0 listed within 1s")
+		t.Run(fmt.Sprint("late=", late), func(t *testing.T) {
+			g := emptyGroup(t, int(late), "start n1..n7 through n0")
+			g.wait(late)
+			g.do("start n0 through n0", "expect others hold n0 listed within 1s")
+		})
 	}
 }
 

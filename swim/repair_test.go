@@ -12,19 +12,23 @@ import (
 // a push-pull brings the member. Under the papers' rules that waits for PushPullInterval.
 func TestAntiEntropyRecoversWhatGossipHasMissed(t *testing.T) {
 	for rules, wait := range map[swim.Rules]time.Duration{swim.Lifeguard: 30 * time.Second, swim.Nekton: 400 * ms} {
-		n := newNode(t, 1, func(cfg *swim.Config) { cfg.Rules = rules })
-		peer := coreWith(n.rows("n1")[0], n.rows("n0", "n2")...)
-		n.deliver("n1", swim.Packet{Print: peer.View().Fingerprint()})
-		expect(t, fmt.Sprint("push-pulls before ", wait), len(n.run(wait-ms).Dials), 0)
-		n.pushPull(n.run(ms).dial(swim.FrameOpen, "n1"), peer)
-		expect(t, "changes", n.run(0).changes(), "n2 alive")
+		t.Run(fmt.Sprint("rules=", rules), func(t *testing.T) {
+			n := newNode(t, 1, func(cfg *swim.Config) { cfg.Rules = rules })
+			peer := coreWith(n.rows("n1")[0], n.rows("n0", "n2")...)
+			n.deliver("n1", swim.Packet{Print: peer.View().Fingerprint()})
+			expect(t, fmt.Sprint("push-pulls before ", wait), len(n.run(wait-ms).Dials), 0)
+			n.pushPull(n.run(ms).dial(swim.FrameOpen, "n1"), peer)
+			expect(t, "changes", n.run(0).changes(), "n2 alive")
+		})
 	}
 }
 
 func TestOnlyAnotherMembersFingerprintStartsAPushPull(t *testing.T) {
 	for sender, want := range map[string]int{"n1": 1, "n0": 0, "n9": 0} {
-		n := newNode(t, 2)
-		n.deliver(sender, swim.Packet{Print: 1})
-		expect(t, "push-pulls after a packet from "+sender, len(n.run(500*ms).Dials), want)
+		t.Run(sender, func(t *testing.T) {
+			n := newNode(t, 2)
+			n.deliver(sender, swim.Packet{Print: 1})
+			expect(t, "push-pulls after a packet from "+sender, len(n.run(500*ms).Dials), want)
+		})
 	}
 }

@@ -5,9 +5,11 @@ import "testing"
 // A firewall blocks all UDP. The papers' members declare each other dead. Nekton's repeat each overdue ping over TCP, and stay a group.
 func TestAGroupSurvivesWithoutUDP(t *testing.T) {
 	for rules, want := range map[string]bool{"swim": true, "nekton": false} {
-		g := newGroup(t, rules, 5)
-		g.do("block packets", "wait 30s")
-		expect(t, rules+": there are false positives", len(g.falsePositives) > 0, want)
+		t.Run(rules, func(t *testing.T) {
+			g := newGroup(t, rules, 5)
+			g.do("block packets", "wait 30s")
+			expect(t, rules+": there are false positives", len(g.falsePositives) > 0, want)
+		})
 	}
 }
 

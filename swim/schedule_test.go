@@ -29,7 +29,8 @@ func TestAHostFailureIsDetected(t *testing.T) {
 	var first, last []time.Duration
 	for i, victim := range names(1, runs(31, 60)) {
 		g.wait(phase(i))
-		failedAt, declared := g.Now(), g.times(sim.Failed, "", victim)
+		failedAt := g.Now()
+		declared := g.times(sim.Failed, "", victim)
 		last = append(last, g.do("poweroff "+victim, "expect agreed within 20s"))
 		first = append(first, (*declared)[0]-failedAt)
 		g.do("start "+victim+" through n0", "expect agreed within 20s")

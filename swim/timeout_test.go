@@ -10,11 +10,13 @@ import (
 // Nekton's members measure the round trips, and wait.
 func TestTimeoutsAdaptToASlowNetwork(t *testing.T) {
 	for rules, want := range map[string]bool{"lifeguard": true, "nekton": false} {
-		g := newGroup(t, rules, 8)
-		g.do("delay 400ms", "wait 1m")
-		pingReqs := g.count("ping-req")
-		g.do("wait 30s")
-		expect(t, rules+": relays are still asked", *pingReqs > 0, want)
+		t.Run(rules, func(t *testing.T) {
+			g := newGroup(t, rules, 8)
+			g.do("delay 400ms", "wait 1m")
+			pingReqs := g.count("ping-req")
+			g.do("wait 30s")
+			expect(t, rules+": relays are still asked", *pingReqs > 0, want)
+		})
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAdvertiseBelievesWhatIsExplicitAndElseTakesTheBoundAddress(t *testing.T) {
+func TestAdvertisePrefersAnExplicitAddressToTheBoundOne(t *testing.T) {
 	r := names{"node.example": {"192.0.2.7"}}
 	for _, tt := range []struct {
 		about    string

@@ -121,7 +121,7 @@ func TestNoMessageGoesToAPeerThatHasHungUp(t *testing.T) {
 	}
 }
 
-func TestWhatAPeerSendsWrongIsAnErrorToTheReceiver(t *testing.T) {
+func TestAMalformedMessageIsAnErrorAtTheReceiver(t *testing.T) {
 	for _, tt := range []struct {
 		about, sent string
 		want        error
@@ -184,7 +184,7 @@ func serveVirtually(t *testing.T, ioDeadline time.Duration, handler types.OnMess
 	})
 }
 
-func TestASilentPeerIsNotWaitedForWithoutEnd(t *testing.T) {
+func TestAReadFromASilentPeerTimesOut(t *testing.T) {
 	for ioDeadline, want := range map[time.Duration]time.Duration{0: 5 * time.Minute, time.Second: time.Second} {
 		t.Run(fmt.Sprint("ioDeadline=", ioDeadline), func(t *testing.T) {
 			var heard error
@@ -202,7 +202,7 @@ func TestASilentPeerIsNotWaitedForWithoutEnd(t *testing.T) {
 
 // A client gets its answer, which takes three seconds, although more silent peers than there are places have
 // come before it, and as many come after it.
-func TestSilentPeersKeepNobodyOut(t *testing.T) {
+func TestSilentPeersDoNotBlockNewConnections(t *testing.T) {
 	think := func(_ string, c types.MessageChannel) {
 		var g greeting
 		if c.RcvData(&g) == nil {
@@ -226,7 +226,7 @@ func TestSilentPeersKeepNobodyOut(t *testing.T) {
 	})
 }
 
-func TestCloseEndsWhoWaits(t *testing.T) {
+func TestCloseUnblocksPendingCalls(t *testing.T) {
 	waiting, ended := make(chan struct{}, 2), make(chan error, 2)
 	addr, stop := serve(t, 0, func(_ string, c types.MessageChannel) {
 		waiting <- struct{}{}

@@ -16,7 +16,7 @@ import (
 	"github.com/nekton-go/nekton/transport/network"
 )
 
-func TestANetworkRefusesAddressesThatAreNone(t *testing.T) {
+func TestANetworkRejectsInvalidAddresses(t *testing.T) {
 	n := NewNetwork()
 	listenIn(t, n, "10.0.0.1:7")
 	for _, tt := range []struct {
@@ -217,7 +217,7 @@ func TestAStreamInMemoryEndsLikeOneOfTCP(t *testing.T) {
 	}
 }
 
-func TestADeadlineEndsWhoAlreadyWaits(t *testing.T) {
+func TestANewDeadlineAppliesToAPendingCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one, two := conns(t)
 		defer two.Close()

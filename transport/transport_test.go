@@ -125,7 +125,7 @@ func TestAPacketLongerThanTheMediumCarriesIsAnError(t *testing.T) {
 	})
 }
 
-func TestSendingToNobodyDoesNotDisturbReading(t *testing.T) {
+func TestSendingToAClosedPortDoesNotDisturbReading(t *testing.T) {
 	media(t, func(t *testing.T, a, b Transport) {
 		nobody := b.LocalAddr()
 		b.Close()
@@ -187,7 +187,7 @@ func TestAStreamCarriesBytesBothWaysUntilItIsClosed(t *testing.T) {
 	})
 }
 
-func TestDiallingNobodyIsAnError(t *testing.T) {
+func TestDialingAClosedPortIsAnError(t *testing.T) {
 	media(t, func(t *testing.T, a, b Transport) {
 		nobody := b.LocalAddr()
 		b.Close()

@@ -34,26 +34,28 @@ func TestFrequentItemsCostTheSameInAnyGroup(t *testing.T) {
 		{9, 0, time.Minute, 3}, {99, 0, time.Minute, 3}, {300, 1, time.Minute, 2}, {1000, 0, time.Minute, 2},
 		{300, 2, time.Minute, 9}, {300, 0, time.Second, 9},
 	} {
-		table := member.New(member.Config{MaxMembers: tt.members}, member.Claim{Name: "self"})
-		for i := range tt.members - 1 {
-			c := member.Claim{Name: fmt.Sprint(i), Addr: netip.MustParseAddrPort("10.0.0.1:7946"), State: member.Alive}
-			table.Apply(0, c, member.Own)
-			if c.State = member.Suspect; i < tt.suspects {
+		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
+			table := member.New(member.Config{MaxMembers: tt.members}, member.Claim{Name: "self"})
+			for i := range tt.members - 1 {
+				c := member.Claim{Name: fmt.Sprint(i), Addr: netip.MustParseAddrPort("10.0.0.1:7946"), State: member.Alive}
 				table.Apply(0, c, member.Own)
+				if c.State = member.Suspect; i < tt.suspects {
+					table.Apply(0, c, member.Own)
+				}
 			}
-		}
-		q := NewQueue[string](4, 3)
-		q.Add("change", false)
-		for range 3 {
-			take(q, tt.members, 1)
-		}
-		copies := 1
-		for copies < 20 && !q.HeardOften(tt.now, "change", table.View()) {
-			copies++
-		}
-		if copies != tt.want || q.Len() > 0 {
-			t.Errorf("%+v: it ends with %d duplicates, and %d items are left", tt, copies, q.Len())
-		}
+			q := NewQueue[string](4, 3)
+			q.Add("change", false)
+			for range 3 {
+				take(q, tt.members, 1)
+			}
+			copies := 1
+			for copies < 20 && !q.HeardOften(tt.now, "change", table.View()) {
+				copies++
+			}
+			if copies != tt.want || q.Len() > 0 {
+				t.Errorf("%+v: it ends with %d duplicates, and %d items are left", tt, copies, q.Len())
+			}
+		})
 	}
 }
 

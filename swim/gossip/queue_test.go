@@ -35,12 +35,14 @@ func TestARemovedItemIsNotSent(t *testing.T) {
 		"Clear":     {(*Queue[string]).Clear, []string{"c"}},
 		"Add again": {func(q *Queue[string]) { q.Add("a", false) }, []string{"c", "a", "b"}},
 	} {
-		q := NewQueue[string](4, 3)
-		q.Add("a", false)
-		q.Add("b", false)
-		test.remove(q)
-		q.Add("c", false)
-		expect(t, "the length after "+name, q.Len(), len(test.want))
-		expect(t, "the packet after "+name, fmt.Sprint(take(q, 9, 9)), fmt.Sprint(test.want))
+		t.Run(name, func(t *testing.T) {
+			q := NewQueue[string](4, 3)
+			q.Add("a", false)
+			q.Add("b", false)
+			test.remove(q)
+			q.Add("c", false)
+			expect(t, "the length after "+name, q.Len(), len(test.want))
+			expect(t, "the packet after "+name, fmt.Sprint(take(q, 9, 9)), fmt.Sprint(test.want))
+		})
 	}
 }

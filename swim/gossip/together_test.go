@@ -10,22 +10,26 @@ import (
 // successors in the graph. With Together, all three get the same.
 func TestTogetherGivesABroadcastToAllMembersOfARound(t *testing.T) {
 	for together, want := range map[bool]string{false: "[e d] [c b] [a b]", true: "[a b] [a b] [a b]"} {
-		q := queueOfFive(together)
-		expect(t, fmt.Sprint("the packets with Together ", together), fmt.Sprint(take(q, 9, 2), take(q, 9, 2), take(q, 9, 2)), want)
+		t.Run(fmt.Sprint("together=", together), func(t *testing.T) {
+			q := queueOfFive(together)
+			expect(t, fmt.Sprint("the packets with Together ", together), fmt.Sprint(take(q, 9, 2), take(q, 9, 2), take(q, 9, 2)), want)
+		})
 	}
 }
 
 // With Together, all packets of a round have the same items, oldest first. In a small group, a round has fewer packets.
 func TestAllPacketsOfARoundCarryTheSameItems(t *testing.T) {
 	for members, want := range map[int]string{2: "ab cd ea", 3: "ab ab cd cd ea", 9: "ab ab ab cd cd cd ea"} {
-		q := queueOfFive(true)
-		var packets []string
-		for range strings.Fields(want) {
-			packets = append(packets, strings.Join(take(q, members, 2), ""))
-		}
-		if got := strings.Join(packets, " "); got != want {
-			t.Errorf("among %d members: got %s, want %s", members, got, want)
-		}
+		t.Run(fmt.Sprint("members=", members), func(t *testing.T) {
+			q := queueOfFive(true)
+			var packets []string
+			for range strings.Fields(want) {
+				packets = append(packets, strings.Join(take(q, members, 2), ""))
+			}
+			if got := strings.Join(packets, " "); got != want {
+				t.Errorf("among %d members: got %s, want %s", members, got, want)
+			}
+		})
 	}
 }
 

@@ -11,9 +11,11 @@ import (
 // All 20 members of two zones send a round. Without zones, about half of the 60 packets would cross. Here only the two carriers of each
 // zone send one across, and the graph within each zone reaches all of its members.
 func TestOnlyCarriersSendAcrossZones(t *testing.T) {
-	crossings, reached := 0, map[string]bool{}
+	crossings := 0
+	reached := map[string]bool{}
 	for self := range 20 {
-		r, view := newRounds(), zonedList(self).View()
+		r := newRounds()
+		view := zonedList(self).View()
 		r.Fresh()
 		targets, _ := r.RoundByZone(time.Second, view)
 		for _, m := range targets {

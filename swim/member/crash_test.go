@@ -25,24 +25,28 @@ func TestOnlyEvidenceOfACrashShortensASuspicion(t *testing.T) {
 		"a dead update":                     {[]evidence{declared}, "dead 5s"},
 		"a dead update and a refusal":       {[]evidence{declared, refused}, "dead 2.1s"},
 	} {
-		tab := fiveOthers()
-		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
-		for _, add := range test.evidence {
-			add(tab)
-		}
-		expect(t, name, timeline(tab), test.want)
+		t.Run(name, func(t *testing.T) {
+			tab := fiveOthers()
+			tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+			for _, add := range test.evidence {
+				add(tab)
+			}
+			expect(t, name, timeline(tab), test.want)
+		})
 	}
 }
 
 func TestASuspectWhoseAddressIsTakenOverHasOnePeriod(t *testing.T) {
 	for believed, want := range map[bool]string{true: "dead 2s", false: "probe 25s, dead 26s"} {
-		tab := fiveOthers()
-		tab.cfg.BelieveRefusals = believed
-		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
-		successor := claim("x", Alive, 1)
-		successor.Addr = tab.View().Get("m").Addr
-		tab.Apply(time.Second, successor, Own)
-		expect(t, fmt.Sprint("BelieveRefusals ", believed), timeline(tab), want)
+		t.Run(fmt.Sprint("believed=", believed), func(t *testing.T) {
+			tab := fiveOthers()
+			tab.cfg.BelieveRefusals = believed
+			tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+			successor := claim("x", Alive, 1)
+			successor.Addr = tab.View().Get("m").Addr
+			tab.Apply(time.Second, successor, Own)
+			expect(t, fmt.Sprint("BelieveRefusals ", believed), timeline(tab), want)
+		})
 	}
 }
 
@@ -66,13 +70,15 @@ func TestWithKeysThreeReportedRefusalsCountAsTheNodesOwn(t *testing.T) {
 		reporters string
 		want      bool
 	}{{true, "a b c", true}, {true, "a b b", false}, {true, "a b invented", false}, {false, "a b c", false}} {
-		tab := fiveOthers()
-		tab.Encrypted = test.keys
-		for _, name := range strings.Fields(test.reporters) {
-			tab.Apply(time.Second, refusal(Suspect, name), Gossip)
-		}
-		timeline(tab)
-		expect(t, fmt.Sprintf("%+v: the dead update reports a refusal", test), tab.View().Get("m").Refused, test.want)
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			tab := fiveOthers()
+			tab.Encrypted = test.keys
+			for _, name := range strings.Fields(test.reporters) {
+				tab.Apply(time.Second, refusal(Suspect, name), Gossip)
+			}
+			timeline(tab)
+			expect(t, fmt.Sprintf("%+v: the dead update reports a refusal", test), tab.View().Get("m").Refused, test.want)
+		})
 	}
 }
 

@@ -10,12 +10,15 @@ func TestFingerprintsDifferUntilAChangeHasArrived(t *testing.T) {
 		"a new instance ID": (*Table).Renew,
 		"a leave":           func(tab *Table) Change { return tab.Leave(0) },
 	} {
-		ours, theirs := table("m"), New(Config{MaxMembers: 9}, claim("m", Alive, 2))
-		theirs.Apply(0, claim("self", Alive, 2), Own)
-		update := change(ours).Member.Claim
-		expect(t, "equal after "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
-		theirs.Apply(0, update, Own)
-		expect(t, "equal after the update about "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
+		t.Run(name, func(t *testing.T) {
+			ours := table("m")
+			theirs := New(Config{MaxMembers: 9}, claim("m", Alive, 2))
+			theirs.Apply(0, claim("self", Alive, 2), Own)
+			update := change(ours).Member.Claim
+			expect(t, "equal after "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
+			theirs.Apply(0, update, Own)
+			expect(t, "equal after the update about "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
+		})
 	}
 }
 

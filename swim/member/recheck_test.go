@@ -1,6 +1,7 @@
 package member
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -9,10 +10,12 @@ import (
 // first probes the suspect itself.
 func TestAnUnconfirmedSuspectGetsAFinalProbe(t *testing.T) {
 	for rules, want := range map[Rules]string{Lifeguard: "dead 25s", Nekton: "probe 25s, dead 26s"} {
-		tab := fiveOthers()
-		tab.cfg.Rules = rules
-		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
-		expect(t, rules.String(), timeline(tab), want)
+		t.Run(fmt.Sprint("rules=", rules), func(t *testing.T) {
+			tab := fiveOthers()
+			tab.cfg.Rules = rules
+			tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+			expect(t, rules.String(), timeline(tab), want)
+		})
 	}
 }
 
@@ -60,7 +63,8 @@ func TestAnAccuserDoesNotWaitForConfirmationsThatItHasMissed(t *testing.T) {
 	tab := table("m", "a", "b", "c", "d")
 	tab.cfg.BelieveDeaths = true
 	own, dead := claim("m", Suspect, 2), claim("m", Dead, 2)
-	own.From, dead.From = "self", ""
+	own.From = "self"
+	dead.From = ""
 	tab.Apply(time.Second, own, Own)
 	tab.Apply(2*time.Second, dead, Exchange)
 	for now := 2 * time.Second; now <= 7*time.Second; now += 100 * time.Millisecond {
@@ -92,21 +96,25 @@ func TestHowADeadUpdateIsRead(t *testing.T) {
 		"a push-pull with an alive member": {Alive, Exchange, false, "probe", ""},
 		"a push-pull with a suspect":       {Suspect, Exchange, false, "disseminate", "probe 15s, dead 16s"},
 	} {
-		tab := fiveOthers()
-		tab.cfg.BelieveDeaths = test.believed
-		tab.Apply(time.Second, accusation(test.held, "a"), Gossip)
-		expect(t, name, requests(tab.Apply(time.Second, accusation(Dead, "b"), test.source)), test.requests)
-		expect(t, name, timeline(tab), test.timeline)
+		t.Run(name, func(t *testing.T) {
+			tab := fiveOthers()
+			tab.cfg.BelieveDeaths = test.believed
+			tab.Apply(time.Second, accusation(test.held, "a"), Gossip)
+			expect(t, name, requests(tab.Apply(time.Second, accusation(Dead, "b"), test.source)), test.requests)
+			expect(t, name, timeline(tab), test.timeline)
+		})
 	}
 }
 
 // Otherwise forged refutations could keep a dead member listed.
 func TestAnAccuserAcceptsARefutationOnlyWithAnAck(t *testing.T) {
 	for source, want := range map[Trust]string{Gossip: "disseminate", Own: "admit"} {
-		tab := fiveOthers()
-		tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
-		tab.Apply(time.Second, accusation(Suspect, "self"), source)
-		expect(t, "the refutation", requests(tab.Apply(time.Second, claim("m", Alive, 3), Gossip)), want)
+		t.Run(fmt.Sprint("source=", source), func(t *testing.T) {
+			tab := fiveOthers()
+			tab.Apply(time.Second, accusation(Suspect, "a"), Gossip)
+			tab.Apply(time.Second, accusation(Suspect, "self"), source)
+			expect(t, "the refutation", requests(tab.Apply(time.Second, claim("m", Alive, 3), Gossip)), want)
+		})
 	}
 }
 

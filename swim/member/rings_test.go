@@ -23,7 +23,8 @@ func TestPartialRingsFollowTheList(t *testing.T) {
 		came := now - time.Duration(rng.IntN(50))*time.Second
 		before := v.Before(came)
 		want := slices.DeleteFunc(slices.Clone(tab.ring), func(m *entry) bool { return m.Came > came && m != tab.self })
-		n, position := len(want), slices.Index(want, tab.self)
+		n := len(want)
+		position := slices.Index(want, tab.self)
 		if got := before.Live(); got != n || v.HasNewcomers(came) != (got < v.Live()) {
 			t.Fatalf("step %d: %d established members, want %d", step, got, n)
 		}
@@ -40,7 +41,7 @@ func TestPartialRingsFollowTheList(t *testing.T) {
 		zoned := 0
 		for i, zone := range zones {
 			isOutside := func(m *entry) bool { return v.ZoneOf(m.Name) == "" || Hash(v.ZoneOf(m.Name)) != zone.Place }
-			if !slices.Equal(zone.entries, slices.DeleteFunc(slices.Clone(tab.ring), isOutside)) || zone.Len() == 0 && i != own {
+			if !slices.Equal(zone.entries, slices.DeleteFunc(slices.Clone(tab.ring), isOutside)) || (zone.Len() == 0 && i != own) {
 				t.Fatalf("step %d: zone %d has the wrong members", step, i)
 			}
 			zoned += zone.Len()

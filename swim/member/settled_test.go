@@ -9,7 +9,9 @@ import (
 
 // A simulated node shares the entries of another list. It behaves like a node with its own, and leaves the shared ones alone.
 func TestASettledListCopiesWhatItChanges(t *testing.T) {
-	shared, settled, plain := fiveOthers(), table(), fiveOthers()
+	shared := fiveOthers()
+	settled := table()
+	plain := fiveOthers()
 	settled.Settle(shared)
 	state := func(tab *Table) string {
 		return fmt.Sprint(slices.Collect(tab.View().All()), tab.View().Fingerprint(), tab.Next())

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -16,9 +17,11 @@ func TestSuspicionTimeout(t *testing.T) {
 		{100, 3, 3, 8 * time.Second}, {100, 0, 3, 48 * time.Second}, {100, 1, 3, 28 * time.Second},
 		{5, 0, 0, 4 * time.Second}, {5, 0, 1, 24 * time.Second},
 	} {
-		if got := cfg.SuspicionTimeout(c.n, c.c, c.k); got.Round(time.Millisecond) != c.want {
-			t.Errorf("%d members, %d of %d confirmations: %v, want %v", c.n, c.c, c.k, got, c.want)
-		}
+		t.Run(fmt.Sprintf("n=%d c=%d k=%d", c.n, c.c, c.k), func(t *testing.T) {
+			if got := cfg.SuspicionTimeout(c.n, c.c, c.k); got.Round(time.Millisecond) != c.want {
+				t.Errorf("%d members, %d of %d confirmations: %v, want %v", c.n, c.c, c.k, got, c.want)
+			}
+		})
 	}
 	if cfg.SuspicionMult = math.MaxInt; cfg.SuspicionTimeout(9, 0, 3) < 365*24*time.Hour || time.Hour+cfg.SuspicionTimeout(9, 0, 3) < 0 {
 		t.Errorf("the largest SuspicionMult gives a timeout of %v", cfg.SuspicionTimeout(9, 0, 3))
@@ -28,16 +31,19 @@ func TestSuspicionTimeout(t *testing.T) {
 // Next never names a time at which Expire does nothing, even if a suspicion ends before its recheck.
 func TestNextReturnsWhenExpireIsDue(t *testing.T) {
 	for _, mult := range []int{-1, 0, 1, 4} {
-		tb := table("b", "c", "d")
-		tb.cfg.SuspicionMult = mult
-		c := tb.members.own["b"].Claim
-		c.State, c.From = Suspect, "a"
-		tb.Apply(time.Second, c, Own)
-		for steps := 0; tb.members.own["b"].State == Suspect; steps++ {
-			if now := tb.Next(); len(tb.Expire(now)) == 0 || steps > 50 {
-				t.Fatalf("SuspicionMult %d: nothing is due at %v", mult, now)
+		t.Run(fmt.Sprint("mult=", mult), func(t *testing.T) {
+			tb := table("b", "c", "d")
+			tb.cfg.SuspicionMult = mult
+			c := tb.members.own["b"].Claim
+			c.State = Suspect
+			c.From = "a"
+			tb.Apply(time.Second, c, Own)
+			for steps := 0; tb.members.own["b"].State == Suspect; steps++ {
+				if now := tb.Next(); len(tb.Expire(now)) == 0 || steps > 50 {
+					t.Fatalf("SuspicionMult %d: nothing is due at %v", mult, now)
+				}
 			}
-		}
+		})
 	}
 }
 

@@ -11,10 +11,13 @@ import (
 // A copy of the list would take at least a pointer for each member.
 func TestNoEventCopiesTheList(t *testing.T) {
 	const members = 10_000
-	list, p, now := listOf(members), newProber(0), time.Minute
+	list := listOf(members)
+	p := newProber(0)
+	now := time.Minute
 	accuse := func(state member.State) {
 		c := numbered(7)
-		c.State, c.From = state, "n0"
+		c.State = state
+		c.From = "n0"
 		list.Apply(now, c, member.Own)
 	}
 	for _, event := range []struct {

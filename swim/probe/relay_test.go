@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"testing"
@@ -26,15 +27,17 @@ func TestARelayDropsAVeryLateAck(t *testing.T) {
 	view := views(3)[0]
 	for after, passes := range map[time.Duration]bool{200 * time.Millisecond: true, 800 * time.Millisecond: true,
 		1200 * time.Millisecond: false} {
-		p := New(Config{ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
-		ping := p.Receive(0, Peer{Name: "n1"}, Message{Kind: PingReq, Name: "n2", Addr: view.Get("n2").Addr, Wait: time.Minute},
-			view).Sends[0].Msg
-		for now := time.Duration(0); now < after; now += 100 * time.Millisecond {
-			p.Tick(now, now, view)
-		}
-		if out := p.Receive(after, Peer{Name: "n2"}, Message{Kind: Ack, Seq: ping.Seq}, view); len(out.Sends) == 1 != passes {
-			t.Errorf("an ack after %v is forwarded: %v", after, !passes)
-		}
+		t.Run(fmt.Sprint("after=", after), func(t *testing.T) {
+			p := New(Config{ProbeTimeout: 500 * time.Millisecond}, rand.New(rand.NewPCG(1, 2)))
+			ping := p.Receive(0, Peer{Name: "n1"}, Message{Kind: PingReq, Name: "n2", Addr: view.Get("n2").Addr, Wait: time.Minute},
+				view).Sends[0].Msg
+			for now := time.Duration(0); now < after; now += 100 * time.Millisecond {
+				p.Tick(now, now, view)
+			}
+			if out := p.Receive(after, Peer{Name: "n2"}, Message{Kind: Ack, Seq: ping.Seq}, view); len(out.Sends) == 1 != passes {
+				t.Errorf("an ack after %v is forwarded: %v", after, !passes)
+			}
+		})
 	}
 }
 

@@ -12,46 +12,50 @@ import (
 // On the shared schedule, each member is probed once per period, and by every other member within n - 1 periods.
 func TestEveryMemberIsProbedOncePerPeriod(t *testing.T) {
 	for _, n := range []int{2, 3, 8, 31} {
-		pairs := map[[2]string]int{}
-		all := views(n)
-		for period := range int64(n - 1) {
-			targets := map[string]bool{}
-			for _, v := range all {
-				m, at := targetOf(v, member.Never, period, time.Second)
-				if at < time.Duration(period)*time.Second || at >= time.Duration(period+1)*time.Second {
-					t.Errorf("the turn of period %d is at %v", period, at)
+		t.Run(fmt.Sprint("n=", n), func(t *testing.T) {
+			pairs := map[[2]string]int{}
+			all := views(n)
+			for period := range int64(n - 1) {
+				targets := map[string]bool{}
+				for _, v := range all {
+					m, at := targetOf(v, member.Never, period, time.Second)
+					if at < time.Duration(period)*time.Second || at >= time.Duration(period+1)*time.Second {
+						t.Errorf("the turn of period %d is at %v", period, at)
+					}
+					targets[m.Name] = true
+					pairs[[2]string{v.Self().Name, m.Name}]++
 				}
-				targets[m.Name] = true
-				pairs[[2]string{v.Self().Name, m.Name}]++
+				if len(targets) != n {
+					t.Errorf("%d members, period %d: %d are probed", n, period, len(targets))
+				}
 			}
-			if len(targets) != n {
-				t.Errorf("%d members, period %d: %d are probed", n, period, len(targets))
+			if len(pairs) != n*(n-1) {
+				t.Errorf("%d members: %d pairs in %d periods, want %d", n, len(pairs), n-1, n*(n-1))
 			}
-		}
-		if len(pairs) != n*(n-1) {
-			t.Errorf("%d members: %d pairs in %d periods, want %d", n, len(pairs), n-1, n*(n-1))
-		}
+		})
 	}
 }
 
 // Members that join together stop being newcomers together. No probe is skipped at that moment.
 func TestNoScheduledProbeIsSkippedAfterAMassStart(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
-		pings := make([]int, 15) // in each period
-		for _, view := range views(n) {
-			p := newProber(0)
-			for now := time.Duration(0); now < 15*time.Second; now += time.Millisecond {
-				for _, s := range p.Tick(now, now, view).Sends {
-					pings[now/time.Second]++
-					p.Receive(now, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
+		t.Run(fmt.Sprint("n=", n), func(t *testing.T) {
+			pings := make([]int, 15) // in each period
+			for _, view := range views(n) {
+				p := newProber(0)
+				for now := time.Duration(0); now < 15*time.Second; now += time.Millisecond {
+					for _, s := range p.Tick(now, now, view).Sends {
+						pings[now/time.Second]++
+						p.Receive(now, s.To, Message{Kind: Ack, Seq: s.Msg.Seq}, view)
+					}
 				}
 			}
-		}
-		for period, got := range pings[1:] {
-			if got != n {
-				t.Errorf("%d members, period %d: %d pings", n, period+1, got)
+			for period, got := range pings[1:] {
+				if got != n {
+					t.Errorf("%d members, period %d: %d pings", n, period+1, got)
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -81,7 +85,8 @@ func TestNewcomersAreProbedInAdditionToTheEstablishedMembers(t *testing.T) {
 
 // The wall clock may be stepped back a little between the plan and the probe.
 func TestNoPeriodIsProbedTwice(t *testing.T) {
-	p, view := newProber(0), listOf(2).View()
+	p := newProber(0)
+	view := listOf(2).View()
 	p.Tick(time.Minute, time.Minute, view)
 	now := p.Next()
 	ping := p.Tick(now, now-ms, view).Sends[0]

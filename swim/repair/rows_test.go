@@ -55,20 +55,26 @@ func TestOnlyANewerEntryIsSentBack(t *testing.T) {
 		"a later instance":         {3, 1, member.Alive, 0},
 		"a later instance, exited": {3, 1, member.Dead, 1},
 	} {
-		theirs := Row{Claim: ours.Claim}
-		theirs.Stamp.Boot, theirs.Stamp.Incarnation, theirs.State = test.boot, test.incarnation, test.state
-		expect(t, "entries for a peer with "+name, len(Better(list.View(), []uint8{uint8(ours.Bucket())}, []Row{theirs})), test.sent)
+		t.Run(name, func(t *testing.T) {
+			theirs := Row{Claim: ours.Claim}
+			theirs.Stamp.Boot = test.boot
+			theirs.Stamp.Incarnation = test.incarnation
+			theirs.State = test.state
+			expect(t, "entries for a peer with "+name, len(Better(list.View(), []uint8{uint8(ours.Bucket())}, []Row{theirs})), test.sent)
+		})
 	}
 }
 
 func TestApartNamesTheMembersOfAListWithoutThisNode(t *testing.T) {
 	ours := table("a", "b", "c").View()
 	for list, want := range map[string]string{"b a c": "[]", "b a": "[]", "b c": "[b c]", "b d": "[b d]"} {
-		theirs := table(strings.Fields(list)...).View()
-		buckets := Differ(Sums(ours), Sums(theirs))
-		apart := Apart(ours, buckets, Rows(theirs, buckets))
-		slices.Sort(apart)
-		expect(t, "the result for the list "+list, fmt.Sprint(apart), want)
+		t.Run(list, func(t *testing.T) {
+			theirs := table(strings.Fields(list)...).View()
+			buckets := Differ(Sums(ours), Sums(theirs))
+			apart := Apart(ours, buckets, Rows(theirs, buckets))
+			slices.Sort(apart)
+			expect(t, "the result for the list "+list, fmt.Sprint(apart), want)
+		})
 	}
 	expect(t, "the result for a peer that sends only its own entry", fmt.Sprint(Apart(ours, nil, All(table("b").View()))), "[b]")
 }

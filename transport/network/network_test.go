@@ -64,7 +64,7 @@ func (s *site) expect(t *testing.T, want ...string) {
 	s.heard = nil
 }
 
-func TestThingsOfOneTimeHappenInTheOrderInWhichTheyWereAskedFor(t *testing.T) {
+func TestSimultaneousEventsRunInTheOrderOfScheduling(t *testing.T) {
 	var v Virtual
 	var got []int
 	for i := range 100 {
@@ -76,7 +76,7 @@ func TestThingsOfOneTimeHappenInTheOrderInWhichTheyWereAskedFor(t *testing.T) {
 	}
 }
 
-func TestAConnectionCarriesAllInOrderAndEndsWithWhatWasSaid(t *testing.T) {
+func TestAConnectionDeliversItsDataInOrderBeforeEOF(t *testing.T) {
 	s := newSite(t)
 	c := s.a.Dial(addr(2), handler{s, "ours"})
 	s.Run(2 * time.Millisecond)
@@ -87,7 +87,7 @@ func TestAConnectionCarriesAllInOrderAndEndsWithWhatWasSaid(t *testing.T) {
 	s.expect(t, "2ms ours: opened", "3ms theirs: one", "4ms theirs: two", "4ms theirs: "+io.EOF.Error())
 }
 
-func TestWhoDoesNotLiveRefusesAndWhoIsSwitchedOffSaysNothing(t *testing.T) {
+func TestAClosedPortRefusesAndAFailedHostIsSilent(t *testing.T) {
 	s := newSite(t)
 	s.a.Dial(addr(9), handler{s, "nobody"})
 	s.Run(time.Second)
@@ -116,7 +116,7 @@ func TestACutHoldsUpConnectionsAndLosesPackets(t *testing.T) {
 	s.expect(t, "2ms ours: opened", "1.001s packet free", "1.601s theirs: late", "2.002s second: opened")
 }
 
-func TestFaultsConcernWhatTheySay(t *testing.T) {
+func TestAFaultAffectsOnlyTheTrafficThatItSelects(t *testing.T) {
 	for _, test := range []struct {
 		what  string
 		fault Fault
@@ -161,7 +161,7 @@ func TestARouterThatRestartsEndsConnectionsAndNothingElse(t *testing.T) {
 	s.expect(t, "2ms ours: opened", "1.001s ours: "+reset, "1.001s theirs: "+reset, "2.002s ours: opened")
 }
 
-func TestAFirewallLetsNobodyInAndStreamsOut(t *testing.T) {
+func TestAFirewallBlocksInboundTrafficAndAllowsOutboundConnections(t *testing.T) {
 	s := newSite(t)
 	s.Break(Fault{Lose: 1, Only: Entry, Between: func(_, to *Host) bool { return to == s.a }})
 	s.b.Send(addr(1), []byte("packet"))
