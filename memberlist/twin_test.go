@@ -28,7 +28,7 @@ func TestAReplacedProcessDoesNotUnlistItsSuccessor(t *testing.T) {
 			time.Sleep(30 * time.Second)
 		}
 		successor.mu.Lock()
-		isApart := successor.core.Apart()
+		isApart := successor.core.IsUnlisted()
 		successor.mu.Unlock()
 		if isApart || successor.NumMembers() != 3 {
 			t.Errorf("the successor is unlisted: %v, and has the members %v", isApart, successor.Members())

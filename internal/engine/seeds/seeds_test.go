@@ -95,7 +95,7 @@ func TestHurryCausesAtMostOneLookUpPerSecond(t *testing.T) {
 		w := watch(t)
 		w.lookUps.Store(0)
 		for range 595 {
-			w.Hurry()
+			w.Expedite()
 			time.Sleep(100 * time.Millisecond)
 		}
 		if got := w.lookUps.Load(); got != 60 {
@@ -114,7 +114,7 @@ func TestOnlyARegularRoundRemovesTheLastAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
 		w.isEmpty.Store(true)
-		w.Hurry()
+		w.Expedite()
 		time.Sleep(24 * time.Second)
 		if w.lookUps.Load() != 2 || w.joined.Load() != 1 {
 			t.Errorf("%d look-ups have left %d addresses, want 2 and 1", w.lookUps.Load(), w.joined.Load())
