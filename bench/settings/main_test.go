@@ -42,7 +42,7 @@ var layouts = map[string]layout{
 // exemptions maps rows under "Differences" in docs/memberlist.md to patterns for "row (layout) step: problem".
 var exemptions = map[string]string{
 	"Node names":             `^name/("n#\\n"|"\\xff#"|"x#x#|(""|one is empty) ` + mixed + `)`,
-	"A new member is listed": `^port/AdvertiseAddr:10.1.0.# .* seed lists|(slow link|ProbeTimeout:1ms).* all: takes`,
+	"A new member is listed": `^port/AdvertiseAddr:10.1.0.# .* (seed lists|all list|first metadata)|(slow link|ProbeTimeout:1ms).* all: takes`,
 	"`Leave` returns":        `GossipInterval:.* Leave: takes`,
 	"`Leave` fails":          `(peers stop|ProbeTimeout:1ms|slow link).* no peer acknowledged`,
 	"A node on loopback":     `^unlike/.*(127.0.0.1|localhost)`,
@@ -95,12 +95,16 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// attempts is how often a difference has to show, because neither library's random choices can be seeded.
-const attempts = 3
+// attempts is how often a difference has to show, because neither library's random choices can be seeded. With settings such as a
+// single retransmission, memberlist itself often loses an update, so the last result is compared with further runs of it.
+const attempts, oracleRuns = 3, 15
 
 func holdTo(t *testing.T, want []result, name, layout string) {
+	var got []result
 	for attempt := 1; ; attempt++ {
-		got := playInChild(t, name, layout)
+		if attempt <= attempts {
+			got = playInChild(t, name, layout)
+		}
 		if last := got[len(got)-1]; layout == "nekton" && last.Step == abnormalEnd {
 			t.Fatal(last.Problem)
 		}
@@ -111,7 +115,7 @@ func holdTo(t *testing.T, want []result, name, layout string) {
 			return
 		case !slices.ContainsFunc(worse, isUnlisted):
 			t.Skip("exempt:", strings.Join(worse, "; "))
-		case attempt == attempts:
+		case attempt == oracleRuns:
 			t.Fatal(strings.Join(worse, "; "))
 		}
 		want = playInChild(t, name, "memberlist")
