@@ -236,7 +236,7 @@ func TestTheActiveMapIsComparedBothWaysAndCopied(t *testing.T) {
 			r := inDomains(t, StartConfig{})
 			r.m.UpdateActiveMap(r.now, c.to)
 			if got := r.m.SelfStatus(); got != c.status {
-				t.Errorf("%s: %v, want %v", c.name, got, c.status)
+				t.Errorf("%v, want %v", got, c.status)
 			}
 		})
 	}

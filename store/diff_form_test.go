@@ -83,7 +83,7 @@ func TestGossipHasADifferenceUpToItsShareOfTheValue(t *testing.T) {
 			forNode := levelOfDelta(sender.News("o", 9, unlimited, c.longest, diffstore.AnySize)) != diffstore.None
 			alone := levelOfDelta(owner.AppendNewsDiffs(nil, "o", 9, unlimited)) != diffstore.None
 			if forNode != c.forNode || alone != c.alone {
-				t.Errorf("%+v: there is a difference for a node: %v, and from AppendNewsDiffs: %v", c, forNode, alone)
+				t.Errorf("there is a difference for a node: %v, and from AppendNewsDiffs: %v", forNode, alone)
 			}
 		})
 	}

@@ -188,7 +188,7 @@ func TestCompareReportsWhichSideIsBehind(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got, err := tt.s.Compare("a", tt.digest); got != tt.want || err != nil {
-				t.Errorf("%s: %d, %v, want %d", tt.name, got, err, tt.want)
+				t.Errorf("%d, %v, want %d", got, err, tt.want)
 			}
 		})
 	}

@@ -114,9 +114,9 @@ func TestADeltaWithMalformedStepsIsRejectedWhole(t *testing.T) {
 			budget := MaxDelta
 			_, err := replica.MergeDiffs(raw("o", 0, 9, false, "a", 9, []byte("1"), "k", 0, []byte(test.steps)), true, &budget)
 			if !errors.Is(err, test.err) {
-				t.Errorf("%s: got the error %v, want %v", name, err, test.err)
+				t.Errorf("got the error %v, want %v", err, test.err)
 			}
-			expect(t, name+": the replica", show(replica, "o"), test.replica)
+			expect(t, "the replica", show(replica, "o"), test.replica)
 		})
 	}
 }

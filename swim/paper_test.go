@@ -112,7 +112,7 @@ func TestAnUnconfirmedSuspicionLastsLonger(t *testing.T) {
 			suspected, failed := g.times(sim.Suspected, "n3", ""), g.times(sim.Failed, "n3", "")
 			g.do("partition others to n3", "wait 30s")
 			if took := (*failed)[0] - (*suspected)[0]; took != want {
-				t.Errorf("%s: the first suspicion lasted %v, want %v", rules, took, want)
+				t.Errorf("the first suspicion lasted %v, want %v", took, want)
 			}
 		})
 	}

@@ -8,7 +8,7 @@ func TestAGroupSurvivesWithoutUDP(t *testing.T) {
 		t.Run(rules, func(t *testing.T) {
 			g := newGroup(t, rules, 5)
 			g.do("block packets", "wait 30s")
-			expect(t, rules+": there are false positives", len(g.falsePositives) > 0, want)
+			expect(t, "there are false positives", len(g.falsePositives) > 0, want)
 		})
 	}
 }

@@ -153,7 +153,7 @@ func TestAMalformedMessageIsAnErrorAtTheReceiver(t *testing.T) {
 			_ = conn.Close()
 			got := receives(t, tt.about, heard)
 			if got[0] == nil || (tt.want != nil && !errors.Is(got[0], tt.want)) || (got[1] == nil) != tt.goesOn {
-				t.Errorf("%s: %v, and then %v", tt.about, got[0], got[1])
+				t.Errorf("%v, and then %v", got[0], got[1])
 			}
 			stop()
 		})

@@ -34,8 +34,8 @@ func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 				time.Sleep(2 * silence)
 				ended := p.begin(linger)
 				synctest.Wait()
-				expect(t, name+": rejected connections", p.b.Rejected(), test.rejected)
-				expect(t, name+": the new connection has ended", len(ended) > 0, test.rejected > 0)
+				expect(t, "rejected connections", p.b.Rejected(), test.rejected)
+				expect(t, "the new connection has ended", len(ended) > 0, test.rejected > 0)
 			})
 		})
 	}

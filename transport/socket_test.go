@@ -172,7 +172,7 @@ func TestPortZeroFindsAPortForBothProtocols(t *testing.T) {
 				l.Close()
 			}
 			if !errors.Is(err, c.want) || tries < c.least || tries > c.most || open != 0 {
-				t.Errorf("%s: %v after %d tries, with UDP on port %d and %d other listeners open", c.name, err, tries, bound, open)
+				t.Errorf("%v after %d tries, with UDP on port %d and %d other listeners open", err, tries, bound, open)
 			}
 		})
 	}

@@ -53,7 +53,7 @@ func TestFrequentItemsCostTheSameInAnyGroup(t *testing.T) {
 				copies++
 			}
 			if copies != tt.want || q.Len() > 0 {
-				t.Errorf("%+v: it ends with %d duplicates, and %d items are left", tt, copies, q.Len())
+				t.Errorf("it ends with %d duplicates, and %d items are left", copies, q.Len())
 			}
 		})
 	}

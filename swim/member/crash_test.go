@@ -77,7 +77,7 @@ func TestWithKeysThreeReportedRefusalsCountAsTheNodesOwn(t *testing.T) {
 				tab.Apply(time.Second, refusal(Suspect, name), Gossip)
 			}
 			timeline(tab)
-			expect(t, fmt.Sprintf("%+v: the dead update reports a refusal", test), tab.View().Get("m").Refused, test.want)
+			expect(t, "the dead update reports a refusal", tab.View().Get("m").Refused, test.want)
 		})
 	}
 }

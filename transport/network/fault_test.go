@@ -50,7 +50,7 @@ func TestRandomLatenciesCoverTheirRange(t *testing.T) {
 			half := len(s.heard)
 			s.Run(5 * time.Millisecond)
 			if half < 35 || half > 65 || len(s.heard) != 100 {
-				t.Errorf("%s: %d of 100 packets arrive in the first half of the range, and %d in all of it", name, half, len(s.heard))
+				t.Errorf("%d of 100 packets arrive in the first half of the range, and %d in all of it", half, len(s.heard))
 			}
 		})
 	}
