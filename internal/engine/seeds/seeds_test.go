@@ -90,7 +90,7 @@ func watch(t *testing.T) *watcher {
 	return w
 }
 
-func TestHurryCausesAtMostOneLookUpPerSecond(t *testing.T) {
+func TestExpediteCausesAtMostOneLookUpPerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
 		w.lookUps.Store(0)
