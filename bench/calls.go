@@ -78,7 +78,7 @@ func (b *bench) loopRow(theirs *memberlist.Memberlist, ours *nekton.Node) {
 			length += len(m.Name)
 		}
 	})
-	b.percentiles("`EachMember` among {table/10}, against a loop over `Members`", func(i int) []float64 { return took[i] })
+	b.times("`EachMember` among {table/10}, against a loop over `Members`, p50", func(i int) []float64 { return took[i] })
 }
 
 func (b *bench) dropInMembersRows() {
@@ -88,7 +88,7 @@ func (b *bench) dropInMembersRows() {
 	ours := b.dropInAmid(others)
 	calls := []func(string){func(string) { theirs.list.Members() }, func(string) { ours.Members() }}
 	took := timeCalls(b.size.calls/10, calls...)
-	b.percentiles("The drop-in's `Members` among {table/10}", func(i int) []float64 { return took[i] })
+	b.times("The drop-in's `Members` among {table/10}, p50", func(i int) []float64 { return took[i] })
 	b.figure("The drop-in's `Members` among {table/10}: allocations", plain, func(i int) float64 {
 		return testing.AllocsPerRun(1000, func() { calls[i]("") })
 	})

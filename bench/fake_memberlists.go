@@ -31,10 +31,13 @@ func (b *bench) dropInAmid(others int) *dropin.Memberlist {
 	b.check(err)
 	b.Cleanup(func() { _ = list.Shutdown() })
 
+	// The others share a socket. The buffers of a thousand would grow the heap, and with it the cost of each allocation.
+	socket := listen(1)
+	go ackPings(socket)
 	for i := 1; i <= others; i++ {
-		socket := listen(i)
-		go ackPings(socket)
-		alive := swim.Packet{Claims: []member.Claim{claim(i)}}
+		other := claim(i)
+		other.Addr = socket.LocalAddr()
+		alive := swim.Packet{Claims: []member.Claim{other}}
 		b.check(socket.WritePacket(wirev1.Wire{}.AppendPacket(nil, &alive), address(0)))
 		time.Sleep(time.Millisecond) // a burst would overflow the node's socket
 	}
