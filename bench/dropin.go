@@ -45,5 +45,6 @@ func (b *bench) dropInRows() {
 	b.figure("Drop-in, idle: bytes per node and second", bytes, func(i int) float64 { return f[i].IdleBytes })
 	b.figure("Drop-in, 12 idle members, round trips of 2 s: bytes per node and second", bytes,
 		func(i int) float64 { return f[i].LateAckBytes })
-	b.wholeCycleRows("Drop-in, 1 change/s: ", [2]steadyFigures{f[0].Steady, f[1].Steady})
+	b.allSteadyRows("Drop-in, 1 change/s: ", [2]steadyFigures{f[0].Steady, f[1].Steady})
+	b.figure("Drop-in, 1 change/s: TCP connections per node and second", plain, func(i int) float64 { return f[i].Steady.Dials })
 }

@@ -99,6 +99,11 @@ func (b *bench) figure(what string, show func(float64) string, of func(i int) fl
 	b.emit(b.compare(what, of, func(i int) string { return show(of(i)) }))
 }
 
+// unranked emits a row whose order changes from run to run.
+func (b *bench) unranked(what string, show func(float64) string, of func(i int) float64) {
+	b.emit(result{Label: what, Cells: []string{show(of(0)), show(of(1))}})
+}
+
 // share emits a row of shares, in which more is better.
 func (b *bench) share(what string, of func(i int) float64) {
 	b.emit(b.compare(what, func(i int) float64 { return 1 - of(i) }, func(i int) string { return percent(of(i)) }))

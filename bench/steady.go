@@ -60,14 +60,12 @@ func (b *bench) wholeCycle() churn {
 	return load
 }
 
-// wholeCycleRows also has the connections, of which a shorter load would miss memberlist's.
-func (b *bench) wholeCycleRows(what string, s [2]steadyFigures) {
-	b.allSteadyRows(what, s)
-	b.figure(what+"TCP connections per node and second", plain, func(i int) float64 { return s[i].Dials })
-}
-
+// valueRows also has the connections, of which a shorter load would miss memberlist's.
 func (b *bench) valueRows() {
-	b.wholeCycleRows("{members} members, each 1 change/s: ", b.compareSteady(kinds, b.wholeCycle()))
+	const what = "{members} members, each 1 change/s: "
+	s := b.compareSteady(kinds, b.wholeCycle())
+	b.allSteadyRows(what, s)
+	b.unranked(what+"TCP connections per node and second", plain, func(i int) float64 { return s[i].Dials })
 }
 
 // largeRows also measures memberlist without its compression, which trades CPU time for bytes.
@@ -80,7 +78,7 @@ func (b *bench) largeRows() {
 	s[0] = b.measureSteady(tunedMemberlist(func(c *memberlist.Config) { c.EnableCompression = false }), load)
 	const what = "{large} members, memberlist without compression: "
 	b.figure(what+"bytes per node and second", bytes, func(i int) float64 { return s[i].Bytes })
-	b.figure(what+"CPU time per node and second", duration, func(i int) float64 { return s[i].CPU })
+	b.unranked(what+"CPU time per node and second", duration, func(i int) float64 { return s[i].CPU })
 }
 
 // randomName has the form of a UUID, and compresses as badly.
