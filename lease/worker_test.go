@@ -27,7 +27,7 @@ type job struct {
 func (j *job) begin(ctx context.Context, name string, number int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.ctx != nil && j.ctx.Err() == nil && j.broken == nil {
+	if j.isRunningLocked() && j.broken == nil {
 		j.broken = fmt.Errorf("%s begins while %s holds the lease", name, j.holder)
 	}
 	if number <= j.number && j.broken == nil {
@@ -37,11 +37,24 @@ func (j *job) begin(ctx context.Context, name string, number int64) {
 	j.holders++
 }
 
+// isRunningLocked looks at Done, because a call of Err would itself end a lease that has expired unnoticed.
+func (j *job) isRunningLocked() bool {
+	if j.ctx == nil {
+		return false
+	}
+	select {
+	case <-j.ctx.Done():
+		return false
+	default:
+		return true
+	}
+}
+
 // now returns the name of the holder, or "".
 func (j *job) now() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.ctx == nil || j.ctx.Err() != nil {
+	if !j.isRunningLocked() {
 		return ""
 	}
 	return j.holder
