@@ -14,7 +14,7 @@ var shardMutants = []mutant{
 		"len(bodies) > len(r.Voters)/2", "len(bodies) > len(r.Voters)/2 || r.Kind == census"},
 	{"rule V2: a voter that has just started answers a census", "shard.TestRegistry", "shard/registry.go",
 		"min(now.Sub(x.began), voters.StableFor)", "voters.StableFor"},
-	{"a member that acknowledges nothing may check in", "shard.TestAMemberThatAcknowledgesNothing", "shard/registry.go",
+	{"a member that acknowledges nothing may check in", "shard.TestACheckInNeedsAnAcknowledgment", "shard/registry.go",
 		"case sender.Seen < x.due:", "case sender.Seen < 0:"},
 	{"rule V4: a voter refuses a late session whose calls are stopping", "shard.TestALateMemberIsNot", "shard/session.go",
 		"IsBusy: len(s.own.Busy) > 0", "IsBusy: false"},
