@@ -28,12 +28,21 @@ func (t table) calls() {
 	add := func(name string, f func(a, b, c *node) error) { t.add("call", name, row{calls: three(f)}) }
 	for _, d := range []time.Duration{0, -1, 1, 500 * ms, second, 5 * second, math.MaxInt64} {
 		leave := func(n *node) func() error { return func() error { return cmp.Or(n.Leave(d), n.Shutdown()) } }
+		// With one peer, memberlist needs four gossip rounds to leave, or two if a probe happens to be due. That timeout says nothing about
+		// the node that left before, and nekton's has another text.
+		leaveOnePeer := func(n *node) error {
+			err := leave(n)()
+			if d == 500*ms && fmt.Sprint(err) == "timeout waiting for leave broadcast" {
+				return nil
+			}
+			return err
+		}
 		for name, f := range map[string]func(a, b, c *node) error{
 			"UpdateNode":                    func(a, _, c *node) error { return cmp.Or(c.update("x", d), a.seesMeta(c, "x")) },
 			"UpdateNode after peers stop":   func(a, b, c *node) error { return cmp.Or(a.Shutdown(), b.Shutdown(), c.update("x", d)) },
 			"Leave":                         func(a, _, c *node) error { return cmp.Or(leave(c)(), a.drops(c)) },
 			"Leave after peers stop":        func(a, b, c *node) error { return cmp.Or(a.Shutdown(), b.Shutdown(), c.Leave(d)) },
-			"Leave of all in turn":          func(a, b, c *node) error { return cmp.Or(leave(a)(), leave(b)(), leave(c)()) },
+			"Leave of all in turn":          func(a, b, c *node) error { return cmp.Or(leave(a)(), leaveOnePeer(b), leave(c)()) },
 			"Leave of the last two at once": func(a, b, c *node) error { return cmp.Or(leave(a)(), both(leave(b), leave(c))) },
 		} {
 			add(fmt.Sprint(name, " ", d), f)

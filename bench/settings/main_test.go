@@ -42,7 +42,7 @@ var layouts = map[string]layout{
 // exemptions maps rows under "Differences" in docs/memberlist.md to patterns for "row (layout) step: problem".
 var exemptions = map[string]string{
 	"Node names":             `^name/("n#\\n"|"\\xff#"|"x#x#|(""|one is empty) ` + mixed + `)`,
-	"A new member is listed": `^port/AdvertiseAddr:10.1.0.# .* (seed lists|all list|first metadata)|(slow link|ProbeTimeout:1ms).* all: takes`,
+	"A new member is listed": wrongPort + `|(slow link|ProbeTimeout:1ms).* all: takes`,
 	"`Leave` returns":        `GossipInterval:.* Leave: takes`,
 	"`Leave` fails":          `(peers stop|ProbeTimeout:1ms|slow link).* no peer acknowledged`,
 	"A node on loopback":     `^unlike/.*(127.0.0.1|localhost)`,
@@ -60,6 +60,10 @@ var exemptions = map[string]string{
 
 const (
 	mixed = `\((switch|rollback)\)`
+
+	// wrongPort matches the steps that need a node which advertises a port where it does not listen. nekton never lists it, and a seed
+	// that runs memberlist may drop it while the story waits for that.
+	wrongPort = `^port/AdvertiseAddr:10.1.0.# ((AdvertisePort:0 )?\(\w+\) seed lists|\(switch\) (all list|first metadata))`
 
 	// bindsWildcard matches the values of BindAddr with which memberlist advertises a wildcard.
 	bindsWildcard = `|::|::ffff:0.0.0.0|<nil>|localhost|\[.*\]|.*:700#| .*|.*\\n`
@@ -95,16 +99,21 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// attempts is how often a difference has to show, because neither library's random choices can be seeded. With settings such as a
-// single retransmission, memberlist itself often loses an update, so the last result is compared with further runs of it.
-const attempts, oracleRuns = 3, 15
+// lossyGossip matches the rows in which memberlist's own gossip often misses a node, so that a step waits for a push-pull: in a quarter
+// of the runs if it sends each update once, and in one of twenty among seven nodes.
+const lossyGossip = `^(number/|program/all .*)RetransmitMult:(-\d+|0|1)\b| among 7$`
+
+// attempts returns how often a difference has to show, because neither library's random choices can be seeded.
+func attempts(name, layout string) int {
+	if layout == "rollback" && regexp.MustCompile(lossyGossip).MatchString(name) { // all nodes but the seed run memberlist
+		return 8
+	}
+	return 3
+}
 
 func holdTo(t *testing.T, want []result, name, layout string) {
-	var got []result
 	for attempt := 1; ; attempt++ {
-		if attempt <= attempts {
-			got = playInChild(t, name, layout)
-		}
+		got := playInChild(t, name, layout)
 		if last := got[len(got)-1]; layout == "nekton" && last.Step == abnormalEnd {
 			t.Fatal(last.Problem)
 		}
@@ -115,7 +124,7 @@ func holdTo(t *testing.T, want []result, name, layout string) {
 			return
 		case !slices.ContainsFunc(worse, isUnlisted):
 			t.Skip("exempt:", strings.Join(worse, "; "))
-		case attempt == oracleRuns:
+		case attempt == attempts(name, layout):
 			t.Fatal(strings.Join(worse, "; "))
 		}
 		want = playInChild(t, name, "memberlist")
