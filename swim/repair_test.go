@@ -2,6 +2,7 @@ package swim_test
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -30,5 +31,28 @@ func TestOnlyAnotherMembersFingerprintStartsAPushPull(t *testing.T) {
 			n.deliver(sender, swim.Packet{Print: 1})
 			expect(t, "push-pulls after a packet from "+sender, len(n.run(500*ms).Dials), want)
 		})
+	}
+}
+
+func TestAMappedSeedIsRecognizedAsAMember(t *testing.T) {
+	mapped := netip.MustParseAddrPort("[::ffff:10.0.0.0]:7946")
+	for _, listed := range []netip.AddrPort{addrOf("n0"), mapped} {
+		t.Run(fmt.Sprint("listed at ", listed), func(t *testing.T) {
+			n := newNode(t, 0, func(cfg *swim.Config) { cfg.Self.Addr = listed })
+			seeds := []netip.AddrPort{mapped}
+			n.Join(n.now, seeds)
+			expect(t, "push-pulls with the node's own address", len(n.run(time.Minute).Dials), 0)
+			expect(t, "the caller's seed", seeds[0], mapped)
+		})
+	}
+}
+
+func TestTheSliceOfSeedsMayBeReused(t *testing.T) {
+	n := newNode(t, 0)
+	seeds := make([]netip.AddrPort, 1)
+	for _, name := range []string{"n1", "n2"} {
+		seeds[0] = addrOf(name)
+		n.Join(n.now, seeds)
+		n.run(time.Second).dial(swim.FrameOpen, name)
 	}
 }
