@@ -14,28 +14,33 @@ import (
 // ErrNoAnswer means that no node of that name acked a ping.
 var ErrNoAnswer = errors.New("no response")
 
-// Ping returns the round-trip time to the named node at an address.
-func (e *Engine) Ping(ctx context.Context, name string, addr netip.AddrPort) (time.Duration, error) {
-	answer, began := make(chan probe.Verdict, 1), time.Now()
+// Ping returns the round-trip time to the named node, at the first of some addresses that responds. It tries them all at once.
+func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort) (time.Duration, error) {
+	answers, began := make(chan probe.Verdict, len(addrs)), time.Now()
 	e.input(func(now time.Duration, n *node.Node) {
-		to := probe.Peer{Name: name, Addr: addr}
-		n.Ping(now, to)
-		e.pings[to] = append(e.pings[to], answer)
-	})
-	select {
-	case v := <-answer:
-		switch {
-		case !v.Alive:
-			return 0, ErrNoAnswer
-		case v.Took > 0:
-			return v.Took, nil
+		for _, addr := range addrs {
+			to := probe.Peer{Name: name, Addr: addr}
+			n.Ping(now, to)
+			e.pings[to] = append(e.pings[to], answers)
 		}
-		return max(1, time.Since(began)), nil // the ack was not for the first ping
-	case <-e.life.Done():
-		return 0, net.ErrClosed
-	case <-ctx.Done():
-		return 0, context.Cause(ctx)
+	})
+	for range addrs {
+		select {
+		case v := <-answers:
+			switch {
+			case !v.Alive:
+				continue
+			case v.Took > 0:
+				return v.Took, nil
+			}
+			return max(1, time.Since(began)), nil // the ack was not for the first ping
+		case <-e.life.Done():
+			return 0, net.ErrClosed
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		}
 	}
+	return 0, ErrNoAnswer
 }
 
 // notePingResult wakes the callers of Ping that wait for a result. It is called with the lock held.
