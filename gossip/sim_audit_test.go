@@ -45,14 +45,14 @@ func (p *process) disagreements(state types.NodeInfoMap) (problems []string) {
 	peers, votes := map[types.NodeStatus]int{}, 0
 	for id, info := range state {
 		_, isAbsent := s.Absent[id]
-		if info.QuorumMember && !isAbsent {
+		if info.QuorumMember && (!isAbsent || p.written[id]) {
 			votes++
 		}
 		if string(id) == p.name {
 			continue
 		}
 		peers[info.Status]++
-		if isAbsent == (info.Status == up) {
+		if isAbsent == (info.Status == up) && !(isAbsent && p.written[id]) {
 			problems = append(problems, fmt.Sprintf("%s is %v, and absent is %v", id, info.Status, isAbsent))
 		}
 	}
@@ -146,6 +146,11 @@ func (p *process) checkLog(state types.NodeInfoMap, s gossip.Stats) error {
 	l := &p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for message := range l.counts {
+		if strings.Contains(message, "both sides of a partition") && p.calledAt.IsZero() {
+			return fmt.Errorf("%s has overridden nothing, but has logged %q", p.name, message)
+		}
+	}
 	restarts := l.counts["member restarted"]
 	joins := 1 + l.counts["member joined"] + restarts // the node counts its own join too
 	departures := l.counts["member failed"] + l.counts["member left"] + restarts
@@ -157,7 +162,7 @@ func (p *process) checkLog(state types.NodeInfoMap, s gossip.Stats) error {
 		if !isLogged {
 			logged = down.String()
 		}
-		if string(id) != p.name && logged != "" && logged != info.Status.String() {
+		if string(id) != p.name && !p.written[id] && logged != "" && logged != info.Status.String() {
 			return fmt.Errorf("%s has logged %s as %s, but shows it as %v", p.name, id, logged, info.Status)
 		}
 	}

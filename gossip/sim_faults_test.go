@@ -85,6 +85,7 @@ func (r *trial) rollBack() {
 func (r *trial) injectSome() {
 	for range 1 + r.rng.IntN(5) {
 		r.inject()
+		r.callSome()
 		r.wait(time.Minute >> r.rng.IntN(14))
 	}
 	if name := pick(r, r.names...); r.oneIn(4) && !r.isOld[name] {
@@ -231,7 +232,8 @@ func (r *trial) changeCluster(name string) {
 	for _, other := range told {
 		p := r.processes[other]
 		p.node.UpdateCluster(r.cluster)
-		p.cluster = r.cluster
+		p.noteCluster(r.cluster)
+		p.isOpen = p.isOpen || r.isActive(p, other)
 		if _, isKnown := r.cluster[types.NodeId(name)]; !isKnown {
 			p.log.forget(name)
 			delete(p.read, types.NodeId(name))
@@ -248,7 +250,7 @@ func (r *trial) changeActiveMap() {
 		p := r.processes[name]
 		p.active = r.active
 		p.isOpen = p.isOpen || r.isActive(p, name)
-		if !r.isActive(p, name) && r.nodes[name].GetSelfStatus() == up {
+		if !r.isActive(p, name) && r.isUp(name) && time.Since(p.calledAt) > time.Second {
 			r.fail("%s is UP in an inactive domain", name)
 		}
 	}

@@ -3,6 +3,7 @@
 package gossip_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,8 +16,15 @@ func (r *trial) usesDomains() bool {
 	return r.provider == types.QUORUM_PROVIDER_FAILURE_DOMAINS || r.provider == exclusive
 }
 
-func (r *trial) isActive(p *process, name string) bool {
-	return !r.usesDomains() || p.active[name[:1]] == types.CLUSTER_DOMAIN_STATE_ACTIVE
+// domainOf returns the domain in which a process places a node.
+func (p *process) domainOf(name string) string {
+	return cmp.Or(p.cluster[types.NodeId(name)].ClusterDomain, name[:1])
+}
+
+func (r *trial) isActive(p *process, name string) bool { return r.isActiveDomain(p, p.domainOf(name)) }
+
+func (r *trial) isActiveDomain(p *process, domain string) bool {
+	return !r.usesDomains() || p.active[domain] == types.CLUSTER_DOMAIN_STATE_ACTIVE
 }
 
 func (r *trial) reaches(a, b string) bool {
@@ -27,8 +35,13 @@ func (r *trial) reaches(a, b string) bool {
 func (r *trial) hasQuorum(name string) bool {
 	p := r.processes[name]
 	voters, alive := r.count(name,
-		func(voter string) bool { return r.isActive(p, voter) },
-		func(voter string) bool { return r.reaches(name, voter) && !r.withholds(voter, name) })
+		func(domain string) bool { return r.isActiveDomain(p, domain) },
+		func(voter string) bool {
+			if !r.reaches(name, voter) {
+				return r.hasWrittenVote(name, voter)
+			}
+			return !r.withholds(voter, name)
+		})
 	return r.provider == types.QUORUM_PROVIDER_NOOP || r.isActive(p, name) && 2*alive > voters
 }
 
@@ -39,23 +52,26 @@ func (r *trial) withholds(voter, name string) bool {
 	for id, n := range v.cluster {
 		if n.QuorumMember && !r.isActive(v, string(id)) {
 			isDropped[n.ClusterDomain] = true
-			differs = differs || r.isActive(r.processes[name], string(id))
+			differs = differs || r.isActiveDomain(r.processes[name], n.ClusterDomain)
 		}
 	}
 	voters, alive := r.count(name,
-		func(other string) bool { return !isDropped[other[:1]] },
-		func(other string) bool { return r.reaches(name, other) })
+		func(domain string) bool { return !isDropped[domain] },
+		func(other string) bool { return r.reaches(name, other) || r.hasWrittenVote(name, other) })
 	return r.provider == exclusive && v.old == nil && differs && voters > 0 && 2*alive <= voters
 }
 
-// count returns how many of a node's quorum members count, and how many of those vote.
-func (r *trial) count(name string, counts, votes func(voter string) bool) (voters, alive int) {
-	for id, n := range r.processes[name].cluster {
-		if n.QuorumMember && counts(string(id)) {
+// count returns how many of a node's quorum members are in the domains that count, and how many votes it has there.
+func (r *trial) count(name string, counts func(domain string) bool, votes func(voter string) bool) (voters, alive int) {
+	p := r.processes[name]
+	for _, domain := range p.counted {
+		if counts(domain) {
 			voters++
-			if votes(string(id)) {
-				alive++
-			}
+		}
+	}
+	for id, n := range p.cluster {
+		if n.QuorumMember && counts(n.ClusterDomain) && votes(string(id)) {
+			alive++
 		}
 	}
 	return voters, alive
@@ -63,7 +79,8 @@ func (r *trial) count(name string, counts, votes func(voter string) bool) (voter
 
 // allowed returns the statuses that a node may show for another one, or for itself.
 func (r *trial) allowed(name, of string) []types.NodeStatus {
-	_, isKnown := r.processes[name].cluster[types.NodeId(of)]
+	p := r.processes[name]
+	_, isKnown := p.cluster[types.NodeId(of)]
 	switch {
 	case of == name && r.hasQuorum(name):
 		return []types.NodeStatus{up}
@@ -73,7 +90,9 @@ func (r *trial) allowed(name, of string) []types.NodeStatus {
 		return []types.NodeStatus{types.NODE_STATUS_INVALID}
 	case r.reaches(name, of):
 		return []types.NodeStatus{up}
-	case r.hasQuorum(name) || of[0] == name[0] || !r.usesDomains():
+	case p.written[types.NodeId(of)]:
+		return []types.NodeStatus{up, out, down, suspectDown}
+	case r.hasQuorum(name) || of[0] == name[0] && !p.hasMoved || !r.usesDomains():
 		return []types.NodeStatus{down}
 	}
 	return []types.NodeStatus{down, types.NODE_STATUS_SUSPECT_DOWN}

@@ -30,6 +30,8 @@ import (
 //	migration    the same, while originals are replaced and rolled back
 //	links        lasting faults of single links, under the assumptions of EXCLUSIVE_DOMAINS                 sim_links
 //
+// With even seeds, the applications of the first two plots also override statuses, values and known nodes: see sim_calls.
+//
 // In all plots, sim_audit checks every second that a node agrees with itself, and that it reads only values that were published. A failure
 // prints the faults, and the command that repeats the run line for line. With -logs, it also prints the logs of the nodes.
 
@@ -106,6 +108,7 @@ func simulateInChild(t *testing.T, seed uint64, withLogs bool) (output string) {
 type trial struct {
 	*sites
 	rng     *rand.Rand
+	calls   *rand.Rand // nil if the applications override nothing
 	history testkit.Log
 
 	names     []string
@@ -143,6 +146,7 @@ func simulate(t *testing.T, seed uint64, plot func(*trial)) {
 		}()
 		r.drawSettings()
 		r.drawRecords(seed)
+		r.drawCalls(seed)
 		plot(r)
 	})
 }
