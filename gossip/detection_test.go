@@ -97,3 +97,22 @@ func (w *world) isDownEverywhere(id string) bool {
 func (w *world) hasLostQuorum(id string) bool {
 	return w.nodes[id].GetSelfStatus() == types.NODE_STATUS_SUSPECT_NOT_IN_QUORUM
 }
+
+// The neighbor of a crashed node stalls just before the other sites ping it.
+func TestAShortStallIsNoLostSite(t *testing.T) {
+	for stall, want := range map[time.Duration]types.NodeStatus{
+		300 * time.Millisecond: down, 500 * time.Millisecond: down, 2 * time.Second: suspectDown,
+	} {
+		playSites(t, func(s *sites) {
+			s.start(fiveNodes()...)
+			s.crash("e2")
+			time.Sleep(480 * time.Millisecond)
+			s.pauseFor("e1", stall)
+			time.Sleep(2 * time.Second)
+			if got := s.shows("w1", "e2"); got != want {
+				s.Errorf("after a stall of %v, the crashed node is %v, want %v", stall, got, want)
+			}
+			s.expect(s.log.String(), "!both sides")
+		})
+	}
+}

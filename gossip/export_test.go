@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/transport"
 )
@@ -30,6 +31,14 @@ func OnHost(host nekton.Network, g Gossiper) *Node {
 
 // LogTo gives a node of New a logger.
 func LogTo(logger *slog.Logger, g *Node) { g.logger = g.lines.Before(logger) }
+
+// SpeaksMemberlist reports whether a node has enabled memberlist's wire protocol.
+func SpeaksMemberlist(g *Node) bool { return g.memberlist.Load() != nil }
+
+// DecodeFromPeer decodes a value as if a peer had published it.
+func DecodeFromPeer(g *Node, b []byte) any {
+	return g.decode("peer", "key", &gobwire.Encoded{Bytes: b})
+}
 
 type counting struct {
 	transport.Transport

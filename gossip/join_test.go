@@ -3,6 +3,7 @@
 package gossip_test
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -88,5 +89,50 @@ func TestStopEndsTheWaitForASilentMember(t *testing.T) {
 			s.Errorf("Start took %v, want the second until Stop", took)
 		}
 		s.must(<-stopped)
+	})
+}
+
+// The node's seeds have an address of its host that it does not advertise, as where a host's own name resolves to 127.0.1.1.
+func TestAConnectionToItselfIsNoJoinBesideOriginals(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name("e1", "e2")
+		s.launchOriginal("e1")
+		s.launchOriginal("e2")
+		time.Sleep(10 * time.Second)
+		s.Delay(nektontest.Link{From: "x1", To: "e1"}, 600*time.Millisecond, 700*time.Millisecond)
+		s.seedWith("e1")
+		s.dns.set(dnsAnswer{extra: []netip.Addr{s.AddAddress("x1")}}, "x1")
+		s.expectMembers(s.launch("x1"), 3)
+	})
+}
+
+func TestAFirstNodeWaitsForSilentSeeds(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.seedWith(fiveNodes()...)
+		s.Split([]string{"e1"})
+		began := time.Now()
+		s.launch("e1")
+		if took := time.Since(began).Round(time.Second); took != 10*time.Second {
+			s.Errorf("Start took %v, want 10s", took)
+		}
+	})
+}
+
+// A process that exits closes the connections that wait for it, as an original does with nekton's wire protocol.
+func TestOneHangUpDoesNotEnableMemberlistsProtocol(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name("e1", "e2", "e3")
+		s.seedWith("e1", "e2", "e3")
+		s.start("e1", "e2", "e3")
+		s.Pause("e3")
+		time.Sleep(time.Minute)
+		s.crash("e3")
+		s.Pause()
+		time.Sleep(5 * time.Second)
+		for name, g := range s.nodes {
+			if gossip.SpeaksMemberlist(g) {
+				s.Errorf("%s speaks memberlist's protocol", name)
+			}
+		}
 	})
 }

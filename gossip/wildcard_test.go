@@ -204,6 +204,22 @@ func TestANodeThatIsItsOwnSeedAdvertisesThatAddress(t *testing.T) {
 	})
 }
 
+// A host's own name resolves to two of its networks, and its first connections to itself arrive on the container bridge.
+func TestAConnectionToItselfDoesNotChooseBetweenNetworks(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name()
+		h := s.routedHost("e1")
+		h.subnets = []string{h.first + "/9", h.second + "/9"}
+		h.Resolver = dnsClient{h.Network, &s.dns}
+		h.target = h.second
+		s.dns.set(dnsAnswer{extra: []netip.Addr{netip.MustParseAddr(h.second)}}, "e1")
+		g := s.launchOn(h, "e1", "e1")
+		h.locked(func() { h.target = "" })
+		s.launchOn(s.routedHost("e2"), "e2", h.first)
+		s.expectAddr(g, h.first)
+	})
+}
+
 func TestANodeGivesUpAFloatingAddress(t *testing.T) {
 	playSites(t, func(s *sites) {
 		s.name("e1", "e2")
