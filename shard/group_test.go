@@ -258,3 +258,15 @@ func FuzzVoter(f *testing.F) {
 		})
 	})
 }
+
+func TestJoinWarnsOfADurationWithoutAUnit(t *testing.T) {
+	for d, want := range map[time.Duration]int{0: 0, time.Nanosecond: 0, 300: 2, time.Millisecond: 0} {
+		t.Run(d.String(), func(t *testing.T) {
+			play(t, setup{members: 3, grace: d, cancelRequestsAfter: d}, func(w *world) {
+				if got := w.logs.Count("missing unit"); got != want*w.members {
+					w.t.Errorf("%d warnings, want %d for each member", got, want)
+				}
+			})
+		})
+	}
+}
