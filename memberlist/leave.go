@@ -39,6 +39,8 @@ const maxLeavePauses = 3
 func (m *Memberlist) awaitBroadcasts(leaveTimeout time.Duration) {
 	limit, cancel := within(leaveTimeout - leaveTimeout/2) // rounded up, since zero would be no limit
 	defer cancel()
+	// The limit may end before the next regular round.
+	m.engine.Do(func(now time.Duration, n *node.Node) { n.ExpediteRound(now) })
 	for range maxLeavePauses {
 		pause, cancel := context.WithTimeout(limit, time.Duration(m.config.RetransmitMult)*m.config.GossipInterval)
 		err := m.engine.Until(pause, func(n *node.Node) bool { return n.Core().View().Others() == 0 })

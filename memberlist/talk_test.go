@@ -3,11 +3,14 @@
 package memberlist
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // Programs pass on what they hear. That does not wait for the next interval at each of them.
@@ -87,5 +90,90 @@ func TestBroadcastsThatNoNodeRelaysReachRandomPeers(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A follower passes every message on, even one that it has seen before.
+type follower struct{ *program }
+
+func (f follower) NotifyMsg(b []byte) { f.queue.QueueBroadcast(message(b)) }
+
+func TestASingleCopyThatIsPassedOnReachesEveryNode(t *testing.T) {
+	const n = 5
+	for leader := range n {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			var nodes []*Memberlist
+			var programs []*program
+			for i := range n {
+				p := newProgram("")
+				p.queue.RetransmitMult = 1
+				programs = append(programs, p)
+				nodes = append(nodes, l.start(fmt.Sprint("n", i), i, func(c *Config) {
+					c.Delegate, c.EnableCompression = follower{p}, false
+					if i == leader {
+						c.Delegate = p
+					}
+				}))
+				join(t, nodes[i], nodes[0])
+			}
+			for i, p := range programs {
+				time.Sleep(5 * time.Second)
+				p.queue.QueueBroadcast(message(fmt.Sprint(i)))
+				eventually(t, "the leader has the message", func() bool { return programs[leader].has(fmt.Sprint("message ", i)) })
+			}
+		})
+	}
+}
+
+func anyHas(programs []*program, event string) bool {
+	return slices.ContainsFunc(programs, func(p *program) bool { return p.has(event) })
+}
+
+func TestJoinsDelayNoBroadcastBeyondTwoIntervals(t *testing.T) {
+	for _, copies := range []int{1, 3, 4} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			nodes, programs := l.startPrograms(2)
+			sender := newProgram("")
+			sender.queue.RetransmitMult = copies
+			seed := l.start("seed", 2, func(c *Config) { c.Delegate, c.EnableCompression = sender, false })
+			join(t, seed, nodes[0])
+			const joinsPerBroadcast = 4
+			for turn := range 6 {
+				sender.queue.QueueBroadcast(message(fmt.Sprint(turn)))
+				for range joinsPerBroadcast {
+					if host := len(programs) + 1; host < 15 {
+						p := newProgram("")
+						programs = append(programs, p)
+						join(t, l.start(fmt.Sprint("n", host), host, func(c *Config) { c.Delegate, c.EnableCompression = p, false }), seed)
+					}
+					time.Sleep(2*seed.config.GossipInterval/joinsPerBroadcast + time.Millisecond)
+				}
+				if !anyHas(programs, fmt.Sprint("message ", turn)) {
+					t.Errorf("with %d copies, no peer has broadcast %d", copies, turn)
+				}
+			}
+		})
+	}
+}
+
+func TestALeaveSoonAfterAJoinLosesNoBroadcast(t *testing.T) {
+	for _, timeout := range []time.Duration{450 * time.Millisecond, time.Second} {
+		for _, pause := range []time.Duration{0, 210 * time.Millisecond, 410 * time.Millisecond} {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLAN(t)
+				l.Break(network.Fault{Delay: time.Millisecond})
+				nodes, programs := l.startPrograms(7)
+				programs[6].queue.QueueBroadcast(message("start"))
+				time.Sleep(pause)
+				programs[6].queue.QueueBroadcast(message("end"))
+				err := errors.Join(nodes[6].Leave(timeout), nodes[6].Shutdown())
+				time.Sleep(time.Second)
+				if arrived := anyHas(programs, "message end"); err != nil || !arrived {
+					t.Errorf("Leave(%v) after %v returns %v; the last broadcast has arrived: %t", timeout, pause, err, arrived)
+				}
+			})
+		}
 	}
 }

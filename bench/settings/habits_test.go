@@ -141,6 +141,44 @@ func allHaveHeardAll(all cluster) error {
 	return check(unheard == 0, "%d pairs never hear each other", unheard)
 }
 
+// relays has programs that pass one copy of a message on, until it reaches the node that it names.
+func (t table) relays(nodes int) {
+	t.among(nodes, "broadcast")("one copy is passed on", row{
+		config:  with{"EnableCompression": false}.set,
+		created: func(n *node) { n.makeQueue(1) },
+		notified: func(n *node, addressee string) {
+			if addressee != n.name() {
+				n.broadcast(addressee)
+			}
+		},
+		calls: func(all cluster) error {
+			time.Sleep(10 * second)
+			return all.each(func(n *node) error {
+				all[n.number%nodes].broadcast(n.name())
+				time.Sleep(30 * second) // the time of a random walk varies too much to be compared
+				return check(n.hasHeard(n.name()), "%s does not get its message", n.name())
+			})
+		},
+	})
+}
+
+// shortJob has a program that joins, announces its start and its end, and leaves.
+func (t table) shortJob(nodes int) {
+	t.among(nodes, "broadcast")("between Join and Leave", row{calls: func(all cluster) error {
+		time.Sleep(10 * second)
+		job := newNode(nodes+1, all[1].uses, row{}, all[1].network)
+		job.makeQueue(3)
+		must(job.create())
+		must(job.join(all[0]))
+		job.broadcast("start")
+		time.Sleep(410 * ms)
+		job.broadcast("end")
+		err := cmp.Or(job.Leave(second), job.Shutdown())
+		time.Sleep(second)
+		return cmp.Or(err, check(slices.ContainsFunc(all, func(n *node) bool { return n.hasHeard("end") }), "the last broadcast is lost"))
+	}})
+}
+
 // updates has programs that give UpdateNode a second.
 func (t table) updates() {
 	for _, nodes := range []int{2, 3, 7} {

@@ -22,6 +22,7 @@ type node struct {
 	library
 	list
 	number  int
+	uses    func(*node) library
 	row     row
 	network *transport.Network
 
@@ -33,7 +34,7 @@ type node struct {
 }
 
 func newNode(number int, uses func(*node) library, r row, network *transport.Network) *node {
-	n := &node{number: number, row: r, network: network}
+	n := &node{number: number, uses: uses, row: r, network: network}
 	n.library = uses(n)
 	n.makeQueue(4)
 	n.meta.Store("first")
@@ -133,9 +134,15 @@ func (n *node) hasHeard(what string) bool {
 func (n *node) note(format string, args ...any) { n.heard.Store(fmt.Sprintf(format, args...), true) }
 
 func (n *node) NodeMeta(int) []byte               { return []byte(n.meta.Load().(string)) }
-func (n *node) NotifyMsg(b []byte)                { n.note("%s", b) }
 func (n *node) MergeRemoteState(b []byte, _ bool) { n.note("%s", b) }
 func (n *node) AckPayload() []byte                { return []byte("ack") }
+
+func (n *node) NotifyMsg(b []byte) {
+	n.note("%s", b)
+	if n.row.notified != nil {
+		n.row.notified(n, string(b))
+	}
+}
 
 func (n *node) GetBroadcasts(overhead, limit int) [][]byte {
 	return n.queue.Load().(queue).GetBroadcasts(overhead, limit)

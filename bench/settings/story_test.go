@@ -28,6 +28,8 @@ type row struct {
 	created func(n *node)       // runs after Create
 	joined  func(n *node) error // runs after Join
 	calls   func(cluster) error // replaces the story after the joins
+
+	notified func(n *node, message string) // runs in NotifyMsg
 }
 
 func (r row) count() int { return cmp.Or(r.nodes, 3) }
@@ -57,6 +59,8 @@ func rows() table {
 		t.lateSetup(nodes)
 		t.pointers(nodes)
 		t.broadcasts(nodes)
+		t.relays(nodes)
+		t.shortJob(nodes)
 	}
 	t.updates()
 	return t
