@@ -5,6 +5,7 @@ package memberlist
 import (
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -46,6 +47,7 @@ func TestAllAddressesBehindANameAreFound(t *testing.T) {
 		"only the system knows it":        {server{0, 1}, server{1, 9}, 1, 9},
 		"only the other server knows it":  {server{2, 20 * time.Second}, server{0, 1}, 2, 20 * time.Second},
 		"nobody answers by TCP":           {server{1, time.Hour}, server{2, 1}, 2, time.Second + 1},
+		"nobody answers by UDP":           {server{2, 1}, server{0, time.Hour}, 2, time.Second + 1},
 		"the first name server is silent": {server{2, 20 * time.Second}, server{2, 20 * time.Second}, 2, 20 * time.Second},
 		"nobody knows it":                 {server{0, 1}, server{0, 1}, 0, 1},
 	} {
@@ -57,4 +59,27 @@ func TestAllAddressesBehindANameAreFound(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALookUpWaitsOnceForASilentNameServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const silent, working = "10.0.0.1:53", "10.0.0.2:53"
+		dial := skipSilentServers(func(ctx context.Context, _, server string) (net.Conn, error) {
+			if server == silent {
+				<-ctx.Done()
+			}
+			return nil, ctx.Err()
+		})
+		began := time.Now()
+		for range 8 {
+			for _, server := range []string{silent, working} {
+				if _, err := dial(t.Context(), "tcp", server); (err == nil) != (server == working) {
+					t.Errorf("the dial of %s returns %v", server, err)
+				}
+			}
+		}
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the dials take %v", took)
+		}
+	})
 }
