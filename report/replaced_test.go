@@ -247,3 +247,22 @@ func (w *world) findsReplacement(from report.Source) bool {
 	}
 	return slices.ContainsFunc(cluster.Findings(nil), func(f report.Finding) bool { return f.Kind == report.Replaced })
 }
+
+func TestAMemberThatStartedWithItsClockAheadDoesNotPassForReplaced(t *testing.T) {
+	withMembers(t, []string{"web-1", "web-2"}, func(w *world) {
+		w.nodes["web-1"].Kill()
+		time.Sleep(20 * time.Second)
+		cluster, err := report.AskAll(context.Background(), w.nodes["a"])
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		for _, r := range cluster.Nodes {
+			for i := range r.Members {
+				r.Members[i].Instance += uint64(time.Hour.Milliseconds()) << 8
+			}
+		}
+		if found := cluster.Findings(nil); len(found) != 1 || found[0].Note {
+			w.t.Errorf("got %+v, want the crash as a problem", found)
+		}
+	})
+}

@@ -46,3 +46,9 @@ func TestTheUnitWaitsOutTheQuietPeriod(t *testing.T) {
 		t.Errorf("ExecStartPost is %q, want a pause of more than %v", command, lease.MaxTerm)
 	}
 }
+
+func TestTheUnitStartsAfterTimeSynchronization(t *testing.T) {
+	if got := unitSetting(t, "After"); !slices.Contains(got, "time-sync.target") {
+		t.Errorf("After is %q", got)
+	}
+}
