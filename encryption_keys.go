@@ -19,7 +19,7 @@ import (
 // warning.
 func ParseKeys(text []byte) (keys [][]byte, err error) {
 	for i, line := range strings.Split(string(text), "\n") {
-		line, _, _ = strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
+		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
 		if line = strings.TrimSpace(line); line == "" {
 			continue
 		}
@@ -28,6 +28,7 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 			return nil, fmt.Errorf("nekton: keys: line %d %w", i+1, err)
 		}
 		keys = append(keys, key)
+		keys = append(keys, keysAfterComment(comment)...)
 	}
 	if len(keys) == 0 {
 		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
@@ -39,6 +40,18 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 		return [][]byte{}, nil
 	}
 	return keys, nil
+}
+
+// keysAfterComment returns the keys that bare CR line ends hide in the comment after a key. Other files with such line ends are rejected,
+// but releases accept these, so they have to stay readable.
+func keysAfterComment(comment string) (keys [][]byte) {
+	for _, line := range strings.Split(comment, "\r")[1:] {
+		line, _, _ = strings.Cut(line, "#")
+		if key, err := parseKey(strings.TrimSpace(line)); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // parseKey parses one key. The error text continues a sentence that starts with "line N".

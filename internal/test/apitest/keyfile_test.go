@@ -30,6 +30,8 @@ func TestKeyFilesMeanWhatTheySay(t *testing.T) {
 		"lines of Windows":           text + "\r\n" + second + "\r\n",
 		"spaces, tabs, empty lines":  "\n \t" + text + " \n\n\t" + second + "\t\n\n",
 		"comments":                   "# old\n" + text + "\n  # new\n" + second + " # of May\n",
+		"CR after a key's comment":   text + " # old\r" + second + " # new\r",
+		"CR around comments":         text + "\r# " + text + "\r\r" + second + "\r\n",
 		"a byte-order mark":          "\ufeff" + text + "\n" + second + "\n",
 		"a mark before a comment":    "\ufeff# keys\n" + text + "\n" + second + "\n",
 		"two files, each with marks": "\ufeff" + text + "\n\ufeff" + second + "\n",
