@@ -354,3 +354,21 @@ func TestUnreadMessagesAreLoggedOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestAMessageThatArrivesWhileTheHandlerWorksCountsAsUnread(t *testing.T) {
+	logged := captureLog(t)
+	workOnOne := func(_ string, c types.MessageChannel) {
+		_ = c.RcvData(new(int))
+		time.Sleep(1500 * time.Millisecond)
+	}
+	serveVirtually(t, 0, workOnOne, func(t *testing.T, call func() net.Conn) {
+		conn := call()
+		for range 2 {
+			_, _ = conn.Write([]byte("\x00\x00\x00\x017"))
+			time.Sleep(time.Second)
+		}
+		if logged.Count("messages unread") != 1 {
+			t.Errorf("logged %q", logged.String())
+		}
+	})
+}
