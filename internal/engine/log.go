@@ -3,16 +3,52 @@ package engine
 import (
 	"errors"
 	"net"
+	"sync"
+	"time"
 
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/transport"
 )
 
-// logSendError logs why a packet could not be sent.
+// logSendError logs why a packet could not be sent, and warns if that keeps happening.
 func (e *Engine) logSendError(err error, to probe.Peer) {
-	if err != nil && !errors.Is(err, net.ErrClosed) {
-		e.cfg.Logger.Debug("nekton: cannot send a UDP packet", "member", to.Name, "addr", to.Addr, "error", err)
+	if err == nil || errors.Is(err, net.ErrClosed) {
+		return
 	}
+	e.cfg.Logger.Debug("nekton: cannot send a UDP packet", "member", to.Name, "addr", to.Addr, "error", err)
+	if !e.IsMemberHost(to.Addr.Addr()) {
+		return // any host can name an unreachable address, and a joining node that does so has a warning of its own
+	}
+	isLasting := e.failedSends.note()
+	if isLasting && e.pace.Due("failed sends") {
+		e.cfg.Logger.Warn("nekton: sending UDP packets keeps failing", "member", to.Name, "addr", to.Addr, "error", err)
+	}
+}
+
+// lastingSendFailures is in how many different seconds sends must fail to cause a warning.
+const lastingSendFailures = 5
+
+// failedSends tells a lasting fault from a brief one. Sends that succeed prove nothing, since a fault such as a full neighbor table affects
+// only some peers. It is safe for concurrent use.
+type failedSends struct {
+	mu      sync.Mutex // guards what follows
+	seconds int        // with a failure, since the last pause of forgetSymptomAfter
+	latest  time.Time  // when the latest of them began
+}
+
+// note records a failure, and reports whether the fault is a lasting one.
+func (f *failedSends) note() (isLasting bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pause := time.Since(f.latest)
+	if pause > forgetSymptomAfter {
+		f.seconds = 0
+	}
+	if pause >= time.Second {
+		f.seconds++
+		f.latest = time.Now()
+	}
+	return f.seconds >= lastingSendFailures
 }
 
 // checkSystem warns, at a limited rate, of problems that last until an operator fixes them: a process of another cluster at a former
