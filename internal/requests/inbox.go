@@ -59,6 +59,13 @@ func newInbox[T comparable](maxRequestBytes int) *inbox[T] {
 	return &inbox[T]{queues: map[string]*queue[T]{}, requestRoom: maxRequestBytes}
 }
 
+// hasReaders reports whether any topic has a reader.
+func (in *inbox[T]) hasReaders() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return len(in.queues) > 0
+}
+
 // addBroadcast queues a broadcast of size bytes. A queue grows only while it is smaller than what is left of maxBacklogs, so stalled
 // topics always leave some to the others. The error is errNoReader or errFull.
 func (in *inbox[T]) addBroadcast(topic string, message T, size int) error {

@@ -128,13 +128,16 @@ const (
 	lingerSlack      = 20 * time.Millisecond // for scheduling delays
 )
 
-// Linger waits until the requests that are in transit have arrived, or ctx ends.
+// Linger waits until the requests that are in transit have arrived, or ctx ends. It expects none if the application has no handler,
+// and has never been sent a request.
 func (s *Server) Linger(ctx context.Context, roundTrip time.Duration) {
-	for seen := uint64(0); s.received.Load() > seen && ctx.Err() == nil; {
-		seen = s.received.Load()
+	expectsMore := s.inboxes.application.hasReaders() || s.received.Load() > 0
+	for expectsMore && ctx.Err() == nil {
+		seen := s.received.Load()
 		select {
 		case <-time.After(lingerRoundTrips*roundTrip + lingerSlack):
 		case <-ctx.Done():
 		}
+		expectsMore = s.received.Load() > seen
 	}
 }

@@ -152,3 +152,20 @@ func TestCloseLeavesNoRequestInDoubt(t *testing.T) {
 		})
 	}
 }
+
+func TestCloseLeavesAFirstRequestInNoDoubt(t *testing.T) {
+	for _, trip := range []time.Duration{time.Millisecond, 80 * time.Millisecond} {
+		for lead := time.Duration(0); lead <= 2*trip; lead += trip / 4 {
+			virtual(t, 2, nil, func(c *cluster) {
+				c.Delay(nektontest.Link{}, trip/2, trip/2)
+				c.nodes[0].Handle("work", answerAfter(0))
+				time.Sleep(2 * time.Second)
+				time.AfterFunc(lead, func() { _ = c.nodes[0].Close() })
+				if _, err := c.nodes[1].Ask(c.Context(), "n0", "work", nil); errors.Is(err, nekton.ErrMaybeHandled) {
+					c.Errorf("with round trips of %v, a request %v before Close gets %v", trip, lead, err)
+				}
+				time.Sleep(2 * time.Second)
+			})
+		}
+	}
+}

@@ -296,8 +296,8 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 		t.Run(fmt.Sprintf("%d among %d", test.messages, test.size), func(t *testing.T) {
 			virtual(t, test.size, nil, func(c *cluster) {
 				got := make([]atomic.Int64, test.size)
-				for i, n := range c.nodes {
-					n.Handle("topic", func(nekton.Message) ([]byte, error) { got[i].Add(1); return nil, nil })
+				for i, n := range c.nodes[1:] { // with a handler, the sender would also wait for requests
+					n.Handle("topic", func(nekton.Message) ([]byte, error) { got[i+1].Add(1); return nil, nil })
 				}
 				c.Lose(test.lose)
 				for range test.messages {
