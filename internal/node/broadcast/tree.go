@@ -103,7 +103,8 @@ func (b *Broadcaster) relay(view member.View, p piece) multicast.Relay {
 		p.route = route
 		b.post(to, p.encode())
 	}
-	return multicast.Relay{View: view, Place: view.Self().Place, FanOut: multicast.FanOut, CanRelay: b.canRelay, Send: send}
+	isSlow := func(m member.Member) bool { return b.cfg.RoundTrip(m.Name) > b.cfg.Protocol.ProbeTimeout }
+	return multicast.Relay{View: view, Place: view.Self().Place, FanOut: multicast.FanOut, CanRelay: b.canRelay, IsSlow: isSlow, Send: send}
 }
 
 func (b *Broadcaster) canRelay(m member.Member) bool {

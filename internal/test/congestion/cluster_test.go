@@ -1,7 +1,7 @@
 //go:build go1.25
 
-// Package congestion tests idle clusters of packages nekton and gossip on slow networks, in virtual time: what they send, how soon they
-// detect a failure, and what they log. Module memberlist has the same tests of load for the drop-in.
+// Package congestion tests clusters of packages nekton and gossip on slow networks, in virtual time: what they send, how soon they detect a
+// failure, what they log, and what a slow member costs the others. Module memberlist has the same tests of load for the drop-in.
 //
 // NEKTON_LONG=1 adds more round trips and a larger cluster, and -v prints the figures of docs/reference/limits.md.
 package congestion
@@ -27,7 +27,7 @@ import (
 
 const ms = time.Millisecond
 
-// A cluster has the idle nodes n0, n1 and so on, with default settings and one log.
+// A cluster has the nodes n0, n1 and so on, with default settings and one log.
 type cluster struct {
 	nektontest.Network
 	t      *testing.T
@@ -42,6 +42,7 @@ type node struct {
 	listed    func() int // the live members, including the node
 	hasQuorum func() bool
 	stats     func() nekton.Stats
+	api       *nekton.Node // nil in package gossip
 }
 
 func name(i int) string { return fmt.Sprint("n", i) }
@@ -81,7 +82,7 @@ func (c *cluster) startNekton(i int, timing nekton.Timing) {
 	}
 	c.t.Cleanup(func() { n.Kill() })
 	c.period = timing.ProbeInterval
-	c.nodes = append(c.nodes, node{func() int { return len(n.Members()) }, n.InMajority, n.Stats})
+	c.nodes = append(c.nodes, node{func() int { return len(n.Members()) }, n.InMajority, n.Stats, n})
 }
 
 func (c *cluster) startGossip(i, size int) {
