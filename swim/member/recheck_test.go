@@ -125,3 +125,17 @@ func TestARefusingSuspectIsProbedMoreOftenInItsLastPeriod(t *testing.T) {
 	tab.Refused(time.Second, "m")
 	expect(t, "the timeline", timeline(tab), "probe 2s, probe 3s, probe 4s, probe 4.25s, probe 4.5s, probe 4.75s, dead 5s")
 }
+
+func TestAnAckVerifiesOnlyTheRefutationOfTheCurrentSuspicion(t *testing.T) {
+	tab := fiveOthers()
+	tab.Apply(time.Second, accusation(Suspect, "self"), Own)
+	tab.NoteAck("m")
+	expect(t, "the state after the ack", tab.View().Get("m").State, Suspect)
+	expect(t, "the refutation", requests(tab.Apply(time.Second, claim("m", Alive, 3), Gossip)), "disseminate")
+
+	tab.NoteAck("m")
+	again := accusation(Suspect, "self")
+	again.Stamp.Incarnation = 3
+	tab.Apply(2*time.Second, again, Own)
+	expect(t, "the next refutation", requests(tab.Apply(2*time.Second, claim("m", Alive, 4), Gossip)), "admit")
+}
