@@ -271,3 +271,18 @@ func TestPingTriesAllAddressesOfAName(t *testing.T) {
 		}
 	})
 }
+
+// The peers have no address for the name of the seed, so the seed has to dial them.
+func TestASeedThatReturnsElsewhereFindsItsPeersAtOnce(t *testing.T) {
+	playSites(t, func(s *sites) {
+		s.name("e1", "e2", "e3")
+		s.seedWith("e1")
+		s.start("e1", "e2", "e3")
+		s.leave("e1")
+		s.dns.set(dnsAnswer{err: &net.DNSError{IsNotFound: true}}, "e1")
+		time.Sleep(time.Minute)
+		g := s.launchOn(s.routedHost("elsewhere"), "e1", "elsewhere")
+		time.Sleep(1500 * time.Millisecond)
+		s.expectMembers(g, 3)
+	})
+}
