@@ -20,6 +20,12 @@ var apiMutants = []mutant{
 		"isActive(n.Domain) && votes(n)", "votes(n)"},
 	{"gossip: a status causes no event", "gossip.TestSimulation", "gossip/follow.go",
 		"\tg.notify(c.ID)\n", ""},
+	{"gossip: overrides cause no recount", "gossip.TestSimulation", "gossip/start.go",
+		"q.HandleEvent(now, types.UPDATE_CLUSTER_SIZE)", ""},
+	{"gossip: a node joins itself on memberlist's protocol", "gossip.TestAConnectionToItselfIsNoJoinBesideOriginals",
+		"internal/engine/learnaddr.go", "if !e.guest {", "if true {"},
+	{"the addresses of a failing name stay trusted", "gossip.TestAStrangerIsRejectedAtTheAddressOfAFailingName",
+		"internal/engine/seeds/seeds.go", "p.isStale = true", ""},
 	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",
 		" || size > maxSnappy*len(packed)", ""},
 }

@@ -78,9 +78,10 @@ var nodeMutants = []mutant{
 	{"a peer that is lost and whose domain is silent counts", "quorum.TestTheLossOfAWholeDomainIsSuspectDownAndCostsItsVotes",
 		"quorum/count.go", "	return s == types.NODE_STATUS_UP ||", "	return s == types.NODE_STATUS_UP || s == types.NODE_STATUS_SUSPECT_DOWN ||"},
 	{
-		"a sibling that moves while it is asked never answers", "sim.TestFailedVotersStopCountingWhenADomainPeerMoves", "internal/node/voters.go",
-		"	n.Quorum.HandleSiblingAnswer(now, n.ID(v.Member.Name), v.Alive || moved)",
-		"	if !moved {\n		n.Quorum.HandleSiblingAnswer(now, n.ID(v.Member.Name), v.Alive)\n	}",
+		"a sibling that moves while it is asked never answers", "sim.TestFailedVotersStopCountingWhenADomainPeerMoves",
+		"internal/node/siblings.go",
+		"	n.Quorum.HandleSiblingAnswer(now, n.ID(to.Name), answered)",
+		"	if !moved {\n		n.Quorum.HandleSiblingAnswer(now, n.ID(to.Name), answered)\n	}",
 	},
 	{"half is a majority", "quorum.TestQuorumNeedsMoreThanHalfInEvenAndOddClusters", "quorum/rule.go",
 		"return members/2 + 1", "return (members + 1) / 2"},
