@@ -100,6 +100,7 @@ func TestAConnectionToItselfIsNoJoinBesideOriginals(t *testing.T) {
 		s.launchOriginal("e2")
 		time.Sleep(10 * time.Second)
 		s.Delay(nektontest.Link{From: "x1", To: "e1"}, 600*time.Millisecond, 700*time.Millisecond)
+		s.name("x1") // only the slow seed leads to the cluster
 		s.seedWith("e1")
 		s.dns.set(dnsAnswer{extra: []netip.Addr{s.AddAddress("x1")}}, "x1")
 		s.expectMembers(s.launch("x1"), 3)
