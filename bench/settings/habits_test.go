@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // among returns a function that adds rows for a cluster of some size.
@@ -166,6 +168,7 @@ func (t table) relays(nodes int) {
 func (t table) shortJob(nodes int) {
 	t.among(nodes, "broadcast")("between Join and Leave", row{calls: func(all cluster) error {
 		time.Sleep(10 * second)
+		all[0].network.Break(network.Fault{Delay: ms}) // the job then admits the members one by one, each with a gossip round
 		job := newNode(nodes+1, all[1].uses, row{}, all[1].network)
 		job.makeQueue(3)
 		must(job.create())
