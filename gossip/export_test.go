@@ -30,7 +30,7 @@ func OnHost(host nekton.Network, g Gossiper) *Node {
 }
 
 // LogTo gives a node of New a logger.
-func LogTo(logger *slog.Logger, g *Node) { g.logger = g.lines.Before(logger) }
+func LogTo(logger *slog.Logger, g *Node) { g.logger = g.logQueue.Before(logger) }
 
 // SpeaksMemberlist reports whether a node has enabled memberlist's wire protocol.
 func SpeaksMemberlist(g *Node) bool { return g.memberlist.Load() != nil }

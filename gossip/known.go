@@ -107,7 +107,7 @@ func (g *Node) hasFailed(id types.NodeId) bool { return g.members[id].state == m
 // onEachWire calls f for the wire protocols in use, with the name that a node has there.
 func (g *Node) onEachWire(id types.NodeId, f func(n *node.Node, name string)) {
 	f(g.node, string(id))
-	if g.beside != nil {
-		f(g.beside, string(id)+g.meta.GossipVersion)
+	if g.memberlistNode != nil {
+		f(g.memberlistNode, string(id)+g.meta.GossipVersion)
 	}
 }

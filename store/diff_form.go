@@ -39,17 +39,17 @@ func (c chain) since(e *entry, held Version, level diffstore.Level) entry {
 
 // asRepair returns the form of entries for a replica that has sent its digest.
 func (cs *chains) asRepair(level diffstore.Level) form {
-	return func(r *record, e *entry, whole Version) entry { return cs.of(r, e).since(e, whole, level) }
+	return func(r *record, e *entry, complete Version) entry { return cs.of(r, e).since(e, complete, level) }
 }
 
 // asNews returns the form of entries for gossip, whose receivers probably hold what was gossiped before.
 func (cs *chains) asNews(level diffstore.Level, room, longest int) form {
 	return func(r *record, e *entry, _ Version) entry {
 		c := cs.of(r, e)
-		short := c.since(e, c.told, level)
+		short := c.since(e, c.gossiped, level)
 		mayFitPacket := len(e.value) < minMidSize
 		switch {
-		case mayFitPacket && c.isBaseUntold && r.headLen()+e.wireLen() <= room:
+		case mayFitPacket && c.isBaseUnsent && r.headLen()+e.wireLen() <= room:
 			return *e // each receiver would have to ask for the base
 		case !mayFitPacket && len(short.value) > longest:
 			return *e

@@ -11,20 +11,20 @@ import (
 
 // A digest summarizes how much of a map a store holds, without keys or values:
 //
-//	generation │ boot │ whole │ newest
+//	generation │ boot │ complete │ newest
 //
-// The replica is complete up to version whole, and newest is the highest version it knows of. An empty digest means
+// The replica has all changes up to the version complete, and newest is the highest version it knows of. An empty digest means
 // that the store holds nothing.
 type digest struct {
-	life          Life
-	whole, newest Version
+	life             Life
+	complete, newest Version
 }
 
 // AppendDigest appends a digest, which summarizes how much of the map of id the store holds. It appends nothing if the
 // store knows of no changes to that map.
 func (s *Store) AppendDigest(b []byte, id types.NodeId) []byte {
 	if r := s.records[id]; r != nil && r.newest > 0 {
-		for _, n := range []uint64{r.life.Generation, r.life.Boot, uint64(r.whole), uint64(r.newest)} {
+		for _, n := range []uint64{r.life.Generation, r.life.Boot, uint64(r.complete), uint64(r.newest)} {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
@@ -37,8 +37,8 @@ func parseDigest(b []byte) (digest, error) {
 		return digest{}, nil
 	}
 	r := reader{fields.Reader{B: b}}
-	d := digest{life: r.life(), whole: Version(r.Number()), newest: Version(r.Number())}
-	if r.Bad || len(r.B) > 0 || d.newest < d.whole {
+	d := digest{life: r.life(), complete: Version(r.Number()), newest: Version(r.Number())}
+	if r.Bad || len(r.B) > 0 || d.newest < d.complete {
 		return digest{}, fmt.Errorf("%w digest of %d bytes", ErrMalformed, len(b))
 	}
 	return d, nil
@@ -61,5 +61,5 @@ func (s *Store) Compare(id types.NodeId, digest []byte) (int, error) {
 	if r.newest == 0 || d.newest == 0 {
 		return cmp.Compare(r.newest, d.newest), nil
 	}
-	return cmp.Or(r.life.Compare(d.life), cmp.Compare(r.whole, d.whole), cmp.Compare(r.newest, d.newest)), nil
+	return cmp.Or(r.life.Compare(d.life), cmp.Compare(r.complete, d.complete), cmp.Compare(r.newest, d.newest)), nil
 }

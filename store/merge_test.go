@@ -143,7 +143,7 @@ func TestALaterInstanceReplacesTheRecordAndAnEarlierOneIsIgnored(t *testing.T) {
 	young.Delete(wall, "young")
 	set(t, young, "kept", "1")
 	young.Begin("a", Life{Generation: 1, Boot: 3})
-	if merge(t, b, news(young)); show(b, "a") != "kept=1" || b.Hash("a") != young.Hash("a") || young.own.dead != 0 {
+	if merge(t, b, news(young)); show(b, "a") != "kept=1" || b.Hash("a") != young.Hash("a") || young.own.tombstoneBytes != 0 {
 		t.Fatalf("%s\n%s", dump(young, "a"), dump(b, "a"))
 	}
 	check(t, b)
@@ -199,7 +199,7 @@ func TestCompareReportsWhichSideIsBehind(t *testing.T) {
 
 // raw builds a delta as a hostile peer may.
 func raw(id string, from, to uint64, all bool, entries ...any) []byte {
-	b := fields.Append([]byte{begin}, id)
+	b := fields.Append([]byte{deltaFormat}, id)
 	for _, n := range []uint64{1, 0, from, to} {
 		b = binary.AppendUvarint(b, n)
 	}
@@ -231,7 +231,7 @@ func TestBadDeltasAreRefusedWholeAndLargeEntriesAlone(t *testing.T) {
 		want  error
 	}{
 		{"no delta", []byte{0xc0}, ErrMalformed},
-		{"the id alone", []byte{begin, 1, 'x'}, ErrMalformed},
+		{"the id alone", []byte{deltaFormat, 1, 'x'}, ErrMalformed},
 		{"no id", raw("", 0, 1, true), ErrMalformed},
 		{"long id", raw(long, 0, 1, true), ErrMalformed},
 		{"an entry without a value", raw("x", 0, 1, true, "k", 1), ErrMalformed},

@@ -21,7 +21,7 @@ func buddy(to probe.Peer, msg probe.Message) string {
 // addAccusation adds a member's entry to a packet unless the member is alive, and returns its name if so. The copy does not count toward
 // the retransmit limit. Deviation: under all rules, a member that is listed as dead or left is told so too, and can refute that.
 func (c *Core) addAccusation(p *Packet, name string) (included string) {
-	m := c.asToldIn(p, name)
+	m := c.entryForPacket(p, name)
 	if m.State == member.Unknown || m.State == member.Alive {
 		return ""
 	}

@@ -25,7 +25,7 @@ import (
 // longest, provided that it has been idle for more than a second.
 func NewRunnableMessageChannel(addr string, handler types.OnMessageRcv) types.MessageChannel {
 	l := &listening{addr: addr, handler: handler, peers: map[*streamConn]struct{}{}}
-	l.life, l.end = context.WithCancel(context.Background())
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
@@ -33,10 +33,10 @@ func NewRunnableMessageChannel(addr string, handler types.OnMessageRcv) types.Me
 type listening struct {
 	addr    string
 	handler types.OnMessageRcv
-	life    context.Context // ends with Close
-	end     context.CancelFunc
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
 
-	complained     time.Time // when an accept error was last logged; used only by serve
+	errorLoggedAt  time.Time // when an accept error was last logged; used only by serve
 	warnedOfUnread atomic.Bool
 
 	// port is read-locked while a listener is being opened or is open, so that Close can wait until the port is free.
@@ -50,7 +50,7 @@ func (l *listening) SendData(any) error { return ErrNoPeer }
 func (l *listening) RcvData(any) error  { return ErrNoPeer }
 
 func (l *listening) Close() {
-	l.end()
+	l.cancel()
 	l.port.Lock() // waits until the listener is closed
 	defer l.port.Unlock()
 }
@@ -58,11 +58,11 @@ func (l *listening) Close() {
 // listen opens the listener, unless the channel is closed.
 func (l *listening) listen() (net.Listener, error) {
 	l.port.RLock()
-	if l.life.Err() != nil {
+	if l.ctx.Err() != nil {
 		l.port.RUnlock()
 		return nil, net.ErrClosed
 	}
-	listener, err := new(net.ListenConfig).Listen(l.life, "tcp", l.addr)
+	listener, err := new(net.ListenConfig).Listen(l.ctx, "tcp", l.addr)
 	if err != nil {
 		l.port.RUnlock()
 		return nil, err
@@ -84,7 +84,7 @@ func (l *lockedListener) Close() error {
 func (l *listening) RunOnRcvData(ioDeadline time.Duration) {
 	listener, err := l.listen()
 	if err != nil {
-		if l.life.Err() == nil {
+		if l.ctx.Err() == nil {
 			slog.Error("transport: message channel cannot listen", "addr", l.addr, "error", err)
 		}
 		return
@@ -98,26 +98,26 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 	}
 	closeListener := sync.OnceFunc(func() { _ = listener.Close() })
 	defer closeListener() // waits for the first call, so that the port is free
-	defer context.AfterFunc(l.life, closeListener)()
+	defer context.AfterFunc(l.ctx, closeListener)()
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
 	for {
-		conn, err := accept(l.life, listener, l.complain)
+		conn, err := accept(l.ctx, listener, l.logAcceptError)
 		if err != nil {
 			return
 		}
 		peer := &streamConn{Conn: conn}
-		for !l.enter(peer) {
+		for !l.admit(peer) {
 			time.Sleep(time.Millisecond) // soon a handler returns or its connection becomes idle
 		}
 		handlers.Add(1)
 		go func() {
 			defer handlers.Done()
-			defer l.leave(peer)
+			defer l.release(peer)
 			c := &channel{timeout: ioDeadline}
-			c.life, c.end = context.WithCancel(l.life)
+			c.ctx, c.cancel = context.WithCancel(l.ctx)
 			defer c.Close()
-			c.use(peer)
+			c.adopt(peer)
 			l.handle(c)
 		}()
 	}
@@ -127,22 +127,22 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 func (l *listening) handle(c *channel) {
 	m := c.conn
 	l.handler(m.RemoteAddr().String(), c)
-	if c.life.Err() == nil && m.hasUnread() && !l.warnedOfUnread.Swap(true) {
+	if c.ctx.Err() == nil && m.hasUnread() && !l.warnedOfUnread.Swap(true) {
 		slog.Warn("transport: a handler has returned with messages unread, which are lost; call RcvData until it fails", "addr", l.addr)
 	}
 }
 
-// complain logs an accept error, at most once a minute.
-func (l *listening) complain(err error) {
-	if l.complained.IsZero() || time.Since(l.complained) >= time.Minute {
-		l.complained = time.Now()
+// logAcceptError logs an accept error, at most once a minute.
+func (l *listening) logAcceptError(err error) {
+	if l.errorLoggedAt.IsZero() || time.Since(l.errorLoggedAt) >= time.Minute {
+		l.errorLoggedAt = time.Now()
 		slog.Error("transport: message channel cannot accept connections", "addr", l.addr, "error", err)
 	}
 }
 
-// enter admits a connection, and reports whether there was a slot. If all slots are in use, it evicts the connection
+// admit registers a connection, and reports whether there was a slot. If all slots are in use, it evicts the connection
 // that has been idle longest, unless that one was active recently.
-func (l *listening) enter(peer *streamConn) bool {
+func (l *listening) admit(peer *streamConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.peers) == maxPeers {
@@ -150,7 +150,7 @@ func (l *listening) enter(peer *streamConn) bool {
 		for c := range l.peers {
 			all.add(c, c.lastActive())
 		}
-		silent := all.victimBelow(silentBefore())
+		silent := all.victimBelow(evictableBelow())
 		if silent == nil {
 			return false
 		}
@@ -161,7 +161,7 @@ func (l *listening) enter(peer *streamConn) bool {
 	return true
 }
 
-func (l *listening) leave(peer *streamConn) {
+func (l *listening) release(peer *streamConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.peers, peer)

@@ -216,7 +216,7 @@ func TestSilentPeersDoNotBlockNewConnections(t *testing.T) {
 		}
 		c := NewMessageChannel("").(*channel)
 		defer c.Close()
-		c.use(call())
+		c.adopt(call())
 		for range maxPeers + 50 {
 			call()
 		}
@@ -283,7 +283,7 @@ func TestAChannelForgetsOldConnections(t *testing.T) {
 		ours, theirs := net.Pipe()
 		held := &streamConn{Conn: ours}
 		runtime.SetFinalizer(held, func(*streamConn) { forgotten.Add(1) })
-		c.use(held)
+		c.adopt(held)
 		_ = theirs.Close()
 		if err := c.SendData("x"); err == nil {
 			t.Fatal("it was sent to nobody")

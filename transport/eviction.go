@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// enter admits an inbound connection, unless Close was called or no slot is available.
-func (s *Streams) enter(stream *Stream) bool {
+// admit gives an inbound connection a slot, unless Close was called or no slot is available.
+func (s *Streams) admit(stream *Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for until := time.Now().Add(grace); !s.closed; {
+	for until := time.Now().Add(slotWait); !s.closed; {
 		full, victim := s.findRoom(stream.peer.Addr())
-		if victim != nil && time.Since(victim.conn.idleSince()) < grace && time.Now().Before(until) {
-			s.awaitLeave(until)
+		if victim != nil && time.Since(victim.conn.idleSince()) < slotWait && time.Now().Before(until) {
+			s.awaitFreeSlot(until)
 			continue
 		}
 		if full {
@@ -31,19 +31,19 @@ func (s *Streams) enter(stream *Stream) bool {
 	return false
 }
 
-// awaitLeave releases the lock until a slot becomes free, or until the given time.
-func (s *Streams) awaitLeave(until time.Time) {
+// awaitFreeSlot releases the lock until a slot becomes free, or until the given time.
+func (s *Streams) awaitFreeSlot(until time.Time) {
 	s.mu.Unlock()
 	defer s.mu.Lock()
 	select {
-	case <-s.left:
+	case <-s.slotFreed:
 	case <-time.After(time.Until(until)):
 	}
 }
 
-func (s *Streams) signalLeave() {
+func (s *Streams) signalFreeSlot() {
 	select {
-	case s.left <- struct{}{}:
+	case s.slotFreed <- struct{}{}:
 	default:
 	}
 }
@@ -56,25 +56,25 @@ func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
 		if o.exempt.Load() {
 			continue
 		}
-		all.add(o, o.conn.worth())
-		if place(o.peer.Addr()) == place(host) {
+		all.add(o, o.conn.evictionRank())
+		if hostPrefix(o.peer.Addr()) == hostPrefix(host) {
 			sameHost.add(o, o.conn.lastActive())
 		}
 	}
 	switch {
-	case sameHost.count >= maxIncoming/strangersShare && !s.member(host):
-		return true, sameHost.victimBelow(silentBefore())
+	case sameHost.count >= maxIncoming/nonMemberShare && !s.isMemberHost(host):
+		return true, sameHost.victimBelow(evictableBelow())
 	case all.count < maxIncoming:
 		return false, nil
 	}
-	return true, all.victimBelow(busy)
+	return true, all.victimBelow(busyRank)
 }
 
-// busy is the rank of a connection that is never evicted.
-const busy = math.MaxInt64
+// busyRank is the rank of a connection that is never evicted.
+const busyRank = math.MaxInt64
 
-// silentBefore returns the rank below which a connection has been idle for longer than silence, and may be evicted.
-func silentBefore() int64 { return time.Now().Add(-silence).UnixNano() }
+// evictableBelow returns the rank below which a connection has been idle for longer than evictableAfter, and may be evicted.
+func evictableBelow() int64 { return time.Now().Add(-evictableAfter).UnixNano() }
 
 // A ranking counts connections, and finds the one to evict first. Streams and message channels share it.
 type ranking[C any] struct {
@@ -99,22 +99,24 @@ func (r *ranking[C]) victimBelow(limit int64) (victim C) {
 	return victim
 }
 
-// place returns the prefix that counts as one host: a /32 for IPv4, and a /64 for IPv6.
-func place(host netip.Addr) netip.Prefix {
+// hostPrefix returns the prefix that counts as one host: a /32 for IPv4, and a /64 for IPv6.
+func hostPrefix(host netip.Addr) netip.Prefix {
 	p, _ := host.Prefix(min(host.BitLen(), 64))
 	return p
 }
 
-func (s *Streams) member(host netip.Addr) bool { return s.cfg.Member == nil || s.cfg.Member(host) }
+func (s *Streams) isMemberHost(host netip.Addr) bool {
+	return s.cfg.Member == nil || s.cfg.Member(host)
+}
 
-// leave closes an inbound connection. It frees the slot before the peer sees the close.
-func (s *Streams) leave(stream *Stream) {
+// release closes an inbound connection. It frees the slot before the peer sees the close.
+func (s *Streams) release(stream *Stream) {
 	stream.Prove()
-	s.strange.Add(-stream.conn.expanded)
+	s.unauthBytes.Add(-stream.conn.expanded)
 	s.mu.Lock()
 	delete(s.served, stream)
 	delete(s.kept, stream)
 	s.mu.Unlock()
-	s.signalLeave()
+	s.signalFreeSlot()
 	_ = stream.conn.Close()
 }

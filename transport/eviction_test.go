@@ -28,10 +28,10 @@ func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 					return nil
 				})
 				defer p.close()
-				for range maxIncoming / strangersShare {
+				for range maxIncoming / nonMemberShare {
 					p.begin(linger)
 				}
-				time.Sleep(2 * silence)
+				time.Sleep(2 * evictableAfter)
 				ended := p.begin(linger)
 				synctest.Wait()
 				expect(t, "rejected connections", p.b.Rejected(), test.rejected)
@@ -70,7 +70,7 @@ func TestANewConnectionWaitsBrieflyBeforeItEvictsAnother(t *testing.T) {
 		}{
 			{"a connection ends", func(s *Stream) { s.Conn().Close() }, time.Millisecond, 0},
 			{"a connection becomes exempt", func(s *Stream) { s.Exempt() }, time.Millisecond, 0},
-			{"no slot becomes free", func(*Stream) {}, grace, 1},
+			{"no slot becomes free", func(*Stream) {}, slotWait, 1},
 			{"the others have been idle for long enough", func(*Stream) {}, 0, 2},
 		} {
 			previous := last

@@ -9,8 +9,8 @@ import (
 const (
 	// Connections that are kept open for later use may hold 1/keptShare of the process's file descriptors.
 	keptShare = 4
-	// scarceFor is how long no further connection is kept after the process has run out of file descriptors.
-	scarceFor = 10 * time.Second
+	// exhaustionPause is how long no further connection is kept after the process has run out of file descriptors.
+	exhaustionPause = 10 * time.Second
 	// idleAfter is how long a read must have waited before EndIdleRead ends it. A peer reuses its most recently used connection first,
 	// so a request is rarely in transit on one that has been idle this long.
 	idleAfter = 200 * time.Millisecond
@@ -27,7 +27,7 @@ func (s *Stream) Keep(giveWay func()) bool {
 	limit := descriptorLimit() / keptShare
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
-	if uint64(len(pool.kept)) >= limit || time.Since(pool.scarce) < scarceFor {
+	if uint64(len(pool.kept)) >= limit || time.Since(pool.exhaustedAt) < exhaustionPause {
 		return false
 	}
 	pool.kept[s] = giveWay
@@ -37,7 +37,7 @@ func (s *Stream) Keep(giveWay func()) bool {
 // EndIdleRead makes a pending read time out if it has been waiting for a while. Pass it to [Stream.Keep] for a connection that is read only
 // while it is idle.
 func (s *Stream) EndIdleRead() {
-	if since := s.conn.waits.Load(); since != 0 && time.Since(time.Unix(0, since)) >= idleAfter {
+	if since := s.conn.blockedSince.Load(); since != 0 && time.Since(time.Unix(0, since)) >= idleAfter {
 		_ = s.conn.SetReadDeadline(time.Now())
 	}
 }
@@ -45,7 +45,7 @@ func (s *Stream) EndIdleRead() {
 // freeDescriptors asks all kept connections to close if they are idle, because the process has run out of file descriptors.
 func (s *Streams) freeDescriptors() {
 	s.mu.Lock()
-	s.scarce = time.Now()
+	s.exhaustedAt = time.Now()
 	kept := slices.Collect(maps.Values(s.kept))
 	s.mu.Unlock()
 	for _, giveWay := range kept {

@@ -58,7 +58,7 @@ func TestIdleConnectionsGiveWayWhenDescriptorsRunOut(t *testing.T) {
 				expect(t, "the recent connection has ended", len(recent) > 0, false)
 
 				connect(false)
-				time.Sleep(scarceFor)
+				time.Sleep(exhaustionPause)
 				connect(true)
 			})
 		})

@@ -53,7 +53,7 @@ func TestAnUnauthenticatedConnectionReturnsItsBudgetWhenItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, StreamsConfig{Member: func(netip.Addr) bool { return false }}, func(s *Stream) error {
 			expand := s.Conn().(interface{ Expand(int) error }).Expand
-			expectError(t, "reserving the whole budget", expand(strangersBytes), nil)
+			expectError(t, "reserving the whole budget", expand(unauthBytesTotal), nil)
 			expectError(t, "reserving more", expand(1), ErrTooManyStrangers)
 			expectError(t, "receiving more than any connection may", linger(s), ErrTooManyStrangers)
 			return nil
@@ -61,8 +61,8 @@ func TestAnUnauthenticatedConnectionReturnsItsBudgetWhenItEnds(t *testing.T) {
 		defer p.close()
 		for range 2 {
 			err := p.open(t.Context(), func(s *Stream) error {
-				expectError(t, "reserving for an outbound connection", s.conn.Expand(2*strangersBytes), nil)
-				_, err := s.Conn().Write(make([]byte, strangerBytes+1))
+				expectError(t, "reserving for an outbound connection", s.conn.Expand(2*unauthBytesTotal), nil)
+				_, err := s.Conn().Write(make([]byte, unauthBytesPerConn+1))
 				return errors.Join(err, linger(s))
 			})
 			expectError(t, "the sender", err, nil)

@@ -123,16 +123,16 @@ func (n *Network) refuses(syn hop) bool {
 	return slices.ContainsFunc(n.faults, func(f *injected) bool { return f.Refuse && f.concerns(syn) })
 }
 
-// shuts reports whether a fault drops this connection attempt.
-func (n *Network) shuts(from, to *Host) bool {
+// dropsDial reports whether a fault drops this connection attempt.
+func (n *Network) dropsDial(from, to *Host) bool {
 	return slices.ContainsFunc(n.faults, func(f *injected) bool {
 		return f.Only == Entry && f.concerns(hop{from: from, to: to, what: Entry}) && n.rand.Float64() < f.Lose
 	})
 }
 
-// book reserves bandwidth on rate-limited links, and returns how long it takes until the bytes have arrived. Later
+// reserveLinks reserves bandwidth on rate-limited links, and returns how long it takes until the bytes have arrived. Later
 // transmissions queue behind them.
-func (n *Network) book(h hop, bytes int) (took time.Duration) {
+func (n *Network) reserveLinks(h hop, bytes int) (took time.Duration) {
 	rate := 0
 	for _, f := range n.faults {
 		if f.Rate > 0 && (rate == 0 || f.Rate < rate) && f.concerns(h) {
@@ -144,9 +144,9 @@ func (n *Network) book(h hop, bytes int) (took time.Duration) {
 	}
 	now := n.clock.Now()
 	takes := time.Duration(bytes) * time.Second / time.Duration(rate)
-	h.from.sends = max(now, h.from.sends) + takes
-	h.to.gets = max(h.from.sends, h.to.gets+takes)
-	return h.to.gets - now
+	h.from.uplinkFreeAt = max(now, h.from.uplinkFreeAt) + takes
+	h.to.downlinkFreeAt = max(h.from.uplinkFreeAt, h.to.downlinkFreeAt+takes)
+	return h.to.downlinkFreeAt - now
 }
 
 // Reaches reports whether the link from one host to another is free of faults that drop all traffic.

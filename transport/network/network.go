@@ -44,12 +44,12 @@ type Host struct {
 	Name string
 	Addr netip.AddrPort
 
-	network *Network
-	server  Server // nil once the process has exited
-	off     bool
-	streams []*Stream     // the process's open connections
-	sends   time.Duration // when the rate-limited uplink becomes free
-	gets    time.Duration // when the rate-limited downlink becomes free
+	network        *Network
+	server         Server // nil once the process has exited
+	off            bool
+	streams        []*Stream     // the process's open connections
+	uplinkFreeAt   time.Duration // when the rate-limited uplink becomes free
+	downlinkFreeAt time.Duration // when the rate-limited downlink becomes free
 }
 
 // Start starts a process at an address. The error wraps syscall.EADDRINUSE if another process is running there.
@@ -62,8 +62,8 @@ func (n *Network) Start(name string, addr netip.AddrPort, s Server) (*Host, erro
 	return h, nil
 }
 
-// at returns the host at an address. If there never was one, it returns a host without a process.
-func (n *Network) at(addr netip.AddrPort) *Host {
+// hostAt returns the host at an address. If there never was one, it returns a host without a process.
+func (n *Network) hostAt(addr netip.AddrPort) *Host {
 	if h := n.hosts[addr]; h != nil {
 		return h
 	}
@@ -128,7 +128,7 @@ func (h *Host) PowerOff() {
 // Send sends a datagram. It does not retain packet.
 func (h *Host) Send(to netip.AddrPort, packet []byte) {
 	n := h.network
-	target := n.at(to)
+	target := n.hostAt(to)
 	way := hop{from: h, to: target, what: Packets, size: len(packet)}
 	took, copies := n.travel(way)
 	took += n.latency(way)
@@ -144,7 +144,7 @@ func (h *Host) Send(to netip.AddrPort, packet []byte) {
 	for ; copies > 0; copies-- {
 		arrived := slices.Clone(packet)
 		n.clock.After(took, func() {
-			if now := n.at(to); now.server != nil {
+			if now := n.hostAt(to); now.server != nil {
 				now.server.Packet(h, arrived)
 			}
 		})

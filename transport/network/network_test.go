@@ -182,7 +182,7 @@ func TestTheLowestRateApplies(t *testing.T) {
 			for _, rate := range rates {
 				s.Break(Fault{Rate: rate})
 			}
-			if took := s.book(hop{from: s.a, to: s.b, what: Streams}, 100_000); took != 10*time.Second {
+			if took := s.reserveLinks(hop{from: s.a, to: s.b, what: Streams}, 100_000); took != 10*time.Second {
 				t.Errorf("with limits of %v bytes per second, 100 kB take %v", rates, took)
 			}
 		})

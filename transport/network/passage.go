@@ -35,8 +35,8 @@ func (p Passage) orLost(lost bool) Passage {
 	return p
 }
 
-// opens reports a connection attempt to the observer.
-func (n *Network) opens(s *Stream, took time.Duration, fate Fate) {
+// reportDial reports a connection attempt to the observer.
+func (n *Network) reportDial(s *Stream, took time.Duration, fate Fate) {
 	if n.Observe != nil {
 		n.Observe(Passage{From: s.host, To: s.addr, What: Entry, Took: took, Fate: fate})
 	}

@@ -36,10 +36,10 @@ type Stream struct {
 	accepted bool   // the other end has dialed
 	number   uint64 // the connection's number, from 1; zero until it is open
 
-	unsent [][]byte
-	last   error // delivered to the peer after unsent; nil while more data may follow
-	flying bool  // data is in flight; the rest waits, which preserves order
-	deaf   bool  // the handler receives no more events
+	unsent     [][]byte
+	last       error // delivered to the peer after unsent; nil while more data may follow
+	isInFlight bool  // data is in flight; the rest waits, which preserves order
+	isDetached bool  // the handler receives no more events
 
 	delayed []func() // arrivals at the other end that wait for Fault.Latency, in order
 }
@@ -63,23 +63,23 @@ func (h *Host) Dial(to netip.AddrPort, handler Handler) *Stream {
 
 // connect sends a SYN, and retransmits it until there is a response.
 func (s *Stream) connect(again time.Duration) {
-	if s.deaf {
+	if s.isDetached {
 		return
 	}
 	n := s.host.network
-	to := n.at(s.addr)
+	to := n.hostAt(s.addr)
 	syn := hop{from: s.host, to: to, what: Streams}
 	reply := hop{from: to, to: s.host, what: Streams, reply: true}
 	roundTrip := n.latency(syn) + n.latency(reply)
 	if n.refuses(syn) {
-		n.opens(s, n.Fastest, Refused)
+		n.reportDial(s, n.Fastest, Refused)
 		n.clock.After(n.Fastest+roundTrip, func() { s.end(syscall.ECONNREFUSED) })
 		return
 	}
 	there, arrives := n.travel(syn)
 	back, returns := n.travel(reply)
-	if arrives == 0 || returns == 0 || n.shuts(s.host, to) {
-		n.opens(s, 0, Lost)
+	if arrives == 0 || returns == 0 || n.dropsDial(s.host, to) {
+		n.reportDial(s, 0, Lost)
 		n.clock.After(again, func() { s.connect(2 * again) })
 		return
 	}
@@ -87,15 +87,15 @@ func (s *Stream) connect(again time.Duration) {
 	if to.server == nil {
 		fate = Refused
 	}
-	n.opens(s, there+n.latency(syn), fate)
+	n.reportDial(s, there+n.latency(syn), fate)
 	n.clock.After(there+back+roundTrip, s.answered)
 }
 
 // answered is called when the remote OS has responded, whether or not a process listens.
 func (s *Stream) answered() {
-	to := s.host.network.at(s.addr)
+	to := s.host.network.hostAt(s.addr)
 	switch {
-	case s.deaf:
+	case s.isDetached:
 		return
 	case to.off:
 		s.connect(firstConnect)
@@ -143,14 +143,14 @@ func (s *Stream) Reset() {
 func (s *Stream) finish(last error) {
 	if s.last == nil {
 		s.last = last
-		s.leave()
+		s.removeFromHost()
 		s.flush()
 	}
 }
 
-// leave removes this end from the streams of its host.
-func (s *Stream) leave() {
-	s.deaf = true
+// removeFromHost removes this end from the streams of its host.
+func (s *Stream) removeFromHost() {
+	s.isDetached = true
 	if i := slices.Index(s.host.streams, s); i >= 0 {
 		s.host.streams = slices.Delete(s.host.streams, i, i+1)
 	}
@@ -158,10 +158,10 @@ func (s *Stream) leave() {
 
 // flush sends the pending data, unless data is already in flight.
 func (s *Stream) flush() {
-	if s.flying || s.peer == nil || (len(s.unsent) == 0 && s.last == nil) {
+	if s.isInFlight || s.peer == nil || (len(s.unsent) == 0 && s.last == nil) {
 		return
 	}
-	s.flying = true
+	s.isInFlight = true
 	pieces := s.unsent
 	s.unsent = nil
 	size := 0
@@ -176,14 +176,14 @@ func (s *Stream) flush() {
 func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again time.Duration) {
 	n := s.host.network
 	part := min(segments, window)
-	took := n.book(s.hop(0), part*size)
+	took := n.reserveLinks(s.hop(0), part*size)
 	lost := 0
 	if took > 0 && part < segments {
 		n.clock.After(took, func() {
 			switch {
 			case s.last == syscall.ECONNRESET:
 				s.peer.end(s.last)
-			case s.peer.deaf:
+			case s.peer.isDetached:
 				s.end(syscall.ECONNRESET)
 			default:
 				s.carry(pieces, last, segments-part, size, again)
@@ -206,7 +206,7 @@ func (s *Stream) carry(pieces [][]byte, last error, segments, size int, again ti
 	}
 	n.clock.After(took, func() {
 		s.afterLatency(size, func() { s.peer.arrive(pieces, last) })
-		if s.flying = last != nil; last == nil {
+		if s.isInFlight = last != nil; last == nil {
 			s.flush()
 		}
 	})
@@ -234,12 +234,12 @@ func (s *Stream) afterLatency(size int, arrive func()) {
 	})
 }
 
-func (s *Stream) isSending() bool { return s.flying || len(s.delayed) > 0 }
+func (s *Stream) isSending() bool { return s.isInFlight || len(s.delayed) > 0 }
 
 // arrive passes chunks to the handler. If this end is closed, the sender gets a reset.
 func (s *Stream) arrive(pieces [][]byte, last error) {
 	for _, b := range pieces {
-		if s.deaf {
+		if s.isDetached {
 			s.afterLatency(0, func() { s.peer.end(syscall.ECONNRESET) })
 			return
 		}
@@ -252,8 +252,8 @@ func (s *Stream) arrive(pieces [][]byte, last error) {
 
 // end reports the end of the connection to the handler.
 func (s *Stream) end(err error) {
-	if !s.deaf {
-		s.leave()
+	if !s.isDetached {
+		s.removeFromHost()
 		s.handler.Ended(err)
 	}
 }
