@@ -45,7 +45,8 @@ func (c *Core) receiveUpdate(now time.Duration, update *member.Claim) {
 func (c *Core) send(to probe.Peer, msg probe.Message) {
 	p := c.newPacket(to, msg)
 	peer := c.view.Get(to.Name)
-	if !c.afterNewPacket(p, &peer) {
+	mayCarryUpdates := c.afterNewPacket(p, &peer)
+	if !mayCarryUpdates {
 		return
 	}
 
@@ -54,7 +55,8 @@ func (c *Core) send(to probe.Peer, msg probe.Message) {
 	if peer.State != member.Alive || peer.Suspicion.Disputed || msg.Kind == probe.PingReq {
 		included = c.addAccusation(p, buddy(to, msg))
 	}
-	if c.beforePiggyback(p, &peer) {
+	takesQueuedUpdates := c.beforePiggyback(p, &peer)
+	if takesQueuedUpdates {
 		c.piggyback(p, included)
 	}
 }
