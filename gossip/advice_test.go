@@ -138,28 +138,33 @@ func (s *sites) startMixed(names []string, old string) {
 
 func TestAFailedOriginalIsReportedLikeAnyNode(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for _, before := range []func(*sites){
-		func(*sites) {},
-		func(s *sites) { s.start("e3"); s.leave("e3") },
-		func(s *sites) { s.start("e3"); s.crash("e3") },
+	for history, before := range map[string]func(*sites){
+		"as the first process": func(*sites) {},
+		"after a leave":        func(s *sites) { s.start("e3"); s.leave("e3") },
+		"after a crash":        func(s *sites) { s.start("e3"); s.crash("e3") },
 	} {
-		for want, fail := range map[string]func(*sites, *original){
-			"problem: Process exited: e3 (10.": func(_ *sites, o *original) { o.stop(0) },
-			"Missing: e3 (unreachable)":        func(s *sites, _ *original) { s.Split([]string{"e3"}) },
+		for failure, test := range map[string]struct {
+			want string
+			fail func(*sites, *original)
+		}{
+			"exit":      {"problem: Process exited: e3 (10.", func(_ *sites, o *original) { o.stop(0) }},
+			"partition": {"Missing: e3 (unreachable)", func(s *sites, _ *original) { s.Split([]string{"e3"}) }},
 		} {
-			playSites(t, func(s *sites) {
-				s.name("e1", "e2", "e3")
-				s.start("e1", "e2")
-				before(s)
-				o := s.launchOriginal("e3")
-				time.Sleep(time.Minute)
-				fail(s, o)
-				for range 2 { // before and after memberlist's protocol has closed
-					time.Sleep(70 * time.Second)
-					s.expect(s.doctor(s.nodes["e1"]), want, "!absent", "!Not checked")
-				}
-				s.remove("e3")
-				s.expect(s.doctor(s.nodes["e1"]), "!e3")
+			t.Run(history+"/"+failure, func(t *testing.T) {
+				playSites(t, func(s *sites) {
+					s.name("e1", "e2", "e3")
+					s.start("e1", "e2")
+					before(s)
+					o := s.launchOriginal("e3")
+					time.Sleep(time.Minute)
+					test.fail(s, o)
+					for range 2 { // before and after memberlist's protocol has closed
+						time.Sleep(70 * time.Second)
+						s.expect(s.doctor(s.nodes["e1"]), test.want, "!absent", "!Not checked")
+					}
+					s.remove("e3")
+					s.expect(s.doctor(s.nodes["e1"]), "!e3")
+				})
 			})
 		}
 	}

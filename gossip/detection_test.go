@@ -33,25 +33,27 @@ func TestDetectionTimesAreThoseOfTheBenchmarks(t *testing.T) {
 	}
 	for _, e := range events {
 		for column, size := range []int{5, 30} {
-			var times []float64
-			for run := range runs {
-				play(t, func(w *world) {
-					ids := numbered(size)
-					w.start(ids...)
-					time.Sleep(time.Minute + time.Duration(run)*types.DEFAULT_PROBE_INTERVAL/runs)
-					w.up(ids...)
-					victim, began := ids[run%size], time.Now()
-					e.fail(w, victim)
-					for !e.isNoticed(w, victim) && time.Since(began) < 5*time.Minute {
-						time.Sleep(50 * time.Millisecond)
-					}
-					times = append(times, time.Since(began).Seconds())
-				})
-			}
-			t.Logf("%s, %d nodes: %.2f to %.2f s", e.label, size, slices.Min(times), slices.Max(times))
-			if least, most := documentedRange(t, e.label, column); slices.Min(times) < least || slices.Max(times) > most {
-				t.Errorf("the page says %v to %v s", least, most)
-			}
+			t.Run(fmt.Sprintf("%s/%d nodes", e.label, size), func(t *testing.T) {
+				var times []float64
+				for run := range runs {
+					play(t, func(w *world) {
+						ids := numbered(size)
+						w.start(ids...)
+						time.Sleep(time.Minute + time.Duration(run)*types.DEFAULT_PROBE_INTERVAL/runs)
+						w.up(ids...)
+						victim, began := ids[run%size], time.Now()
+						e.fail(w, victim)
+						for !e.isNoticed(w, victim) && time.Since(began) < 5*time.Minute {
+							time.Sleep(50 * time.Millisecond)
+						}
+						times = append(times, time.Since(began).Seconds())
+					})
+				}
+				t.Logf("%s, %d nodes: %.2f to %.2f s", e.label, size, slices.Min(times), slices.Max(times))
+				if least, most := documentedRange(t, e.label, column); slices.Min(times) < least || slices.Max(times) > most {
+					t.Errorf("the page says %v to %v s", least, most)
+				}
+			})
 		}
 	}
 }
@@ -103,16 +105,18 @@ func TestAShortStallIsNoLostSite(t *testing.T) {
 	for stall, want := range map[time.Duration]types.NodeStatus{
 		300 * time.Millisecond: down, 500 * time.Millisecond: down, 2 * time.Second: suspectDown,
 	} {
-		playSites(t, func(s *sites) {
-			s.start(fiveNodes()...)
-			s.crash("e2")
-			time.Sleep(480 * time.Millisecond)
-			s.pauseFor("e1", stall)
-			time.Sleep(2 * time.Second)
-			if got := s.shows("w1", "e2"); got != want {
-				s.Errorf("after a stall of %v, the crashed node is %v, want %v", stall, got, want)
-			}
-			s.expect(s.log.String(), "!both sides")
+		t.Run(fmt.Sprint("stall=", stall), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.start(fiveNodes()...)
+				s.crash("e2")
+				time.Sleep(480 * time.Millisecond)
+				s.pauseFor("e1", stall)
+				time.Sleep(2 * time.Second)
+				if got := s.shows("w1", "e2"); got != want {
+					s.Errorf("after a stall of %v, the crashed node is %v, want %v", stall, got, want)
+				}
+				s.expect(s.log.String(), "!both sides")
+			})
 		})
 	}
 }

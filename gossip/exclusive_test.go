@@ -184,22 +184,24 @@ func TestARealLossIsDownAsSoonAsWithFailureDomains(t *testing.T) {
 		{"site", []string{"w1", "w2"}, func(s *sites, lost []string) { s.Split(lost) }, 97 * time.Second},
 	} {
 		for _, provider := range []types.QuorumProvider{types.QUORUM_PROVIDER_FAILURE_DOMAINS, exclusive} {
-			playSites(t, func(s *sites) {
-				s.provider = provider
-				s.name(append(fiveNodes(), "e3", "e4")...)
-				s.start(append(fiveNodes(), "e3")...) // e4 never starts, so a roll call is in progress
-				time.Sleep(30 * time.Second)
-				began := time.Now()
-				c.lose(s, c.lost)
-				for _, name := range []string{"e1", "e2", "x1"} {
-					for slices.ContainsFunc(c.lost, func(lost string) bool { return s.shows(name, lost) != down }) && time.Since(began) <= c.within {
-						time.Sleep(10 * time.Millisecond)
+			t.Run(c.name+"/"+provider.String(), func(t *testing.T) {
+				playSites(t, func(s *sites) {
+					s.provider = provider
+					s.name(append(fiveNodes(), "e3", "e4")...)
+					s.start(append(fiveNodes(), "e3")...) // e4 never starts, so a roll call is in progress
+					time.Sleep(30 * time.Second)
+					began := time.Now()
+					c.lose(s, c.lost)
+					for _, name := range []string{"e1", "e2", "x1"} {
+						for slices.ContainsFunc(c.lost, func(lost string) bool { return s.shows(name, lost) != down }) && time.Since(began) <= c.within {
+							time.Sleep(10 * time.Millisecond)
+						}
 					}
-				}
-				t.Logf("%s, %v: DOWN after %v", c.name, provider, time.Since(began))
-				if time.Since(began) > c.within {
-					t.Errorf("%s, %v: not DOWN within %v", c.name, provider, c.within)
-				}
+					t.Logf("%s, %v: DOWN after %v", c.name, provider, time.Since(began))
+					if time.Since(began) > c.within {
+						t.Errorf("%s, %v: not DOWN within %v", c.name, provider, c.within)
+					}
+				})
 			})
 		}
 	}

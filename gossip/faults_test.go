@@ -115,17 +115,19 @@ func TestBothAPIsNameTheSameCauses(t *testing.T) {
 
 func TestBothAPIsAnnounceTheirRelease(t *testing.T) {
 	for api, start := range bothAPIs() {
-		playSites(t, func(s *sites) {
-			var last report.Source
-			for _, name := range []string{"a", "b"} {
-				last = start(s, nekton.Config{Name: name, Join: []string{"a"}, Network: s.Host(name), Logger: s.config.Logger})
-			}
-			time.Sleep(5 * time.Second)
-			a, err := last.Inspect(s.Context(), "", report.Question{})
-			s.must(err)
-			if len(a.Members) != 2 || a.Release == "" || a.Members[0].Release != a.Release {
-				s.Errorf("%s: the node has the release %q, and the members %+v", api, a.Release, a.Members)
-			}
+		t.Run(api, func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				var last report.Source
+				for _, name := range []string{"a", "b"} {
+					last = start(s, nekton.Config{Name: name, Join: []string{"a"}, Network: s.Host(name), Logger: s.config.Logger})
+				}
+				time.Sleep(5 * time.Second)
+				a, err := last.Inspect(s.Context(), "", report.Question{})
+				s.must(err)
+				if len(a.Members) != 2 || a.Release == "" || a.Members[0].Release != a.Release {
+					s.Errorf("%s: the node has the release %q, and the members %+v", api, a.Release, a.Members)
+				}
+			})
 		})
 	}
 }

@@ -51,37 +51,39 @@ func TestKeysAreIntroducedAndRotatedInARunningCluster(t *testing.T) {
 
 func TestMemberlistsProtocolIsNoWayAroundTheKeys(t *testing.T) {
 	for _, wasMember := range []bool{false, true} {
-		play(t, func(w *world) {
-			keys := [][]byte{testKey("a")}
-			if wasMember {
-				keys = [][]byte{nil, testKey("a")}
-			}
-			g, err := gossip.NewNode(gossip.Config{Name: "1", Listen: at("1"), Cluster: "cluster", GossipVersion: w.version, Keys: keys})
-			if err != nil {
-				w.Fatal(err)
-			}
-			w.nodes["1"] = gossip.On(w.network, g, &w.old)
-			w.start("1")
-			w.list("1", "9")
-			old := w.original("9", "1")
-			exchange := func(key types.StoreKey, want bool) {
-				g.UpdateSelf(key, 1)
-				old.set(key, 9)
-				time.Sleep(5 * time.Minute)
-				sent, read, listed := old.value("1", key) == 1, w.value("1", "9", key) == 9, len(g.GetNodes()) == 2
-				if sent != want || read != want || listed != want {
-					w.Errorf("%s, was a member: %v: sent %v, read %v, listed %v", key, wasMember, sent, read, listed)
+		t.Run(fmt.Sprint("wasMember=", wasMember), func(t *testing.T) {
+			play(t, func(w *world) {
+				keys := [][]byte{testKey("a")}
+				if wasMember {
+					keys = [][]byte{nil, testKey("a")}
 				}
-			}
-			exchange("before", wasMember)
-			time.Sleep(time.Millisecond) // between two exchanges
-			if err := g.SetKeys(testKey("a")); err != nil {
-				w.Fatal(err)
-			}
-			exchange("after", false)
-			if refused := g.Stats().Refused; refused["not encrypted"] == 0 || !wasMember && w.old.Load() > 0 {
-				w.Errorf("it has refused %v, and sent %d packets of memberlist", refused, w.old.Load())
-			}
+				g, err := gossip.NewNode(gossip.Config{Name: "1", Listen: at("1"), Cluster: "cluster", GossipVersion: w.version, Keys: keys})
+				if err != nil {
+					w.Fatal(err)
+				}
+				w.nodes["1"] = gossip.On(w.network, g, &w.old)
+				w.start("1")
+				w.list("1", "9")
+				old := w.original("9", "1")
+				exchange := func(key types.StoreKey, want bool) {
+					g.UpdateSelf(key, 1)
+					old.set(key, 9)
+					time.Sleep(5 * time.Minute)
+					sent, read, listed := old.value("1", key) == 1, w.value("1", "9", key) == 9, len(g.GetNodes()) == 2
+					if sent != want || read != want || listed != want {
+						w.Errorf("%s, was a member: %v: sent %v, read %v, listed %v", key, wasMember, sent, read, listed)
+					}
+				}
+				exchange("before", wasMember)
+				time.Sleep(time.Millisecond) // between two exchanges
+				if err := g.SetKeys(testKey("a")); err != nil {
+					w.Fatal(err)
+				}
+				exchange("after", false)
+				if refused := g.Stats().Refused; refused["not encrypted"] == 0 || !wasMember && w.old.Load() > 0 {
+					w.Errorf("it has refused %v, and sent %d packets of memberlist", refused, w.old.Load())
+				}
+			})
 		})
 	}
 }

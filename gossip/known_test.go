@@ -109,31 +109,33 @@ func TestTheToolsGoByTheKnownNodes(t *testing.T) {
 
 func TestARemovedNodeIsDialedOnlyAsASeed(t *testing.T) {
 	for _, isSeed := range []bool{false, true} {
-		playSites(t, func(s *sites) {
-			s.name("e1", "e2")
-			s.start("e2")
-			addr := s.addrOf("e2")
-			s.cluster["e2"] = types.NodeUpdate{Addr: addr}
-			host := &dialCounter{Network: s.Host("e1"), to: addr}
-			g, err := gossip.NewNode(gossip.Config{Name: "e1", Network: host, Logger: s.config.Logger})
-			s.must(err)
-			s.nodes["e1"] = g
-			g.UpdateCluster(s.cluster)
-			var start types.GossipStartConfiguration
-			if isSeed {
-				start.Nodes = map[types.NodeId]types.GossipNodeConfiguration{"e2": {KnownUrl: addr}}
-			}
-			s.must(g.Start(start))
-			time.Sleep(20 * time.Second)
-			s.lose("e2")
-			s.remove("e2")
-			time.Sleep(5 * time.Second)
-			host.dials.Store(0)
-			s.doctor(g)
-			time.Sleep(time.Minute)
-			if isDialed := host.dials.Load() > 0; isDialed != isSeed {
-				s.Errorf("seed: %v, connections: %d", isSeed, host.dials.Load())
-			}
+		t.Run(fmt.Sprint("isSeed=", isSeed), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.name("e1", "e2")
+				s.start("e2")
+				addr := s.addrOf("e2")
+				s.cluster["e2"] = types.NodeUpdate{Addr: addr}
+				host := &dialCounter{Network: s.Host("e1"), to: addr}
+				g, err := gossip.NewNode(gossip.Config{Name: "e1", Network: host, Logger: s.config.Logger})
+				s.must(err)
+				s.nodes["e1"] = g
+				g.UpdateCluster(s.cluster)
+				var start types.GossipStartConfiguration
+				if isSeed {
+					start.Nodes = map[types.NodeId]types.GossipNodeConfiguration{"e2": {KnownUrl: addr}}
+				}
+				s.must(g.Start(start))
+				time.Sleep(20 * time.Second)
+				s.lose("e2")
+				s.remove("e2")
+				time.Sleep(5 * time.Second)
+				host.dials.Store(0)
+				s.doctor(g)
+				time.Sleep(time.Minute)
+				if isDialed := host.dials.Load() > 0; isDialed != isSeed {
+					s.Errorf("seed: %v, connections: %d", isSeed, host.dials.Load())
+				}
+			})
 		})
 	}
 }
@@ -157,23 +159,28 @@ func TestAMistakenRemovalDuringAPartitionIsUndone(t *testing.T) {
 
 func TestAFindingNamesTheItemsInWhichLongListsDiffer(t *testing.T) {
 	id := func(i int) types.NodeId { return types.NodeId(fmt.Sprintf("%08x-62c4-4f18-8e05-7c1b2d4f6a00", i)) }
-	for want, change := range map[string]func(*sites){
-		fmt.Sprintf("differs from that on e1,x1. It adds %s, and lacks %s →", id(300), id(150)): func(s *sites) {
+	for name, test := range map[string]struct {
+		want   string
+		change func(*sites)
+	}{
+		"another node": {fmt.Sprintf("differs from that on e1,x1. It adds %s, and lacks %s →", id(300), id(150)), func(s *sites) {
 			s.cluster[id(300)] = s.cluster[id(150)]
 			delete(s.cluster, id(150))
-		},
-		fmt.Sprintf("It adds %s in w, and lacks %[1]s in n →", id(299)): func(s *sites) {
+		}},
+		"another domain": {fmt.Sprintf("It adds %s in w, and lacks %[1]s in n →", id(299)), func(s *sites) {
 			s.cluster[id(299)] = types.NodeUpdate{QuorumMember: true, ClusterDomain: "w"}
-		},
+		}},
 	} {
-		playSites(t, func(s *sites) {
-			for i := range 300 {
-				s.cluster[id(i)] = types.NodeUpdate{QuorumMember: true, ClusterDomain: "n"}
-			}
-			s.start("e1", "e2", "x1")
-			change(s)
-			s.nodes["e2"].UpdateCluster(s.cluster)
-			s.expect(s.doctor(s.nodes["e1"]), want)
+		t.Run(name, func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				for i := range 300 {
+					s.cluster[id(i)] = types.NodeUpdate{QuorumMember: true, ClusterDomain: "n"}
+				}
+				s.start("e1", "e2", "x1")
+				test.change(s)
+				s.nodes["e2"].UpdateCluster(s.cluster)
+				s.expect(s.doctor(s.nodes["e1"]), test.want)
+			})
 		})
 	}
 }

@@ -4,6 +4,7 @@ package gossip_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -31,50 +32,54 @@ func (s *sites) startBesideOriginal() *original {
 
 func TestACrashAfterAMigrationIsDownAtOnce(t *testing.T) {
 	for _, wait := range []time.Duration{0, 25 * time.Second, 40 * time.Second} {
-		playSites(t, func(s *sites) {
-			s.startBesideOriginal().stop(0)
-			s.start("e3")
-			time.Sleep(wait)
-			s.crash("e2")
-			for _, later := range []time.Duration{time.Second, 2 * time.Minute} {
-				time.Sleep(later)
-				s.wantShown("e1", "e2", down)
-				s.wantValue("e1", "e2", "first")
-				s.expect(s.log.String(), `member failed" node=e1 member=e2`)
-				if got := s.nodes["e1"].Stats(); got.VotersAlive != 2 || !got.Absent["e2"] {
-					t.Errorf("e1 has %d votes, and the absent peers %v", got.VotersAlive, got.Absent)
+		t.Run(fmt.Sprint("wait=", wait), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.startBesideOriginal().stop(0)
+				s.start("e3")
+				time.Sleep(wait)
+				s.crash("e2")
+				for _, later := range []time.Duration{time.Second, 2 * time.Minute} {
+					time.Sleep(later)
+					s.wantShown("e1", "e2", down)
+					s.wantValue("e1", "e2", "first")
+					s.expect(s.log.String(), `member failed" node=e1 member=e2`)
+					if got := s.nodes["e1"].Stats(); got.VotersAlive != 2 || !got.Absent["e2"] {
+						t.Errorf("e1 has %d votes, and the absent peers %v", got.VotersAlive, got.Absent)
+					}
 				}
-			}
+			})
 		})
 	}
 }
 
 func TestNewNodesStayUpWhileAnOriginalRelaysBetweenThem(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for _, fault := range []func(*sites, nektontest.Link) func(){(*sites).Cut, (*sites).refuse} {
-		playSites(t, func(s *sites) {
-			old := s.startBesideOriginal()
-			repair := fault(s, nektontest.Link{From: "e1", To: "e2"})
-			s.nodes["e2"].UpdateSelf("k", "second")
-			for range 300 {
-				time.Sleep(time.Second)
-				if got := s.nodes["e1"].Stats(); got.Peers[up] != 2 || got.VotersAlive != 3 || got.Failed > 0 {
-					t.Fatalf("e1 has the peers %v, %d votes and %d failures", got.Peers, got.VotersAlive, got.Failed)
+	for name, fault := range map[string]func(*sites, nektontest.Link) func(){"cut": (*sites).Cut, "refused": (*sites).refuse} {
+		t.Run(name, func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				old := s.startBesideOriginal()
+				repair := fault(s, nektontest.Link{From: "e1", To: "e2"})
+				s.nodes["e2"].UpdateSelf("k", "second")
+				for range 300 {
+					time.Sleep(time.Second)
+					if got := s.nodes["e1"].Stats(); got.Peers[up] != 2 || got.VotersAlive != 3 || got.Failed > 0 {
+						t.Fatalf("e1 has the peers %v, %d votes and %d failures", got.Peers, got.VotersAlive, got.Failed)
+					}
 				}
-			}
-			s.wantValue("e1", "e2", "second")
+				s.wantValue("e1", "e2", "second")
 
-			old.stop(time.Second)
-			time.Sleep(2 * time.Second)
-			s.wantShown("e1", "e2", down)
-			time.Sleep(2 * time.Minute)
-			repair()
-			ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
-			defer cancel()
-			for range s.nodes["e1"].Events(ctx) {
-				s.wantValue("e1", "e2", "second") // the replica on nekton's protocol still has "first" when e2 returns
-			}
-			s.wantShown("e1", "e2", up)
+				old.stop(time.Second)
+				time.Sleep(2 * time.Second)
+				s.wantShown("e1", "e2", down)
+				time.Sleep(2 * time.Minute)
+				repair()
+				ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+				defer cancel()
+				for range s.nodes["e1"].Events(ctx) {
+					s.wantValue("e1", "e2", "second") // the replica on nekton's protocol still has "first" when e2 returns
+				}
+				s.wantShown("e1", "e2", up)
+			})
 		})
 	}
 }

@@ -123,16 +123,18 @@ func TestStartWaitsForANameThatIsStillResolving(t *testing.T) {
 		{9500 * time.Millisecond, 12 * time.Second, 2},
 		{time.Minute, 10 * time.Second, 1},
 	} {
-		playSites(t, func(s *sites) {
-			s.name()
-			s.launch("e1")
-			s.seedWith("e1", "e2")
-			s.dns.set(dnsAnswer{delay: test.delay}, "e1")
-			began := time.Now()
-			s.expectMembers(s.launch("x1"), test.members)
-			if took := time.Since(began); took > test.most {
-				s.Errorf("with a look-up of %v, Start took %v, want at most %v", test.delay, took, test.most)
-			}
+		t.Run(fmt.Sprint("delay=", test.delay), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.name()
+				s.launch("e1")
+				s.seedWith("e1", "e2")
+				s.dns.set(dnsAnswer{delay: test.delay}, "e1")
+				began := time.Now()
+				s.expectMembers(s.launch("x1"), test.members)
+				if took := time.Since(began); took > test.most {
+					s.Errorf("with a look-up of %v, Start took %v, want at most %v", test.delay, took, test.most)
+				}
+			})
 		})
 	}
 }

@@ -80,16 +80,18 @@ func TestVotesThatTheApplicationAddsCountWithOneWarning(t *testing.T) {
 			g.AddNode("e4", down, true, "e")
 		},
 	} {
-		playVoters(t, func(s *sites, g *gossip.Node) {
-			s.crash("e2", "e3")
-			time.Sleep(time.Minute)
-			addVote(s, g)
-			for _, wait := range []time.Duration{1100 * time.Millisecond, 2 * time.Minute} {
-				time.Sleep(wait)
-				if !s.isUp("e1") || s.log.Count(warning) != 1 || s.log.Count("both sides") != 1 {
-					s.Errorf("the node is %v, want UP and one warning %q:\n%s", g.GetSelfStatus(), warning, &s.log)
+		t.Run(warning, func(t *testing.T) {
+			playVoters(t, func(s *sites, g *gossip.Node) {
+				s.crash("e2", "e3")
+				time.Sleep(time.Minute)
+				addVote(s, g)
+				for _, wait := range []time.Duration{1100 * time.Millisecond, 2 * time.Minute} {
+					time.Sleep(wait)
+					if !s.isUp("e1") || s.log.Count(warning) != 1 || s.log.Count("both sides") != 1 {
+						s.Errorf("the node is %v, want UP and one warning %q:\n%s", g.GetSelfStatus(), warning, &s.log)
+					}
 				}
-			}
+			})
 		})
 	}
 }

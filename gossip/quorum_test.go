@@ -213,25 +213,27 @@ func TestReactivationIsSafeIfTheActiveSiteIsToldFirst(t *testing.T) {
 		first, second []string
 		splitBrain    bool
 	}{{east, west, false}, {west, east, true}} {
-		play(t, func(w *world) {
-			w.domains = map[string]string{"1": "east", "2": "east", "3": "west", "4": "west", "5": "west"}
-			w.config.QuorumProviderType = types.QUORUM_PROVIDER_FAILURE_DOMAINS
-			w.config.ActiveMap = types.ClusterDomainsActiveMap{"east": on}
-			w.start("1", "2", "3", "4", "5")
-			mend := w.network.Cut(func(a, b netip.AddrPort) bool { return (a.Addr().As4()[3] <= 2) != (b.Addr().As4()[3] <= 2) })
-			hasQuorum := func(id string) bool { return w.nodes[id].GetSelfStatus() == up }
-			splitBrain := false
-			for _, id := range slices.Concat(c.first, c.second) {
-				w.tell(types.ClusterDomainsActiveMap{"east": on, "west": on}, id)
-				time.Sleep(10 * time.Second)
-				splitBrain = splitBrain || slices.ContainsFunc(east, hasQuorum) && slices.ContainsFunc(west, hasQuorum)
-			}
-			if splitBrain != c.splitBrain {
-				t.Errorf("with %v first, both sites had quorum: %v", c.first, splitBrain)
-			}
-			mend()
-			time.Sleep(2 * time.Minute)
-			w.up("1", "2", "3", "4", "5")
+		t.Run(fmt.Sprint("first=", c.first), func(t *testing.T) {
+			play(t, func(w *world) {
+				w.domains = map[string]string{"1": "east", "2": "east", "3": "west", "4": "west", "5": "west"}
+				w.config.QuorumProviderType = types.QUORUM_PROVIDER_FAILURE_DOMAINS
+				w.config.ActiveMap = types.ClusterDomainsActiveMap{"east": on}
+				w.start("1", "2", "3", "4", "5")
+				mend := w.network.Cut(func(a, b netip.AddrPort) bool { return (a.Addr().As4()[3] <= 2) != (b.Addr().As4()[3] <= 2) })
+				hasQuorum := func(id string) bool { return w.nodes[id].GetSelfStatus() == up }
+				splitBrain := false
+				for _, id := range slices.Concat(c.first, c.second) {
+					w.tell(types.ClusterDomainsActiveMap{"east": on, "west": on}, id)
+					time.Sleep(10 * time.Second)
+					splitBrain = splitBrain || slices.ContainsFunc(east, hasQuorum) && slices.ContainsFunc(west, hasQuorum)
+				}
+				if splitBrain != c.splitBrain {
+					t.Errorf("with %v first, both sites had quorum: %v", c.first, splitBrain)
+				}
+				mend()
+				time.Sleep(2 * time.Minute)
+				w.up("1", "2", "3", "4", "5")
+			})
 		})
 	}
 }

@@ -51,29 +51,31 @@ func allocatedBy(f func()) uint64 {
 func TestManyRefusingSeedsCostInProportion(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for api, start := range bothAPIs() {
-		cost := func(count int) (bytes uint64) {
-			playSites(t, func(s *sites) {
-				s.Delay(nektontest.Link{}, 10*time.Millisecond, 30*time.Millisecond)
-				host := &dialCounter{Network: s.Host("a")}
-				c := nekton.Config{Name: "a", Join: s.emptyHosts(count), Network: host, Logger: s.config.Logger}
-				began := time.Now()
-				ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
-				defer cancel()
-				bytes = allocatedBy(func() {
-					if n, ok := start(s, c).(*nekton.Node); ok {
-						s.expect(fmt.Sprint(n.WaitJoined(ctx)), c.Join[count-1]+":7946: ")
+		t.Run(api, func(t *testing.T) {
+			cost := func(count int) (bytes uint64) {
+				playSites(t, func(s *sites) {
+					s.Delay(nektontest.Link{}, 10*time.Millisecond, 30*time.Millisecond)
+					host := &dialCounter{Network: s.Host("a")}
+					c := nekton.Config{Name: "a", Join: s.emptyHosts(count), Network: host, Logger: s.config.Logger}
+					began := time.Now()
+					ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
+					defer cancel()
+					bytes = allocatedBy(func() {
+						if n, ok := start(s, c).(*nekton.Node); ok {
+							s.expect(fmt.Sprint(n.WaitJoined(ctx)), c.Join[count-1]+":7946: ")
+						}
+					})
+					if took, dials := time.Since(began), int(host.dials.Load()); took > 5*time.Second || dials < count || dials > count+50 {
+						s.Errorf("%s: %d seeds take %v and %d connections", api, count, took, dials)
 					}
+					s.Logf("%s: %d seeds take %v and %d kB", api, count, time.Since(began), bytes>>10)
 				})
-				if took, dials := time.Since(began), int(host.dials.Load()); took > 5*time.Second || dials < count || dials > count+50 {
-					s.Errorf("%s: %d seeds take %v and %d connections", api, count, took, dials)
-				}
-				s.Logf("%s: %d seeds take %v and %d kB", api, count, time.Since(began), bytes>>10)
-			})
-			return bytes
-		}
-		if few, many := cost(100), cost(300); many > 4*few {
-			t.Errorf("%s: 100 seeds allocate %d kB, and 300 seeds %d kB", api, few>>10, many>>10)
-		}
+				return bytes
+			}
+			if few, many := cost(100), cost(300); many > 4*few {
+				t.Errorf("%s: 100 seeds allocate %d kB, and 300 seeds %d kB", api, few>>10, many>>10)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ package gossip_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -74,17 +75,19 @@ func TestAnEarlierAbsenceDoesNotDelayALostHost(t *testing.T) {
 func TestARefusingFirewallCausesNoLateSplitBrain(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for _, passesUDP := range []bool{false, true} {
-		playSites(t, func(s *sites) {
-			s.startExclusive()
-			link := nektontest.Link{From: "e1", To: "e2"}
-			if passesUDP {
-				s.Break(link, network.Fault{Refuse: true})
-			} else {
-				s.refuse(link)
-			}
-			s.Drop(nektontest.Link{To: "e1", Only: nektontest.UDP}, 0.8)
-			time.Sleep(settlingTime)
-			s.wantNoTakeover("e1", 5*time.Minute)
+		t.Run(fmt.Sprint("passesUDP=", passesUDP), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.startExclusive()
+				link := nektontest.Link{From: "e1", To: "e2"}
+				if passesUDP {
+					s.Break(link, network.Fault{Refuse: true})
+				} else {
+					s.refuse(link)
+				}
+				s.Drop(nektontest.Link{To: "e1", Only: nektontest.UDP}, 0.8)
+				time.Sleep(settlingTime)
+				s.wantNoTakeover("e1", 5*time.Minute)
+			})
 		})
 	}
 }
@@ -92,36 +95,40 @@ func TestARefusingFirewallCausesNoLateSplitBrain(t *testing.T) {
 func TestARestartedNodeShowsNoRunningPeerAsDown(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for _, listsLate := range []bool{false, true} {
-		playSites(t, func(s *sites) {
-			s.startExclusive()
-			s.splitWithSilentWitness()
-			s.leave("e1")
-			cluster := s.cluster
-			if listsLate {
-				s.cluster = nil
-			}
-			g := s.launch("e1")
-			if listsLate {
-				time.Sleep(time.Second)
-				g.UpdateCluster(cluster)
-			}
-			s.wantNoTakeover("e1", 70*time.Second)
-			s.wantShown("e1", "e1", up)
+		t.Run(fmt.Sprint("listsLate=", listsLate), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.startExclusive()
+				s.splitWithSilentWitness()
+				s.leave("e1")
+				cluster := s.cluster
+				if listsLate {
+					s.cluster = nil
+				}
+				g := s.launch("e1")
+				if listsLate {
+					time.Sleep(time.Second)
+					g.UpdateCluster(cluster)
+				}
+				s.wantNoTakeover("e1", 70*time.Second)
+				s.wantShown("e1", "e1", up)
+			})
 		})
 	}
 }
 
 func TestARestartedNodeShowsALostHostAsDownWhenItsPeersDo(t *testing.T) {
 	for ago, within := range map[time.Duration]time.Duration{0: 12 * time.Second, 30 * time.Second: 100 * time.Millisecond} {
-		playSites(t, func(s *sites) {
-			s.startExclusive()
-			s.leave("e1")
-			s.Split([]string{"w1"})
-			time.Sleep(ago)
-			s.launch("e1")
-			time.Sleep(within)
-			s.wantShown("e1", "e1", up)
-			s.wantShown("e1", "w1", down)
+		t.Run(fmt.Sprint(ago, " ago"), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.startExclusive()
+				s.leave("e1")
+				s.Split([]string{"w1"})
+				time.Sleep(ago)
+				s.launch("e1")
+				time.Sleep(within)
+				s.wantShown("e1", "e1", up)
+				s.wantShown("e1", "w1", down)
+			})
 		})
 	}
 }

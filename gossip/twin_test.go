@@ -3,6 +3,7 @@
 package gossip_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -14,28 +15,30 @@ import (
 func TestAReplacementKeepsItsQuorum(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for _, wasPartitioned := range []bool{false, true} {
-		playSites(t, func(s *sites) {
-			s.name("e1", "e2", "x1")
-			s.start("e1", "e2", "x1")
-			if wasPartitioned {
-				s.Split([]string{"e2"})
-				time.Sleep(2 * time.Minute)
-			}
-			defer s.nodes["e2"].Stop(0)
-			s.nodes["e2"] = s.launchTwin("e2", "e1", "e2", "x1")
-			s.crash("x1")
-			s.start("x1") // the replaced process has never met this one
-			s.Split()
-			time.Sleep(10 * time.Second)
-			for range 300 {
-				for name, g := range s.nodes {
-					if got := g.Stats(); got.Status != types.NODE_STATUS_UP || got.VotersAlive != 3 {
-						s.Fatalf("%s is %v, with %d votes", name, got.Status, got.VotersAlive)
-					}
+		t.Run(fmt.Sprint("wasPartitioned=", wasPartitioned), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.name("e1", "e2", "x1")
+				s.start("e1", "e2", "x1")
+				if wasPartitioned {
+					s.Split([]string{"e2"})
+					time.Sleep(2 * time.Minute)
 				}
-				time.Sleep(time.Second)
-			}
-			s.expect(s.log.String(), "!firewall")
+				defer s.nodes["e2"].Stop(0)
+				s.nodes["e2"] = s.launchTwin("e2", "e1", "e2", "x1")
+				s.crash("x1")
+				s.start("x1") // the replaced process has never met this one
+				s.Split()
+				time.Sleep(10 * time.Second)
+				for range 300 {
+					for name, g := range s.nodes {
+						if got := g.Stats(); got.Status != types.NODE_STATUS_UP || got.VotersAlive != 3 {
+							s.Fatalf("%s is %v, with %d votes", name, got.Status, got.VotersAlive)
+						}
+					}
+					time.Sleep(time.Second)
+				}
+				s.expect(s.log.String(), "!firewall")
+			})
 		})
 	}
 }

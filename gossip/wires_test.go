@@ -124,29 +124,31 @@ func TestACrashIsSeenInTime(t *testing.T) {
 		30 * time.Second: {"1", "2", "3", "4"}, // and one of the original
 	} {
 		for dead := 1; dead <= 3; dead += 2 {
-			play(t, func(w *world) {
-				w.start(others...)
-				old := w.original("9", "1")
-				if len(others) == 5 {
-					_ = old.Close(false)
-				}
-				time.Sleep(2 * time.Minute)
-				if n := len(old.members()); len(others) < 5 && n != 5 {
-					t.Fatalf("the original has %d members", n)
-				}
-				want := map[string]types.NodeStatus{}
-				for i, id := range others {
-					if want[id] = up; i > 0 && i <= dead {
-						want[id] = down
-						_ = w.nodes[id].Stop(0)
+			t.Run(fmt.Sprintf("%d nodes of nekton/node %d crashes", len(others), dead), func(t *testing.T) {
+				play(t, func(w *world) {
+					w.start(others...)
+					old := w.original("9", "1")
+					if len(others) == 5 {
+						_ = old.Close(false)
 					}
-				}
-				time.Sleep(most)
-				for id, info := range w.nodes["1"].GetLocalState() {
-					if id != "1" && id != "9" && info.Status != want[string(id)] {
-						t.Errorf("%d of %d have crashed: %v later, %s is %v", dead, len(others), most, id, info.Status)
+					time.Sleep(2 * time.Minute)
+					if n := len(old.members()); len(others) < 5 && n != 5 {
+						t.Fatalf("the original has %d members", n)
 					}
-				}
+					want := map[string]types.NodeStatus{}
+					for i, id := range others {
+						if want[id] = up; i > 0 && i <= dead {
+							want[id] = down
+							_ = w.nodes[id].Stop(0)
+						}
+					}
+					time.Sleep(most)
+					for id, info := range w.nodes["1"].GetLocalState() {
+						if id != "1" && id != "9" && info.Status != want[string(id)] {
+							t.Errorf("%d of %d have crashed: %v later, %s is %v", dead, len(others), most, id, info.Status)
+						}
+					}
+				})
 			})
 		}
 	}

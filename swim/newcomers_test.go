@@ -35,17 +35,19 @@ func TestNewcomersDoNotDelayDetection(t *testing.T) {
 		t.Run(test.wire+" "+test.failure, func(t *testing.T) {
 			for _, size := range []int{2, 3, 5, 10} {
 				for newcomers, bound := range test.bounds {
-					var took []time.Duration
-					for seed := range runs(8, 60) {
-						g := votingGroup(t, size, seed, test.wire)
-						failedAt := g.Now()
-						g.do(test.failure)
-						g.dof("wait %ds", seed%2)
-						g.dof("start x1..x%d through n0", newcomers)
-						g.dof("expect n0..n%d hold n1 gone within 1m", size-1)
-						took = append(took, g.Now()-failedAt)
-					}
-					expectTypical(t, fmt.Sprintf("%s, %s, %d members and %d newcomers", test.wire, test.failure, size, newcomers), took, bound)
+					t.Run(fmt.Sprintf("%d members and %d newcomers", size, newcomers), func(t *testing.T) {
+						var took []time.Duration
+						for seed := range runs(8, 60) {
+							g := votingGroup(t, size, seed, test.wire)
+							failedAt := g.Now()
+							g.do(test.failure)
+							g.dof("wait %ds", seed%2)
+							g.dof("start x1..x%d through n0", newcomers)
+							g.dof("expect n0..n%d hold n1 gone within 1m", size-1)
+							took = append(took, g.Now()-failedAt)
+						}
+						expectTypical(t, fmt.Sprintf("%s, %s, %d members and %d newcomers", test.wire, test.failure, size, newcomers), took, bound)
+					})
 				}
 			}
 		})
