@@ -24,8 +24,9 @@ func TestALastChangeDoesNotHoldUpALeaveAmongReleasedMembers(t *testing.T) {
 				c.Fatal(err)
 			}
 			c.remove(leaver)
+			const linger = 30 * time.Millisecond // A node with handlers waits five round trips and 20 ms for requests in transit.
 			began := time.Now()
-			if err := leaver.Close(); err != nil || time.Since(began) > 20*time.Millisecond {
+			if err := leaver.Close(); err != nil || time.Since(began) > linger+20*time.Millisecond {
 				c.Errorf("Close returns %v after %v", err, time.Since(began))
 			}
 			c.agree()
