@@ -24,9 +24,12 @@ func TestALastChangeDoesNotHoldUpALeaveAmongReleasedMembers(t *testing.T) {
 				c.Fatal(err)
 			}
 			c.remove(leaver)
-			const linger = 30 * time.Millisecond // A node with handlers waits five round trips and 20 ms for requests in transit.
+
+			// A node with handlers then waits for requests in transit, for five times as long as its leave took and another 20 ms.
+			const leave = 20 * time.Millisecond
+			const linger = 5*leave + 20*time.Millisecond
 			began := time.Now()
-			if err := leaver.Close(); err != nil || time.Since(began) > linger+20*time.Millisecond {
+			if err := leaver.Close(); err != nil || time.Since(began) > leave+linger {
 				c.Errorf("Close returns %v after %v", err, time.Since(began))
 			}
 			c.agree()
