@@ -51,6 +51,7 @@ func TestASlowMemberDelaysNoBroadcastsBetweenOthers(t *testing.T) {
 		"it would relay":       {size: 8, place: 2, roundTrip: 2000 * ms, rate: 20, maxP99: 10 * ms},
 		"it would repair":      {size: 5, place: 2, roundTrip: 3000 * ms, rate: 200, loss: 0.05, maxP99: 500 * ms},
 		"it is the only third": {size: 3, place: 2, roundTrip: 2000 * ms, rate: 60, loss: 0.05, maxP99: 600 * ms},
+		"it is merely distant": {size: 5, place: 2, roundTrip: 450 * ms, rate: 200, loss: 0.05, maxP99: 500 * ms},
 
 		// After a loss, the slow member may suspect a healthy one, which gets no broadcasts until the next probe has made it refute.
 		"it loses packets too": {size: 5, place: 2, roundTrip: 3000 * ms, rate: 60, loss: 0.05, slowLoss: 0.05, maxP99: 1500 * ms},

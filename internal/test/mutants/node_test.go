@@ -23,7 +23,7 @@ var nodeMutants = []mutant{
 	{"a slow member relays", "internal/node/multicast.TestEveryMemberGetsOneCopy", "internal/node/multicast/multicast.go",
 		"case !r.IsSlow(m) ||", "case true ||"},
 	{"a repair waits for a slow member", "internal/test/congestion.TestASlowMemberDelaysNoBroadcasts", "internal/node/broadcast/repair.go",
-		"max(2*b.cfg.RoundTrip(g.nearest), b.repairDelay())", "time.Hour"},
+		"sendersSite, b.repairDelay())", "sendersSite, time.Hour)"},
 	{"only the source is asked for a broadcast", "internal/node/broadcast.TestRepairsGoRoundALinkThatWorksOneWay",
 		"internal/node/broadcast/repair.go", " || g.failures%2 == 1 && !g.lacksUDP", ""},
 	{"a new process handles older broadcasts", "apitest.TestARestartedProcessHandlesNoEarlierBroadcast", "internal/node/broadcast/sequence.go",
