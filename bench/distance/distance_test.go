@@ -30,6 +30,7 @@ func TestADistantMemberSurvivesABrokenLink(t *testing.T) {
 		{"remote", 4, 600 * ms, "cut", "always"},
 		{"remote", 3, 350 * ms, "cut", "far restart"},
 		{"remote", 4, 480 * ms, "cut", "delay rises"},
+		{"all", 4, 600 * ms, "outbound", "delay rises"},
 		{"remote", 4, 250 * ms, "all UDP", "always"},
 	}
 	rng := rand.New(rand.NewPCG(*seed, 0))
