@@ -284,7 +284,7 @@ func TestASeedThatReturnsElsewhereFindsItsPeersAtOnce(t *testing.T) {
 		s.dns.set(dnsAnswer{err: &net.DNSError{IsNotFound: true}}, "e1")
 		time.Sleep(time.Minute)
 		g := s.launchOn(s.routedHost("elsewhere"), "e1", "elsewhere")
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond)
 		s.expectMembers(g, 3)
 	})
 }
