@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"go/types"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -111,7 +112,8 @@ func (s *suite) privatePart(object types.Object, hooks map[string]bool) string {
 
 // isTestHelper reports whether an internal package only serves tests, and shows nothing of the library.
 func isTestHelper(path string) bool {
-	return strings.HasSuffix(path, "/leak") || strings.HasSuffix(path, "/testkit") || strings.HasSuffix(path, "/heartbeat")
+	isPath := func(suffix string) bool { return strings.HasSuffix(path, suffix) }
+	return slices.ContainsFunc([]string{"/leak", "/testkit", "/heartbeat", "/worlds"}, isPath)
 }
 
 func isPackageLevel(object types.Object) bool { return object.Parent() == object.Pkg().Scope() }
