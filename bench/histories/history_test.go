@@ -74,6 +74,7 @@ func (h *history) steps() map[string]func() {
 		"new names":   func() { h.restart(func(id *identity) { id.name = h.newText("n") }) },
 		"moves":       func() { h.restart(func(id *identity) { id.addr = h.newAddr() }) },
 		"update":      func() { h.pick().update(h.newText("m")) },
+		"early tags":  h.updateAfterRejoin,
 		"rejection":   func() { h.visit(h.newText("n"), oneOf(h, vetoed, filtered)) },
 		"twin":        func() { h.visit(h.pick().name, h.newText("m")) },
 		"partition":   h.partition,
@@ -171,6 +172,33 @@ func (h *history) restart(change func(*identity)) {
 		change(&ids[i])
 	}
 	h.startTogether(ids...)
+}
+
+// updateAfterRejoin restarts a member, which changes its metadata as soon as it has joined. Its peers then get the refutation of its
+// departure and the update together. In a mixed cluster, it is the only member on memberlist, so no peer can correct the others.
+func (h *history) updateAfterRejoin() {
+	h.shuffle()
+	for i, p := range h.running {
+		if h.isMixed && !p.isDropIn {
+			p.stop(true)
+			h.running[i] = h.startOn(p.identity, true)
+			h.running[i].join(h.running[(i+1)%len(h.running)])
+			time.Sleep(5 * time.Second)
+		}
+	}
+
+	old, peers := h.running[0], h.running[1:]
+	old.stop(true)
+	time.Sleep(oneOf(h, 3*time.Second, 15*time.Second))
+	p := h.startOn(old.identity, false)
+	h.running[0] = p
+	p.join(peers[0])
+	p.update(h.newText("m"))
+	time.Sleep(5 * time.Second)
+	h.locked(func() {
+		stale := slices.DeleteFunc(slices.Clone(peers), func(q *process) bool { return q.listed[p.name] == p.show() })
+		h.require(len(stale) <= 1, "an update right after a rejoin spreads by gossip", p, stale) // gossip can miss a member
+	})
 }
 
 // cutOff separates some members from the others for a while, and returns them before that ends. One of them changes its metadata.

@@ -45,8 +45,16 @@ func (p *process) String() string {
 	return p.name + " on memberlist"
 }
 
+// show returns what peers should show of the process.
+func (p *process) show() string { return fmt.Sprint(p.name, " ", p.addr, " ", p.meta) }
+
 func (h *history) start(id identity) *process {
 	switches := oneOf(h, true, false) && h.isMixed // it is always drawn, so that a seed has the same steps in every cluster
+	return h.startOn(id, switches)
+}
+
+// startOn starts a process on the drop-in if it switches, and otherwise on the library of the build.
+func (h *history) startOn(id identity, switches bool) *process {
 	p := &process{
 		identity: id, h: h, isDropIn: switches || isBuiltWithDropIn(), metas: []string{id.meta}, started: time.Now(),
 		listed: map[string]string{}, approved: map[string]bool{}, received: map[string]int{}, pings: map[string]int{}, states: map[string]int{},
@@ -145,7 +153,7 @@ func (p *process) checkAtRest() {
 		h.require(maps.Equal(members, p.listed), "at rest, Members agrees with the events", p, members, p.listed)
 		h.require(len(members) == len(h.running), "at rest, Members has the running processes", p, members)
 		for _, q := range h.running {
-			h.require(members[q.name] == fmt.Sprint(q.name, " ", q.addr, " ", q.meta), "at rest, addresses and metadata are current", p, q)
+			h.require(members[q.name] == q.show(), "at rest, addresses and metadata are current", p, q)
 			h.require(versions[q.name] == q.version, "at rest, versions are current", p, q)
 		}
 		if p.offered != nil {
