@@ -3,6 +3,8 @@
 package gossip_test
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"testing"
 	"time"
@@ -164,4 +166,35 @@ func TestANodeBesideOriginalsIsNotAlone(t *testing.T) {
 			w.Error(log.String())
 		}
 	})
+}
+
+// A client pings a node whose answer is overdue. The node reads that ping when it resumes.
+func TestQueryingAPausedNodeCausesNoFinding(t *testing.T) {
+	keys := [][]byte{testKey("a")}
+	for api, start := range bothAPIs() {
+		for name, client := range map[string]nekton.Config{
+			"no cluster name": {Keys: keys},
+			"a read-only key": {Keys: nekton.ReaderKeys(keys...), Cluster: "store"},
+		} {
+			t.Run(api+"/"+name, func(t *testing.T) {
+				playSites(t, func(s *sites) {
+					node := start(s, nekton.Config{Name: "a", Cluster: "store", Keys: keys, Network: s.Host("a"), Logger: s.config.Logger})
+					client.Network = s.Host("operator")
+					s.Pause("a")
+					for range 4 {
+						ctx, cancel := context.WithTimeout(s.Context(), time.Second)
+						_, err := client.Inspect(ctx, "a", report.Question{})
+						cancel()
+						if !errors.Is(err, report.ErrHangs) {
+							s.Fatal(err)
+						}
+					}
+					s.Pause()
+					time.Sleep(time.Second)
+					s.expect(s.doctor(node), "!Traffic rejected")
+					s.expect(s.log.String(), "!rejected traffic")
+				})
+			})
+		}
+	}
 }
