@@ -9,6 +9,9 @@
 # To run your own application, replace the worker's image and args. Set Config.Join to "nekton", Config.Voters to the names below, and
 # Config.Keys with nekton.ParseKeys. Package status serves /live and /serving, and package metrics provides the collector for /metrics.
 #
+# The seed is the short name "nekton", so that the manifest works in any namespace. Replace it with the full name, such as
+# nekton.prod.svc.cluster.local: while only the cluster's DNS zone fails, a short name looks deleted, and nodes drop its addresses.
+#
 # Each pod reads its zone from a label that Kubernetes 1.35 and later copy from its node (KEP-4742). On earlier versions ZONE is empty, and
 # the cluster works without routing by zone. To get it there, run one Deployment per zone, with a node selector and a fixed -zone.
 #
@@ -48,7 +51,7 @@ metadata:
 spec:
   serviceName: nekton
   replicas: 3
-  podManagementPolicy: Parallel # the start order does not matter
+  podManagementPolicy: Parallel # required if the seeds name single pods, because the first is not ready until it has joined another
   selector:
     matchLabels: {app: nekton}
   template:

@@ -76,7 +76,7 @@ func do(ctx context.Context, node *nekton.Node, job string) (string, error) {
 	return owners[0].Name, err
 }
 
-// drain shuts this member down. An application with an HTTP server calls its Shutdown before Close.
+// drain shuts this member down. A server that peers find in the member list stops after Close, as in examples/route.
 func (w *worker) drain() error {
 	if err := w.Set("draining", true); err != nil {
 		return err
