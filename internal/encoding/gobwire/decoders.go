@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Decoders keeps gob's decoders for further values with the same type definitions, because compiling a decoder takes longer than using it.
-// The zero value is ready to use, and safe for concurrent use.
+// Decoders keeps gob's decoders for further values with the same type definitions, because checking and compiling the definitions takes
+// longer than decoding a value. The zero value is ready to use, and safe for concurrent use.
 type Decoders struct {
 	mu   sync.Mutex
 	idle map[string]*decoder // by the definitions that they have read
@@ -26,6 +26,7 @@ type decoder struct {
 	*gob.Decoder
 	input       bytes.Reader
 	definitions string
+	schema      schema // It is immutable, so it can be read while another goroutine uses the decoder.
 }
 
 // DecodeValue is like the function [DecodeValue].
@@ -34,11 +35,23 @@ func (ds *Decoders) DecodeValue(b []byte) (v any, err error) {
 	return v, err
 }
 
+// check has the result of the function check. It skips the type definitions if they are, byte for byte, those of an idle decoder.
+func (ds *Decoders) check(b []byte, memory int) (safe stream, ok bool) {
+	definitions, rest := cutLastMessage(b)
+	ds.mu.Lock()
+	d := ds.idle[string(definitions)]
+	ds.mu.Unlock()
+	if d == nil {
+		return check(b, memory)
+	}
+	return checkAfter(definitions, d.schema, rest, memory)
+}
+
 // decodeChecked decodes a stream into out. It holds no lock meanwhile, since gob may call the application's decoders.
 func (ds *Decoders) decodeChecked(s stream, out any) error {
 	d := ds.take(s.definitions)
 	if d == nil {
-		d = &decoder{definitions: string(s.definitions)}
+		d = &decoder{definitions: string(s.definitions), schema: s.schema}
 		d.Decoder = gob.NewDecoder(&d.input)
 		d.input.Reset(s.bytes())
 	} else {
