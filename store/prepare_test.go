@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,29 @@ func TestGossipCarriesOnlyTheDifferenceSinceTheLastRound(t *testing.T) {
 		}
 	}
 	expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
+}
+
+func TestARebuiltValueIsStoredWithoutACopy(t *testing.T) {
+	const changes, size = 50, 8000
+	owner, replica := syncedPair(t)
+	var deltas [][]byte
+	for serial := 1; serial <= changes; serial++ {
+		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		deltas = append(deltas, owner.AppendNewsDiffs(nil, "o", 1, unlimited))
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for _, delta := range deltas {
+		budget := MaxDelta
+		_, err := replica.MergeDiffs(delta, false, &budget)
+		expect(t, "the error of the merge", err, nil)
+		clear(delta) // The caller may reuse it.
+	}
+	runtime.ReadMemStats(&after)
+	expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
+	if each := (after.TotalAlloc - before.TotalAlloc) / changes; each >= 2*size {
+		t.Errorf("a change of a value of %d bytes allocates %d", size, each)
+	}
 }
 
 func TestADifferenceIsKeptUntilTheSecondExpiry(t *testing.T) {
