@@ -29,8 +29,8 @@ func TestAnIdleNodeDoesLittleForEachMember(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		perMember := (after.TotalAlloc - before.TotalAlloc) / seconds / size / size
 		s.Log(perMember, "bytes per member and second")
-		if perMember > 1000 {
-			s.Error("want at most 1,000")
+		if perMember > 200 {
+			s.Error("want at most 200")
 		}
 	})
 }
