@@ -73,6 +73,14 @@ func TestASetMatchesABuiltinMap(t *testing.T) {
 		if got := slices.Collect(v.set.All()); !slices.Equal(got, sorted) {
 			t.Fatalf("version %d has %v, want %v", i, got, sorted)
 		}
+		var inLeaves []pair
+		leaves := v.set.Leaves()
+		for leaf := leaves.Next(); leaf != nil; leaf = leaves.Next() {
+			inLeaves = append(inLeaves, leaf...)
+		}
+		if !slices.Equal(inLeaves, sorted) {
+			t.Fatalf("version %d has %v in its leaves, want %v", i, inLeaves, sorted)
+		}
 		slices.Reverse(sorted)
 		if got := slices.Collect(v.set.Backward()); !slices.Equal(got, sorted) {
 			t.Fatalf("version %d has %v backward, want %v", i, got, sorted)
