@@ -45,8 +45,8 @@ func (c *cursor[V]) advance() {
 	}
 }
 
-// Leaves walks a set in ascending order, one leaf at a time. It is for hot loops: [Set.All] recurses, so the compiler cannot inline a loop's
-// body into it, and each value costs an indirect call.
+// Leaves walks a set in ascending order, one leaf at a time. It is for hot loops: [Set.All] recurses, so the compiler cannot inline a
+// loop's body into it, and each value costs an indirect call.
 type Leaves[V comparable] struct{ at cursor[V] }
 
 // Leaves begins a walk at the first leaf.
