@@ -34,8 +34,8 @@
 // The first rule that applies picks the path:
 //
 //  1. A batch, if a collector's batches are arriving, no earlier change of this node waits for its first round, and the delta fits a packet
-//     (spreadOwn, batch/submit.go). A collector runs only while changes are frequent (batch/collect.go). Each member gets one copy. A
-//     change that does not come back to its owner in time goes to the next rule.
+//     (spreadOwn, batch/submit.go). A collector runs only while such changes are frequent, on whichever path they arrive
+//     (batch/collect.go). Each member gets one copy. A change that does not come back to its owner in time goes to the next rule.
 //  2. Gossip, if the delta fits a packet. Its first round carries it to every target (values/fresh.go), and later copies are piggybacked
 //     (values/gossip.go). Each receiver does the same, so a member gets three or four copies. Long differences of a large value count as
 //     not fitting (values/diffs.go).

@@ -29,9 +29,6 @@ type piece struct {
 const (
 	firstByte = entries.ItemBatch
 	maxSeq    = 1 << 48 // No sum of numbers up to this overflows.
-
-	// batchHeader is the most bytes by which the piece of a batch with one change is longer than the delta of that change.
-	batchHeader = 24
 )
 
 const (

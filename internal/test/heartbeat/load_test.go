@@ -28,6 +28,9 @@ type load struct {
 	period  time.Duration // by default 2 s
 	window  time.Duration // how long the measurement takes; by default 20 s
 
+	// isInStep says that all nodes have the same phase, as when they follow the wall clock.
+	isInStep bool
+
 	// gossipInterval replaces the default of package gossip.
 	gossipInterval time.Duration
 
@@ -166,7 +169,11 @@ func (l load) measure(t *testing.T) (measured result) {
 		r := &run{cluster: newCluster(t, l), warmUp: max(int(12*time.Second/l.period), 2)}
 		r.end = r.warmUp + int(l.window/l.period)
 		for range l.nodes {
-			r.starts = append(r.starts, time.Now().Add(rand.N(l.period)))
+			phase := rand.N(l.period)
+			if l.isInStep {
+				phase = 0
+			}
+			r.starts = append(r.starts, time.Now().Add(phase))
 		}
 		first := 0
 		if l.isCutOff {

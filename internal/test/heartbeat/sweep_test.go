@@ -135,3 +135,18 @@ func TestAChangeThatWaitsForItsBatchCausesNoPushPull(t *testing.T) {
 		t.Errorf("%d of %d runs have push-pulls", busy, quiet+busy)
 	}
 }
+
+// A push-pull can fetch a change ahead of its batch, which is then gossiped. If that gossip made every node start a push-pull, one of those
+// would fetch the next change, and so on without end. About two runs in five would get there.
+func TestSteadyBatchesNeedNoPushPulls(t *testing.T) {
+	testkit.SkipIfShort(t)
+	runs := 2
+	if isLong() {
+		runs = 20
+	}
+	for range runs {
+		if r := (load{api: "gossip", nodes: 30, size: 600, period: time.Second}).measure(t); r.connections > 0.1 {
+			t.Error(r)
+		}
+	}
+}
