@@ -20,6 +20,8 @@ func allMetrics() []metric {
 		{"members_down", "", "Members that failed in the last 24 hours and have not rejoined.", func(s *stats) value { return single(s.Down) }},
 		{"members_flapping", "", "Members that failed three times or more in the last 30 minutes.",
 			func(s *stats) value { return single(s.Flapping) }},
+		{"members_relayed", "", "Live members that this node reaches only through relays, because the links to them are broken.",
+			func(s *stats) value { return single(s.Relayed) }},
 		{"health_score", "", "Lifeguard's local health score, from 0 (healthy) to 7. It rises when this node misses acks.",
 			func(s *stats) value { return single(s.HealthScore) }},
 		{"joined_total", "", "Members that joined, rejoined or restarted, including this node.",

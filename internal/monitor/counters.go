@@ -15,6 +15,7 @@ import (
 type Counters struct {
 	Joined, Failed, Left  uint64
 	Flapping, HealthScore int
+	Relayed               int
 	FalseAlarms           uint64
 
 	Answers    uint64
@@ -62,6 +63,7 @@ func Read(e *engine.Engine, in *inspect.Inspector, members *Membership, keys *se
 		c.RoundTrips.Sum = protocol.AnswerTime
 		c.HealthScore = n.Core().Health()
 		c.Flapping = in.CountFlapping(n)
+		c.Relayed = len(n.Core().Relayed())
 		c.Joined = members.joined
 		c.Failed = members.failed
 		c.Left = members.left

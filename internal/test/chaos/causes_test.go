@@ -28,6 +28,7 @@ const (
 	oneWay        cause = "one-way block"
 	twoWay        cause = "two-way block"
 	pathBlocked   cause = "path blocked"
+	onlyRelays    cause = "only through relays"
 	inboundBlock  cause = "inbound firewall"
 	onTheWay      cause = "firewalls on the way"
 	noUDP         cause = "UDP blocked"
@@ -84,8 +85,8 @@ func causes() map[feature][]cause {
 		duplicates:        {replayed},
 		brokenConnections: {noTCP},
 		firewallFlushes:   {},
-		brokenLinks:       {twoWay, pathBlocked},
-		oneWayCuts:        append(silence, oneWay, pathBlocked, inboundBlock, onTheWay, noUDP, onlyTCP), // a stateful firewall spares TCP
+		brokenLinks:       {twoWay, pathBlocked, onlyRelays},
+		oneWayCuts:        append(silence, oneWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP), // a firewall spares TCP
 		blockedUDP:        {noUDP, onlyTCP},
 		blockedTCP:        {noTCP, onlyUDP},
 		mtuHoles:          {mtu},
