@@ -28,8 +28,11 @@ const (
 	// progress or, on a slow link, after as long as it took to turn out large.
 	minStall = 250 * time.Millisecond
 
-	// transferChunk is how many bytes are written at a time, because a write shows no progress until it returns.
-	transferChunk = 4 << 10
+	// A write shows no progress until it returns, so a state is written in chunks. Small ones cost CPU time, so they grow while each
+	// write takes less than quickWrite. They begin to grow after socketBuffer bytes, which are written quickly on any link.
+	minChunk     = 4 << 10
+	quickWrite   = minStall / 8
+	socketBuffer = 64 << 10
 )
 
 // A JoinGroup runs concurrent joins on memberlist's wire protocol, of which only a few transfer a large state at a time.
@@ -151,11 +154,20 @@ func (t *transfer) Read(b []byte) (int, error) {
 
 func (t *transfer) Write(b []byte) (written int, err error) {
 	t.maybeAwaitTurn(t.moved + len(b))
+	chunk, growsFrom := minChunk, socketBuffer
 	for written < len(b) && err == nil {
 		var n int
-		n, err = t.Conn.Write(b[written:min(len(b), written+transferChunk)])
+		began := time.Now()
+		n, err = t.Conn.Write(b[written:min(len(b), written+chunk)])
 		t.noteResult(n, err)
 		written += n
+
+		if time.Since(began) >= quickWrite {
+			chunk = minChunk
+			growsFrom = written + socketBuffer
+		} else if written > growsFrom {
+			chunk += chunk / 4
+		}
 	}
 	return written, err
 }
