@@ -169,3 +169,35 @@ func TestCloseLeavesAFirstRequestInNoDoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestAHandlerDelaysCloseByFiveRoundTripsHoweverLongTheLeaveTakes(t *testing.T) {
+	const trip = 2 * time.Millisecond
+	for name, prolongLeave := range map[string]func(c *cluster){
+		"a lost member": func(c *cluster) { c.Cut(nektontest.Link{To: "n2"}) },
+		"queued broadcasts": func(c *cluster) {
+			for range 300 {
+				if err := c.nodes[0].Broadcast("news", make([]byte, 100)); err != nil {
+					c.Fatal(err)
+				}
+			}
+		},
+	} {
+		timeClose := func(hasHandler bool) (took time.Duration) {
+			virtual(t, 3, nil, func(c *cluster) {
+				c.Delay(nektontest.Link{}, trip/2, trip/2)
+				if hasHandler {
+					c.nodes[0].Handle("work", answerAfter(0))
+				}
+				time.Sleep(5 * time.Second)
+				prolongLeave(c)
+				began := time.Now()
+				_ = c.nodes[0].Close()
+				took = time.Since(began)
+			})
+			return took
+		}
+		if without, with := timeClose(false), timeClose(true); with > without+5*trip+50*time.Millisecond {
+			t.Errorf("with %s, Close takes %v with a handler, and %v without", name, with, without)
+		}
+	}
+}
