@@ -13,7 +13,9 @@ import (
 func stepped(t *testing.T, at time.Time, step time.Duration) time.Time {
 	const nanosecondBits = 30
 	moved := at
-	*(*int64)(unsafe.Pointer(&moved)) += int64(step/time.Second) << nanosecondBits
+	wall := at.Round(0).Add(step)
+	seconds := wall.Unix() - at.Unix()
+	*(*int64)(unsafe.Pointer(&moved)) += seconds<<nanosecondBits + int64(wall.Nanosecond()-at.Nanosecond())
 	if moved.Sub(at) != 0 || moved.Round(0).Sub(at) != step {
 		t.Fatal("the layout of time.Time has changed")
 	}
@@ -54,6 +56,19 @@ func TestAllAgesInAnAnswerSurviveAClockStep(t *testing.T) {
 		}
 		if got := OnClockOf(a.Time, time.Time{}); !got.IsZero() {
 			t.Errorf("after a step of %v, the zero time becomes %v", step, got)
+		}
+	}
+}
+
+// The two clocks are read one after the other, so their difference varies a little from call to call.
+func TestAnEventKeepsItsTimeAfterAClockStep(t *testing.T) {
+	for _, step := range []time.Duration{0, minClockStep, 250 * time.Millisecond, time.Hour, -time.Hour} {
+		event := time.Now()
+		for _, jitter := range []time.Duration{-time.Millisecond, -40, 0, 40, time.Millisecond} {
+			now := stepped(t, event.Add(time.Minute), step+jitter)
+			if moved := OnClockOf(now, event).Round(0).Sub(event); moved != step {
+				t.Errorf("a step of %v moves the event by %v, want %v", step+jitter, moved, step)
+			}
 		}
 	}
 }
