@@ -1,22 +1,33 @@
 package memberlist
 
+// stateCalls exchanges the Delegate's state in push-pulls.
+type stateCalls struct {
+	m *Memberlist
+
+	// turn has capacity 1, and is filled during a call. The push-pulls of one Join share it, because memberlist runs them in sequence, and
+	// many delegates have no lock against their own Join. It is nil for other push-pulls, whose calls may overlap.
+	turn chan struct{}
+}
+
 // state returns the Delegate's state for a push-pull.
-func (m *Memberlist) state(join bool) []byte {
+func (s stateCalls) state(join bool) (state []byte) {
+	m := s.m
 	m.adoptSetup()
 	d := m.config.Delegate
 	if d == nil {
 		return nil
 	}
-	state := d.LocalState(join)
+	s.inTurn(func() { state = d.LocalState(join) })
 	if len(state) > maxOnStream {
 		m.log.Error("state from Delegate.LocalState is too large; peers will reject it", "bytes", len(state), "limit", maxOnStream)
 	}
 	return state
 }
 
-// mergeState passes a peer's state to the Delegate, after the membership events and earlier messages. On a join, only the events come
+// merge passes a peer's state to the Delegate, after the membership events and earlier messages. On a join, only the events come
 // first: the application may not want old messages, and serf recognizes them from the state.
-func (m *Memberlist) mergeState(state []byte, join bool) {
+func (s stateCalls) merge(state []byte, join bool) {
+	m := s.m
 	d := m.config.Delegate
 	if d == nil {
 		return
@@ -26,6 +37,19 @@ func (m *Memberlist) mergeState(state []byte, join bool) {
 	} else {
 		m.calls.settle()
 	}
-	d.MergeRemoteState(state, join)
+	s.inTurn(func() { d.MergeRemoteState(state, join) })
 	m.met()
+}
+
+// inTurn makes a call when it is its turn, unless Shutdown comes first.
+func (s stateCalls) inTurn(call func()) {
+	if s.turn != nil {
+		select {
+		case s.turn <- struct{}{}:
+			defer func() { <-s.turn }()
+		case <-s.m.ended:
+			return
+		}
+	}
+	call()
 }

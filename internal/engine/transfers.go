@@ -37,6 +37,10 @@ const (
 
 // A JoinGroup runs concurrent joins on memberlist's wire protocol, of which only a few transfer a large state at a time.
 type JoinGroup struct {
+	// State and Merge replace those of the engine's Program for the joins of this group. They may be set before the first join.
+	State func(join bool) []byte
+	Merge func(state []byte, join bool)
+
 	engine *Engine
 	head   chan struct{} // capacity 1; filled by the transfer whose turn is next
 	ended  chan struct{} // capacity 1; signaled when a transfer ends
@@ -48,7 +52,10 @@ type JoinGroup struct {
 
 // NewJoinGroup returns an empty group. Groups do not wait for each other.
 func (e *Engine) NewJoinGroup() *JoinGroup {
-	return &JoinGroup{engine: e, head: make(chan struct{}, 1), ended: make(chan struct{}, 1), stallsAt: map[*transfer]time.Time{}}
+	return &JoinGroup{
+		State: e.cfg.State, Merge: e.cfg.Merge,
+		engine: e, head: make(chan struct{}, 1), ended: make(chan struct{}, 1), stallsAt: map[*transfer]time.Time{},
+	}
 }
 
 // Join is like [Engine.Join]. If the group has more large transfers than turns, a join that they may have broken is repeated once: the
@@ -132,6 +139,14 @@ func (t *transfer) isInterrupted() bool {
 
 // transferKey is the context key for the transfer that a connection belongs to.
 type transferKey struct{}
+
+// stateCalls returns the application's callbacks for a push-pull, which are those of the JoinGroup if ctx is from one.
+func (e *Engine) stateCalls(ctx context.Context) (state func(bool) []byte, merge func([]byte, bool)) {
+	if t, ok := ctx.Value(transferKey{}).(*transfer); ok {
+		return t.group.State, t.group.Merge
+	}
+	return e.cfg.State, e.cfg.Merge
+}
 
 // pacedConn returns the connection of a stream. If ctx is from a JoinGroup, the connection takes turns with the others of that group.
 func pacedConn(ctx context.Context, s *transport.Stream) net.Conn {
