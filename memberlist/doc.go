@@ -22,7 +22,8 @@
 //
 // A single goroutine delivers membership events, name conflicts, ping results and user messages to the delegates, in
 // order and with no lock held. User messages have the lowest priority. A slow delegate does not delay the protocol. If
-// too many user messages are queued, new ones are dropped and a warning is logged.
+// too many user messages are queued, new ones are dropped and a warning is logged. If a call of any delegate has not
+// returned after 10 s, one warning names it.
 //
 // # memberlist's rules for calls
 //

@@ -17,7 +17,7 @@ func (s stateCalls) state(join bool) (state []byte) {
 	if d == nil {
 		return nil
 	}
-	s.inTurn(func() { state = d.LocalState(join) })
+	s.inTurn("LocalState", func() { state = d.LocalState(join) })
 	if len(state) > maxOnStream {
 		m.log.Error("state from Delegate.LocalState is too large; peers will reject it", "bytes", len(state), "limit", maxOnStream)
 	}
@@ -37,12 +37,12 @@ func (s stateCalls) merge(state []byte, join bool) {
 	} else {
 		m.calls.settle()
 	}
-	s.inTurn(func() { d.MergeRemoteState(state, join) })
+	s.inTurn("MergeRemoteState", func() { d.MergeRemoteState(state, join) })
 	m.met()
 }
 
 // inTurn makes a call when it is its turn, unless Shutdown comes first.
-func (s stateCalls) inTurn(call func()) {
+func (s stateCalls) inTurn(method string, call func()) {
 	if s.turn != nil {
 		select {
 		case s.turn <- struct{}{}:
@@ -51,5 +51,6 @@ func (s stateCalls) inTurn(call func()) {
 			return
 		}
 	}
+	defer s.m.running.end(s.m.running.begin(method))
 	call()
 }
