@@ -71,7 +71,7 @@ func (b *bench) gossipRows() {
 	for j, load := range gossipLoads() {
 		var polling sync.WaitGroup
 		for i := range f {
-			all, _ := b.startGossipers(i == 0)
+			all, _ := b.startGossipers(i == 0, gossipers)
 			polling.Go(func() { f[i].delays[j] = b.measureGossipDelays(all, load) })
 		}
 		polling.Wait()
@@ -95,14 +95,14 @@ func (b *bench) gossipRows() {
 }
 
 // startGossipers starts a cluster. Its configuration has two further addresses, for victims.
-func (b *bench) startGossipers(isStandIn bool) (all []gossiper, c gossiperConfig) {
-	c = gossiperConfig{IsStandIn: isStandIn, Addrs: b.freeAddrs(gossipers + 2), Intervals: sim.Original().GossipIntervals}
+func (b *bench) startGossipers(isStandIn bool, nodes int) (all []gossiper, c gossiperConfig) {
+	c = gossiperConfig{IsStandIn: isStandIn, Addrs: b.freeAddrs(nodes + 2), Intervals: sim.Original().GossipIntervals}
 	if i := &c.Intervals; b.quick {
 		for _, d := range []*time.Duration{&i.GossipInterval, &i.PushPullInterval, &i.ProbeInterval} {
 			*d /= 10
 		}
 	}
-	for c.Index = range gossipers {
+	for c.Index = range nodes {
 		g, err := c.start()
 		b.check(err)
 		all = append(all, g)
@@ -118,7 +118,7 @@ func stopGossipers(all []gossiper) {
 
 // prepareDetection starts a cluster with two victims. The result kills one and freezes the other.
 func (b *bench) prepareDetection(isStandIn bool, f *gossipFigures, run int) (measure func()) {
-	all, c := b.startGossipers(isStandIn)
+	all, c := b.startGossipers(isStandIn, gossipers)
 	victims := [2]*os.Process{b.startVictim(c, gossipers, all), b.startVictim(c, gossipers+1, all)}
 	return func() {
 		defer stopGossipers(all)
@@ -162,10 +162,10 @@ func (b *bench) freeAddrs(count int) (addrs []netip.AddrPort) {
 }
 
 // usageDuring waits for a span, and returns the usage in it, per node and second.
-func (b *bench) usageDuring(span time.Duration) usage {
+func (b *bench) usageDuring(span time.Duration, nodes int) usage {
 	before := b.loopbackUsage()
 	time.Sleep(span)
-	return b.loopbackUsage().minus(before, span.Seconds()*gossipers)
+	return b.loopbackUsage().minus(before, span.Seconds()*float64(nodes))
 }
 
 // loopbackUsage returns the traffic of all processes on loopback so far, with all headers, and the CPU time of this one.

@@ -68,7 +68,7 @@ func (b *bench) startLoad(all []gossiper, load gossipLoad) (f *freshness, stop f
 
 // measureGossipUsage needs the process and the loopback interface for itself.
 func (b *bench) measureGossipUsage(isStandIn bool, f *gossipFigures) {
-	all, _ := b.startGossipers(isStandIn)
+	all, _ := b.startGossipers(isStandIn, gossipers)
 	defer stopGossipers(all)
 	for i, load := range gossipLoads() {
 		stopReading := func() {}
@@ -76,12 +76,12 @@ func (b *bench) measureGossipUsage(isStandIn bool, f *gossipFigures) {
 			stopReading = repeat(len(all), b.gossipPeriod()/2, func(i int) { all[i].records() })
 		}
 		_, stop := b.startLoad(all, load)
-		f.usage[i] = b.usageDuring(b.gossipWindow())
+		f.usage[i] = b.usageDuring(b.gossipWindow(), len(all))
 		stop()
 		stopReading()
 	}
 	time.Sleep(settlingPeriods * b.gossipPeriod())
-	f.unchanged = b.usageDuring(b.size.window)
+	f.unchanged = b.usageDuring(b.size.window, len(all))
 }
 
 // measureGossipDelays polls for the changes, and then stops the cluster.

@@ -8,9 +8,9 @@ func (b *bench) gossipSizeRows() {
 	for _, load := range []gossipLoad{heartbeatLoad(0), managerLoad(0), managerLoad(8), managerLoad(45), managerLoad(220)} {
 		var sent [2]float64
 		for i := range sent {
-			all, _ := b.startGossipers(i == 0)
+			all, _ := b.startGossipers(i == 0, gossipers)
 			_, stop := b.startLoad(all, load)
-			sent[i] = b.usageDuring(b.gossipWindow()).bytes
+			sent[i] = b.usageDuring(b.gossipWindow(), len(all)).bytes
 			stop()
 			stopGossipers(all)
 		}

@@ -104,6 +104,13 @@ func (f *freshness) nextValue(name string) string {
 	return numberedValue(number, f.load.size)
 }
 
+// age returns how long ago a member has published its value with a number.
+func (f *freshness) age(name string, number int) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return time.Since(f.published[name][number])
+}
+
 func (f *freshness) counts(t time.Time) bool { return !t.Before(f.from) && t.Before(f.to) }
 
 // watcher returns the callback of one member.
