@@ -3,6 +3,7 @@ package broadcast
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/nekton-go/nekton/swim/gossip"
 	"github.com/nekton-go/nekton/swim/member"
 )
+
+// Rumors exist only for clusters with members of release 0.1 or 0.2, so a reader can skip this file and rumor_order.go.
 
 // A rumor is a message that every member repeats a fixed number of times, as a piece of gossip packets:
 //
@@ -40,11 +43,20 @@ const (
 	minAudience = 10
 )
 
+var errFlood = errors.New("too many recent broadcasts")
+
+// MaxSilence is how long a node may be stalled or partitioned before the rumors that it holds or reads are stale. Other members
+// may have forgotten them by then, and would deliver them again.
+const MaxSilence = seenTTL / 2
+
 // rumors is the state of the gossip mechanism.
 type rumors struct {
 	queue *gossip.Queue[*rumor]
 	own   []*rumor // this node's own rumors in the queue, oldest first
 	seen  map[uint64]time.Duration
+
+	// hasFresh says that a rumor has been queued since the last call of TakeFreshRumor.
+	hasFresh bool
 }
 
 func newRumors(cfg swim.Config) rumors {
@@ -52,6 +64,9 @@ func newRumors(cfg swim.Config) rumors {
 	queue.Together = cfg.GossipNodes > 0
 	return rumors{queue: queue, seen: map[uint64]time.Duration{}}
 }
+
+// IsRumor reports whether a piece of a packet is a rumor.
+func IsRumor(piece []byte) bool { return len(piece) > 0 && piece[0] == rumorKind }
 
 func parseRumor(piece []byte) (m Message, number uint64, ok bool) {
 	if len(piece) < rumorHead || len(piece) < rumorHead+int(piece[rumorHead-1]) {
@@ -69,6 +84,7 @@ func (g *rumors) add(self string, number uint64, text []byte) {
 	r.piece = append(r.piece, text...)
 	g.queue.Add(r, false)
 	g.own = append(g.own, r)
+	g.hasFresh = true
 }
 
 func (g *rumors) hasSeen(number uint64) bool {
@@ -90,7 +106,7 @@ func (b *Broadcaster) receiveRumor(now time.Duration, view member.View, piece []
 	g.seen[number] = now
 	if len(piece) <= b.cfg.MaxPiece && g.queue.Len()-len(g.own) < maxRumors { // otherwise other members forward it
 		g.queue.Add(&rumor{number, bytes.Clone(piece), member.Never}, false)
-		b.freshRumor = true
+		g.hasFresh = true
 	}
 	if s := b.sequenceOfRumor(now, view, m.From, number); s != nil {
 		b.mergeRumor(now, view, s, number, m.Text)
@@ -150,6 +166,13 @@ func (b *Broadcaster) addRumors(now time.Duration, view member.View, p *swim.Pac
 		g.own[0], g.own = nil, g.own[1:]
 	}
 	return leftOver, hurry || len(g.own) > 0 && view.Self().State == member.Left // a leave waits for this node's own rumors
+}
+
+// TakeFreshRumor reports whether a rumor has been queued since the last call. Such a rumor needs a round of gossip at once.
+func (b *Broadcaster) TakeFreshRumor() (fresh bool) {
+	fresh = b.rumors.hasFresh
+	b.rumors.hasFresh = false
+	return fresh
 }
 
 // DropRumors stops repeating all rumors.

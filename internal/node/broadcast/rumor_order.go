@@ -12,9 +12,6 @@ import (
 // have arrived or are overdue. The upper bits of its number are a hash of the sender's life, and the lower bits count from 1. Ordering
 // needs nothing else, so it also applies to a sender that is not listed yet, or has just restarted.
 const (
-	countBits = 20
-	countMask = 1<<countBits - 1
-
 	gapTimeout = time.Second // how long a message waits for its predecessors
 
 	// firstTimeout replaces gapTimeout for the first message from a process, once backlogTime has passed. It is shorter, because the
@@ -48,11 +45,6 @@ type heldMessage struct {
 	until    time.Duration
 }
 
-// firstNumber returns the number at which the count of a process begins. Its first message has the next one.
-func firstNumber(m member.Member) uint64 {
-	return member.Hash(m.Name, m.Stamp.Generation, m.Stamp.Boot, countBits) &^ countMask
-}
-
 // steps returns the distance from one message number of a process to another. It is negative if to precedes from.
 func steps(from, to uint64) int {
 	n := int((to - from) & countMask)
@@ -61,8 +53,6 @@ func steps(from, to uint64) int {
 	}
 	return n
 }
-
-func sequenceKey(sender string, number uint64) uint64 { return member.Hash(sender, number&^countMask) }
 
 // isDue reports whether no predecessor of a message is missing.
 func (s *progress) isDue(number uint64) bool {
@@ -74,17 +64,6 @@ func (s *progress) isDue(number uint64) bool {
 
 // expectsBacklog reports whether this node has joined so recently that messages from before may still arrive.
 func (o *order) expectsBacklog(now time.Duration) bool { return now-o.joined < backlogTime }
-
-// StartedBefore reports whether one process started more than a second before another, by their boots.
-func StartedBefore(a, b uint64) bool {
-	const second = 1000 << 8 // see member.NewLife
-	return a < b && b-a > second
-}
-
-// predates reports whether a member may have sent messages before this node started. One that is not listed may have.
-func predates(view member.View, name string) bool {
-	return StartedBefore(view.Get(name).Stamp.Boot, view.Self().Stamp.Boot)
-}
 
 // takeProgress hands the messages of a process over to its sequence, which fetches the held ones again. It returns nil unless messages of
 // that process have been delivered.
@@ -99,6 +78,21 @@ func (o *order) takeProgress(key uint64) *progress {
 		return nil
 	}
 	return s
+}
+
+// maybeOvertakeRumors lets a sequence deliver its messages itself, once it is past those that were delivered as rumors.
+func (s *sequence) maybeOvertakeRumors(seq uint64) {
+	if s.asRumors != nil && steps(s.asRumors.last, seq) > 0 {
+		s.asRumors = nil
+	}
+}
+
+// reportMissedRumor takes a message of a sequence that the rumors have passed. If it was not among them, it is too late to deliver it.
+func (b *Broadcaster) reportMissedRumor(s *sequence, seq uint64) {
+	number := s.asRumors.last&^countMask | seq&countMask
+	if !b.rumors.hasSeen(number) {
+		b.due = append(b.due, Message{From: s.sender, Skipped: 1})
+	}
 }
 
 // hold queues a message for delivery in order. It returns false if the message has no place in an order.
