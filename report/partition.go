@@ -21,12 +21,17 @@ func (c *Cluster) sides() map[string]int {
 			answered[r.Name] = r
 		}
 	}
-	side, next := map[string]int{}, 0
+
+	side := map[string]int{}
+	next := 0
 	for i := range c.Nodes {
 		r := &c.Nodes[i]
-		if _, placed := side[r.Name]; placed || r.Err != nil || r.isStarting() || r.Summary && !r.seesFailed(c.Nodes[0].Name) {
+		_, isPlaced := side[r.Name]
+		isWithFirst := r.Summary && !r.seesFailed(c.Nodes[0].Name)
+		if isPlaced || r.Err != nil || r.isStarting() || isWithFirst {
 			continue
 		}
+
 		var peers []string
 		joined := next
 		for _, m := range r.Members {
@@ -40,6 +45,7 @@ func (c *Cluster) sides() map[string]int {
 		if joined == next && r.awaitsReconnect(&c.Nodes[0]) {
 			continue
 		}
+
 		for _, name := range append(peers, r.Name) {
 			if _, placed := side[name]; !placed {
 				side[name] = joined
@@ -75,17 +81,18 @@ func (s *survey) partition(groups []*group) (f Finding, found bool) {
 		for len(sides) <= side {
 			sides = append(sides, nil)
 		}
-		sides[side] = add(sides[side], r.Name)
+		sides[side] = addSorted(sides[side], r.Name)
 		if !r.Majority && len(groups) > 0 {
-			withoutQuorum = add(withoutQuorum, r.Name)
+			withoutQuorum = addSorted(withoutQuorum, r.Name)
 		}
 		if side > 0 {
-			outside = add(outside, r.Name)
+			outside = addSorted(outside, r.Name)
 		}
 	}
 	if len(sides) < 2 {
 		return f, false
 	}
+
 	slices.SortStableFunc(sides, func(a, b []string) int { return cmp.Or(cmp.Compare(len(b), len(a)), slices.Compare(a, b)) })
 	var sets []string
 	for _, names := range sides[:min(len(sides), maxListed)] {
@@ -95,6 +102,7 @@ func (s *survey) partition(groups []*group) (f Finding, found bool) {
 	if len(sides) > 2 {
 		what = fmt.Sprintf("%d groups cannot reach each other: %s", len(sides), strings.Join(sets, " "))
 	}
+
 	f = Finding{Kind: Partition, Members: withoutQuorum, What: "Network partition: " + what}
 	if len(groups) > 0 {
 		f.What += ". " + quorumLine(groups)

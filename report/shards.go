@@ -152,6 +152,7 @@ func (views groupViews) member(name string, waits []Wait) ShardMember {
 		m.Owned = own.Owned
 		m.Running = own.Running
 	}
+
 	outage := slices.IndexFunc(waits, func(w Wait) bool { return w.Cause == OwnerUnavailable && w.Member == name })
 	switch {
 	case isExcluded:
@@ -190,6 +191,7 @@ func (views groupViews) waits() []Wait {
 			merged[id] = w
 		}
 	}
+
 	waits := slices.AppendSeq([]Wait{}, maps.Values(merged))
 	slices.SortFunc(waits, func(a, b Wait) int { return cmp.Or(cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Member, b.Member)) })
 	return waits

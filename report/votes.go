@@ -69,10 +69,11 @@ func quorumLine(groups []*group) string {
 				quorums = append(quorums, fmt.Sprintf("%s (%s)", commaList(present), tally(present, missing)))
 			}
 			if a.isGossip() && !a.isVoter(a.Name) {
-				nonVoters = add(nonVoters, a.Name)
+				nonVoters = addSorted(nonVoters, a.Name)
 			}
 		}
 	}
+
 	line := "Quorum: " + cmp.Or(strings.Join(quorums, " and "), "none")
 	if len(nonVoters) > 0 {
 		line += "; without a vote: " + commaList(nonVoters)
