@@ -78,7 +78,7 @@ func TestRepeatedQueriesShareOneAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if most := 1 + 2*int(time.Since(began)/reportEvery); built > most {
+	if most := 1 + 2*int(time.Since(began)/answerLifetime); built > most {
 		t.Errorf("built %d answers, want at most %d", built, most)
 	}
 }

@@ -12,11 +12,11 @@ import (
 
 // The failed paths alone would fill the next test, and the node would then be blamed for them.
 func TestOneTargetIsExpectedToPass(t *testing.T) {
-	e := evidence{results: map[process]result{}}
+	e := evidence{results: map[process]pathResult{}}
 	add := func(name string, path report.Path) {
 		m := member.Member{Claim: member.Claim{Name: name, State: member.Alive}}
 		e.alive = append(e.alive, m)
-		e.results[processOf(m)] = result{path: path}
+		e.results[processOf(m)] = pathResult{path: path}
 	}
 	add("healthy", report.Good)
 	for i := range pathtest.MaxTargets {

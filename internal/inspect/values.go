@@ -38,15 +38,15 @@ func AddValues(a *report.Answer, valuesOf func(member string) iter.Seq2[string, 
 				a.Truncated = true
 				break
 			}
-			shown, cost := show(value)
+			shown, cost := shownForm(value)
 			m.Values[key] = shown
 			left -= len(key) + 2*elementWeight + cost
 		}
 	}
 }
 
-// show returns a value in a form that JSON can express, cut to MaxShown, and its cost against valueBudget.
-func show(v Value) (shown any, cost int) {
+// shownForm returns a value in a form that JSON can express, cut to MaxShown, and its cost against valueBudget.
+func shownForm(v Value) (shown any, cost int) {
 	if v.Size > maxDecodedValue {
 		text := fmt.Sprintf("… (%d bytes)", v.Size)
 		return text, len(text)
@@ -70,7 +70,8 @@ const maxExcerpt = 64 << 10
 // ExcerptLifetime is how long an Excerpt is needed: for as long as the failure is reported.
 const ExcerptLifetime = pathtest.RecentFailure
 
-// An Excerpt is what queries show of a failed member's metadata. It outlasts that, as the evidence of which members can replace it.
+// An Excerpt is what queries show of a failed member's metadata. It is kept for longer than the metadata itself, as the evidence of which
+// members can replace the failed one.
 type Excerpt map[string]Value
 
 // NewExcerpt keeps the values that an answer would decode, and the sizes of the others.
