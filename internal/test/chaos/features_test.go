@@ -91,7 +91,7 @@ func (l featureList) String() string {
 
 func (l *featureList) Set(text string) error {
 	all := slices.Concat(workloads(), hostFaults(), networkFaults(), zoneFeatures(), togetherFeatures())
-	all = append(all, latency, sharding, together, calmEpisodes)
+	all = append(all, latency, sharding, together, calmEpisodes, quickSeedRestarts)
 	for name := range strings.SplitSeq(text, ",") {
 		if !slices.Contains(all, feature(name)) {
 			return fmt.Errorf("%q is none of %v", name, all)

@@ -84,7 +84,7 @@ func invariants() []invariant {
 		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
 		oneOwner, keyTokensGrow, everyKeyIsOwned, moveEnds, routeOnce, keyFailover, keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange,
-		closeAnswers, closeFlushes, memberListed,
+		closeAnswers, closeFlushes, memberListed, seedRejoins,
 	}
 }
 
@@ -116,7 +116,7 @@ func (w *world) sample() {
 func (w *world) checkJoin(p *process) {
 	p.joined = true
 	p.note("has joined")
-	if !w.has(seedless) || p.machine != w.machines[0] {
+	if len(w.seedsOf(p.machine, p.how)) > 0 && !p.how.isLoneSeed {
 		w.check(joins, len(p.Members())+len(p.current.Gone()) > 1, "WaitJoined returns on %s, which has met no member", p)
 	}
 }

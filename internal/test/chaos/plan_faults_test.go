@@ -20,6 +20,7 @@ func (p *planner) hostActivities() []activity {
 		{massLeaves, 3 * time.Minute, p.massLeave},
 		{holderOutages, time.Minute, p.holderOutage},
 		{strays, 3 * time.Minute, p.stray},
+		{quickSeedRestarts, time.Minute, p.restartLoneSeed},
 	}
 }
 

@@ -52,6 +52,7 @@ func plan(w *world) []step {
 	p.enable(featureList{sharding}, 0.2) // it doubles the cost of a seed
 	p.enable(featureList{latency}, 0.85)
 	p.enable(hostFaults(), hostShare)
+	p.enableSeedRestarts()
 	p.enable(networkFaults(), networkShare)
 	p.enableTogether()
 	p.enableZones()

@@ -159,6 +159,7 @@ type startup struct {
 	perEvent     time.Duration // that its slow observer takes
 	publishes    bool          // it calls Set right after Start
 	old          bool          // it runs the old release
+	isLoneSeed   bool          // its only seed is itself
 }
 
 func (w *world) start(m *machine, how startup) {
@@ -175,11 +176,7 @@ func (w *world) start(m *machine, how startup) {
 	w.launch = func(c nekton.Config) (nektontest.Program, error) {
 		c.Name, c.Voters, c.Keys, c.Logger = m.name, voters, w.keys(m), slog.New(nodeLog{p})
 		c.Zone = m.zone
-		for _, seed := range w.machines[:seeds] {
-			if !w.has(seedless) || m != w.machines[0] {
-				c.Join = append(c.Join, seed.host)
-			}
-		}
+		c.Join = w.seedsOf(m, how)
 		return p, p.start(c)
 	}
 	p.note("starts on %s in zone %q with voters %v", m.host, m.zone, voters)
@@ -191,6 +188,20 @@ func (w *world) start(m *machine, how startup) {
 	if how.publishes {
 		p.set(0)
 	}
+}
+
+// seedsOf returns Config.Join for a process.
+func (w *world) seedsOf(m *machine, how startup) (hosts []string) {
+	switch {
+	case how.isLoneSeed:
+		return []string{m.host}
+	case w.has(seedless) && m == w.machines[0]:
+		return nil
+	}
+	for _, seed := range w.machines[:seeds] {
+		hosts = append(hosts, seed.host)
+	}
+	return hosts
 }
 
 // currentVoters is the list that most nodes have, which a careful operator writes into the configuration.
