@@ -3,9 +3,14 @@
 package lease
 
 import (
+	"context"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/internal/test/worlds"
 )
 
 func TestAVoterThatHasJustStartedRenewsOnlyForAHolderAndSaysSo(t *testing.T) {
@@ -80,5 +85,34 @@ func TestRenewalsUnderDifferentVoterListsDoNotAddUp(t *testing.T) {
 				t.Errorf("%s: %v after %v, want the end of the lease after %v", test.name, err, clock().steady, test.lasts)
 			}
 		})
+	}
+}
+
+// The voter c stops at any point between two renewals. After its return, the holder needs its vote.
+func TestAVoterCountsAfterADowntimeUpToTheBound(t *testing.T) {
+	testkit.SkipIfShort(t)
+	ttls, phases := []time.Duration{time.Second}, 4
+	if os.Getenv("NEKTON_LONG") != "" {
+		ttls, phases = []time.Duration{time.Second, 2 * time.Second, 5 * time.Second}, 32
+	}
+	for _, w := range worlds.Lossless() {
+		for _, ttl := range ttls {
+			down := ttl*65/100 - ttl/50 - 2*w.RoundTrip(1, 2)
+			for phase := range phases {
+				electIn(t, w.Place, "a b c", "a b c", func(e *election) {
+					held, _ := e.take("b", "job", ttl)
+					time.Sleep(ttl + ttl/4*time.Duration(phase)/time.Duration(phases))
+					e.Crash("c")
+					time.Sleep(down)
+					e.Start("c")
+					time.Sleep(ttl/2 + 2*time.Second)
+					e.Crash("a")
+					time.Sleep(ttl)
+					if held.Err() != nil {
+						e.t.Errorf("%s, TTL %v, down for %v: %v", w.Name, ttl, down, context.Cause(held))
+					}
+				})
+			}
+		}
 	}
 }

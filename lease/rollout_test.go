@@ -14,15 +14,12 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/internal/test/worlds"
 )
 
 func TestARolloutWithLingerKeepsALeader(t *testing.T) {
 	testkit.SkipIfShort(t)
 	const s = time.Second
-	orders := uint64(1)
-	if os.Getenv("NEKTON_LONG") != "" {
-		orders = 6
-	}
 	for name, r := range map[string]rollout{
 		"three voters":         {voters: "a b c", candidates: "a b c", leases: 1, pause: 2 * s},
 		"five voters":          {voters: "a b c d e", candidates: "a b c d e", leases: 1, pause: 2 * s},
@@ -34,7 +31,7 @@ func TestARolloutWithLingerKeepsALeader(t *testing.T) {
 		for _, r.down = range []time.Duration{s / 10, 3 * s, 5 * s, 20 * s} {
 			t.Run(fmt.Sprintf("%s, down for %v", name, r.down), func(t *testing.T) {
 				r.lingers = true
-				gap, took := r.worstOf(t, orders)
+				gap, took := r.worstOf(t, rolloutOrders())
 				t.Logf("the longest gap is %v, in a rollout of %v", gap, took)
 				if gap > s/10 {
 					t.Error("want a gap of at most 0.1 s")
@@ -42,6 +39,27 @@ func TestARolloutWithLingerKeepsALeader(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The guarantee assumes round trips of up to 4 ms, and no packet loss.
+func TestARolloutWithLingerKeepsALeaderAcrossZones(t *testing.T) {
+	testkit.SkipIfShort(t)
+	const bound = 4 * time.Millisecond
+	atBound := worlds.World{Name: "distant zones", Between: [3]time.Duration{bound, bound, bound}}
+	for _, w := range []worlds.World{worlds.Zones(), atBound} {
+		r := rollout{voters: "a b c", candidates: "a b c", leases: 1, down: time.Second / 10, lingers: true, place: w.Place}
+		if gap, _ := r.worstOf(t, rolloutOrders()); gap > time.Second/10 {
+			t.Errorf("%s: the longest gap is %v, want at most 0.1 s", w.Name, gap)
+		}
+	}
+}
+
+// rolloutOrders returns in how many orders the tests restart the voters.
+func rolloutOrders() uint64 {
+	if os.Getenv("NEKTON_LONG") != "" {
+		return 6
+	}
+	return 1
 }
 
 func TestAQuickRolloutWithoutLingerHasNoLeader(t *testing.T) {
@@ -59,6 +77,7 @@ type rollout struct {
 	down       time.Duration // from an exit to the next start
 	pause      time.Duration // from a join to the next stop
 	lingers    bool
+	place      layout // nil: round trips of 2 ms, and no changes of metadata
 }
 
 // worstOf returns the highest results of run, over a number of orders.
@@ -73,8 +92,7 @@ func (r rollout) worstOf(t *testing.T, orders uint64) (longestGap, longestRun ti
 
 // run returns the longest time for which a lease had no holder, and how long the rollout took.
 func (r rollout) run(t *testing.T, seed uint64) (gap, took time.Duration) {
-	elect(t, r.voters, r.voters+" worker", func(e *election) {
-		e.setRoundTrip(2 * time.Millisecond)
+	r.elect(t, func(e *election) {
 		gaps := &gapMeter{t: e.t, endedAt: map[string]time.Time{}, isHeld: map[string]bool{}}
 		stops := map[string]func(){}
 		for name := range e.Running() {
@@ -101,6 +119,17 @@ func (r rollout) run(t *testing.T, seed uint64) (gap, took time.Duration) {
 		gap = gaps.result(r.leases)
 	})
 	return gap, took
+}
+
+func (r rollout) elect(t *testing.T, test func(*election)) {
+	if r.place != nil {
+		electIn(t, r.place, r.voters, r.voters+" worker", test)
+		return
+	}
+	elect(t, r.voters, r.voters+" worker", func(e *election) {
+		e.setRoundTrip(2 * time.Millisecond)
+		test(e)
+	})
 }
 
 // campaign lets a node stand for all leases, if it is a candidate. stop returns when the node has released them.

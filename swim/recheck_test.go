@@ -2,15 +2,18 @@ package swim_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/internal/test/worlds"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/swim/repair"
+	"github.com/nekton-go/nekton/transport/network"
 )
 
 // One member wrongly declares another dead. In the papers, every receiver of that update removes the member. Under nekton's rules the
@@ -69,6 +72,22 @@ func TestNoLiveMemberIsDeclaredFailed(t *testing.T) {
 	}
 }
 
+// The loss is at the bound of the guarantee. A small group is most at risk, because it has few relays.
+func TestNoLiveMemberIsDeclaredFailedAcrossLossySites(t *testing.T) {
+	testkit.SkipIfShort(t)
+	t.Parallel()
+	for _, w := range worlds.Lossless() {
+		w.Loss = 0.2
+		for _, size := range []int{2, 3, 5} {
+			for seed := range runs(1, 10) {
+				g := groupIn(t, w, size, seed)
+				g.wait(time.Duration(scale(2, 10)) * time.Minute)
+				g.expectNoFalsePositive()
+			}
+		}
+	}
+}
+
 // After a partition, each side lists the other as dead. Reading that list makes few nodes suspect the members of their own side.
 func TestAHealedPartitionRaisesFewSuspicions(t *testing.T) {
 	testkit.SkipIfShort(t)
@@ -81,6 +100,33 @@ func TestAHealedPartitionRaisesFewSuspicions(t *testing.T) {
 		suspicions := g.times(sim.Suspected, "", "")
 		g.do("heal", "expect agreed within 20s", "wait 5s")
 		expectAtMost(t, "suspicions per node", float64(len(*suspicions))/float64(size), 3)
+	}
+}
+
+// The partition ends as soon as the guarantee allows. If suspicions were still open, those would spread to the other side.
+func TestAPartitionThatEndsOnceItIsDetectedRaisesFewSuspicions(t *testing.T) {
+	testkit.SkipIfShort(t)
+	t.Parallel()
+	size := scale(12, 30)
+	sides := []int{2}
+	if isLong() {
+		sides = append(sides, 1, size/3, size/2)
+	}
+	for _, w := range worlds.All() {
+		for _, side := range sides {
+			g := groupIn(t, w, size, side)
+			cutOff := names(0, side-1)
+			crosses := func(x, y *network.Host) bool { return slices.Contains(cutOff, x.Name) != slices.Contains(cutOff, y.Name) }
+			heal := g.Break(network.Fault{Between: crosses, Lose: 1})
+			lasted := g.dof("expect n0..n%d hold n%d..n%d dead within 2m", side-1, side, size-1)
+			lasted += g.dof("expect n%d..n%d hold n0..n%d dead within 2m", side, size-1, side-1)
+
+			suspicions := g.times(sim.Suspected, "", "")
+			heal()
+			g.wait(15 * time.Second)
+			what := fmt.Sprintf("%s, %d cut off for %v: suspicions per node", w.Name, side, lasted.Round(time.Second))
+			expectAtMost(t, what, float64(len(*suspicions))/float64(size), 3)
+		}
 	}
 }
 

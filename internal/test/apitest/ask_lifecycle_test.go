@@ -8,9 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/internal/test/worlds"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -150,6 +153,43 @@ func TestCloseLeavesNoRequestInDoubt(t *testing.T) {
 			}
 			group.Wait()
 		})
+	}
+}
+
+// The request of n3 is in transit for almost as long as the guarantee allows. The other callers keep the node busy until they see it leave.
+func TestCloseLeavesNoRequestInDoubtAcrossSites(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for _, w := range worlds.Lossless() {
+		for _, busy := range []int{0, 2} {
+			inWorld(t, w, 4, nil, func(c *cluster) {
+				c.nodes[0].HandleConcurrently("work", 8, answerAfter(5*time.Millisecond))
+				ask := func(caller *nekton.Node) error {
+					_, err := caller.Ask(c.Context(), "n0", "work", nil)
+					if errors.Is(err, nekton.ErrMaybeHandled) {
+						c.Errorf("%s: %s gets %v", w.Name, caller, err)
+					}
+					return err
+				}
+				time.Sleep(5 * time.Second)
+				_ = ask(c.nodes[3]) // opens its connection
+
+				var group sync.WaitGroup
+				for _, caller := range c.nodes[1 : 1+busy] {
+					group.Go(func() {
+						for !errors.Is(ask(caller), nekton.ErrNoMember) {
+							time.Sleep(time.Millisecond)
+						}
+					})
+				}
+				time.Sleep(time.Second)
+				transit := 5*w.RoundTrip(0, 2) - w.RoundTrip(0, 3)
+				c.Delay(nektontest.Link{From: "n3", To: "n0", OneWay: true, Only: nektontest.TCP}, transit, transit)
+				group.Go(func() { _ = ask(c.nodes[3]) })
+				synctest.Wait()
+				_ = c.nodes[0].Close()
+				group.Wait()
+			})
+		}
 	}
 }
 
