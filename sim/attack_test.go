@@ -117,7 +117,7 @@ func TestAForgedPacketHasNoLastingEffect(t *testing.T) {
 			for _, to := range []string{"n1", "n4"} {
 				p.For = c.mark(to)
 				c.latest(to).receive(nil, c.addrs["n0"], wireOf(c.settings).AppendPacket(nil, &p))
-				c.latest(to).got += len(list) // for the traffic invariant, count each update as one received packet
+				c.latest(to).received += len(list) // for the traffic invariant, count each update as one received packet
 			}
 			c.Watch(func(by string, e Event) {
 				if (list[0].State == member.Alive || strings.HasPrefix(e.Name, "x")) && by != e.Name && c.Now() < 22*time.Second {

@@ -24,22 +24,22 @@ type describer interface{ DescribeFrame(frame []byte) string }
 // Passages calls observe for everything that nodes send from now on, at the time of sending. It replaces any earlier observer.
 func (c *Cluster) Passages(observe func(Passage)) {
 	c.net.Observe = func(p network.Passage) {
-		told := Passage{
+		passage := Passage{
 			From: p.From.Name, To: c.nameAt(p.To), Took: p.Took,
 			Stream: p.What != network.Packets, Lost: p.Fate == network.Lost, Refused: p.Fate == network.Refused,
 		}
 		node := c.Node(p.From.Name)
 		switch p.What {
 		case network.Entry:
-			told.What = "connect"
+			passage.What = "connect"
 		case network.Packets:
-			told.What = node.Describe(p.Data[0])
+			passage.What = node.Describe(p.Data[0])
 		default:
 			if d, ok := node.(describer); ok {
-				told.What = d.DescribeFrame(p.Data[0])
+				passage.What = d.DescribeFrame(p.Data[0])
 			}
 		}
-		observe(told)
+		observe(passage)
 	}
 }
 
@@ -63,11 +63,11 @@ func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 		return now, false
 	}
 	now = Condition{
-		Started: p.started, Runs: p.runs(), Paused: p.runs() && p.pauses > 0, Leaving: p.runs() && p.leaving != notYet,
+		Started: p.started, Runs: p.runs(), Paused: p.runs() && p.pauses > 0, Leaving: p.runs() && p.leaveBegan != notYet,
 		CutOff: p.runs() && p.isolated, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
 	}
 	if !now.Runs {
-		now.Ended = p.end
+		now.Ended = p.endedBy
 	}
 	return now, true
 }

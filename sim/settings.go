@@ -60,14 +60,9 @@ func Original() Settings {
 func (s *Settings) set(name, value string) error {
 	field := reflect.ValueOf(s).Elem().FieldByName(name)
 	if !field.IsValid() || field.Kind() == reflect.Struct {
-		var names []string
-		for _, f := range reflect.VisibleFields(reflect.TypeFor[Settings]()) {
-			if f.Type.Kind() != reflect.Struct {
-				names = append(names, f.Name)
-			}
-		}
-		return fmt.Errorf("unknown setting %q (valid: %s)", name, strings.Join(names, ", "))
+		return fmt.Errorf("unknown setting %q (valid: %s)", name, strings.Join(settingNames(), ", "))
 	}
+
 	var err error
 	switch field.Interface().(type) {
 	case time.Duration:
@@ -98,6 +93,15 @@ func (s *Settings) set(name, value string) error {
 		}
 	}
 	return err
+}
+
+func settingNames() (names []string) {
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[Settings]()) {
+		if f.Type.Kind() != reflect.Struct {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // domain returns a node's failure domain: the part of its name before the slash.

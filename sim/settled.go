@@ -19,6 +19,7 @@ func (c *Cluster) doSettle(a *Action) error {
 	case c.settings.Memberlist || c.settings.Values > 0 || len(c.voters.config) > 0:
 		return fmt.Errorf("%v: does not work with the settings Memberlist and Values, or after the command voters", a)
 	}
+
 	var nodes []*node.Node
 	for _, name := range names {
 		if c.declared[name] {
@@ -31,9 +32,10 @@ func (c *Cluster) doSettle(a *Action) error {
 		}
 		nodes = append(nodes, p.node.(*nodeAdapter).Node)
 	}
+
 	node.Settle(c.Now(), nodes)
 	for _, p := range c.processes {
-		p.do(func(now time.Duration) { p.node.Join(now, c.seeds(p)) })
+		p.deliver(func(now time.Duration) { p.node.Join(now, c.seeds(p)) })
 	}
 	return nil
 }

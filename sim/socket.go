@@ -49,6 +49,7 @@ func (p *process) enqueue(packet []byte, read func(now time.Duration)) {
 		c.overflows++
 		return
 	}
+
 	s.queued += cost
 	dequeue := func(now time.Duration) {
 		s.queued -= cost
@@ -57,8 +58,8 @@ func (p *process) enqueue(packet []byte, read func(now time.Duration)) {
 	wait := max(0, s.freeAt-c.Now())
 	s.freeAt = c.Now() + wait + packetTime
 	if wait == 0 {
-		p.do(dequeue)
+		p.deliver(dequeue)
 	} else {
-		c.After(wait, func() { p.do(dequeue) })
+		c.After(wait, func() { p.deliver(dequeue) })
 	}
 }
