@@ -31,12 +31,20 @@
 // queries its members, metadata and quorum status as an application would. CPUs are infinitely fast, except for reading packets.
 // To test an application together with nekton, use package nektontest.
 //
+// The files, by subject:
+//
 //	language.go, action.go    commands and their parser
-//	cluster.go, process.go    nodes, processes, TCP connections
-//	socket.go                 the receive queue
+//	settings.go               what the command set changes
+//	cluster.go, process.go    nodes and their processes
+//	node.go, adapter.go       the interface of a node, and the production code behind it
+//	socket.go, connection.go  the receive queue, and TCP connections
 //	settled.go                clusters that start settled
 //	pause.go                  paused and stalled processes
-//	expect.go, invariants.go  expectations and invariants
+//	disturbance.go            faults of firewalls and proxies
+//	attack.go                 forged and replayed packets
+//	voters.go                 voter lists and their changes
+//	expect.go                 expectations, and the invariants that hold once all faults have ended
+//	invariants.go             the list of invariants, and the checks that run all the time
 //	random.go, shrink.go      random scenarios and their minimization
 //	script.go, report.go      scenario files, traces and statistics
 //	observe.go                traffic and node state, for visualizations
