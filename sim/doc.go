@@ -44,7 +44,8 @@
 //	attack.go                 forged and replayed packets
 //	voters.go                 voter lists and their changes
 //	expect.go                 expectations, and the invariants that hold once all faults have ended
-//	invariants.go             the list of invariants, and the checks that run all the time
+//	invariants.go             the list of invariants
+//	checker.go, majority.go   the checks that run all the time
 //	random.go, shrink.go      random scenarios and their minimization
 //	script.go, report.go      scenario files, traces and statistics
 //	observe.go                traffic and node state, for visualizations
