@@ -39,21 +39,11 @@
 // which it fails its Check or loses most packets; without a Grace, 30 s of those are allowed. Packet loss counts once it has lasted for
 // 15 s.
 //
-// A member in Serve also loses its keys if it has several and they all keep failing, while those of another member work. That takes about
-// 15 s for a member that has just got its keys, and otherwise 35 s, or its Grace.
-//
-// If the keys fail on most members, on which they have worked before, the failure counts as shared, because the others may not have
-// noticed it yet. No member is excluded for it, and exclusions for failing keys that began in the last two minutes end. If the keys of
-// another member go on working for two minutes, the failure is no longer shared, and the keys move 30 s later, or after Grace. They return
-// to a broken member only when its exclusion ends.
-//
-// A member that has lost its keys through a fault is excluded until it has been well for two minutes, so one that flaps loses them once. A
-// restart does not end an exclusion. A fault that most members share is not counted, and neither is a planned stop.
-//
-// Changes that come within seconds of each other are applied together: when one member loses its keys, so do all members in Serve that are
-// down, or some keys would wait for Grace twice. A member in Run keeps its keys for its whole Grace, whatever happens to the others.
+// A member in Serve also loses its keys if they all keep failing, while those of another member work. After any such fault, a member is
+// excluded until it has been well for two minutes, so one that flaps loses its keys once. The manual has the rules for [rare cases].
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
 //
 // [The manual]: https://github.com/nekton-go/nekton/blob/main/docs/internals/shard-safety.md
+// [rare cases]: https://github.com/nekton-go/nekton/blob/main/docs/internals/shard-safety.md#rare-cases
 package shard
