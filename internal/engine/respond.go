@@ -71,9 +71,9 @@ func (e *Engine) serveSingle(s *transport.Stream, framing seal.Framing, request 
 	return e.WriteFrame(framing, &response)
 }
 
-// acceptHello answers the hello with which a peer asks to keep a connection open for many requests (see kept.go). If the node agrees,
-// acceptHello serves the connection until it ends, and returns true. Otherwise its caller serves one request. Only live members get kept
-// connections, so other hosts cannot use them up.
+// acceptHello answers the hello with which a peer asks to keep a connection open for many requests (see persistent.go). If the node
+// agrees, acceptHello serves the connection until it ends, and returns true. Otherwise its caller serves one request. Only live members get
+// kept connections, so other hosts cannot use them up.
 func (e *Engine) acceptHello(s *transport.Stream, framing seal.Framing, buffers *seal.Buffers, hello *swim.Frame) (kept bool, err error) {
 	e.Read(func(_ time.Duration, n *node.Node) { kept = n.Core().View().Get(hello.From.Name).State.Live() })
 	kept = kept && e.keptInbound.TryAcquire(1)

@@ -29,7 +29,7 @@ import (
 //
 // A request is sent again only if it was not written completely, so it is handled at most once. To keep the other case rare, a goroutine
 // watches each connection for its end, and only the client ends a healthy one: the peer waits longer, and evicts it only when it has run
-// out of file descriptors. discredit.go deals with connections that die without a sign.
+// out of file descriptors. staleconn.go deals with connections that die without a sign.
 //
 // The node learns nothing about these connections, so their end cannot make a member suspect.
 const helloSeq = 1
