@@ -20,7 +20,8 @@ import (
 func ParseKeys(text []byte) (keys [][]byte, err error) {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		key, err := parseKey(line)
@@ -30,6 +31,7 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 		keys = append(keys, key)
 		keys = append(keys, keysAfterComment(comment)...)
 	}
+
 	if len(keys) == 0 {
 		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
 			return nil, fmt.Errorf("nekton: keys: line 1 %w", errLineEnds)
@@ -64,6 +66,7 @@ func parseKey(line string) ([]byte, error) {
 		standard := strings.NewReplacer("-", "+", "_", "/").Replace(line)
 		key, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(standard, "="))
 	}
+
 	switch isHex := len(line) >= 32 && strings.Trim(line, seal.HexDigits) == ""; {
 	case err == nil && validLength(key):
 		return key, nil
