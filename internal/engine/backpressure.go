@@ -50,11 +50,13 @@ func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, kind probe.Kin
 		}
 		return
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
 		return
 	}
+
 	e.program.sending.Add(1)
 	spawn.Go(&e.group, func() {
 		defer e.program.sending.Add(-1)
@@ -70,14 +72,15 @@ func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, kind probe.Kin
 // beginWrite waits until a write may begin, and returns false if the engine is closed first.
 func (e *Engine) beginWrite(w *write, delay time.Duration) bool {
 	for {
-		time.Sleep(delay) // the delay applies after each wait too, because a wait ends for the whole round at once
+		// The delay applies after each wait too, because a wait ends for the whole round at once.
+		time.Sleep(delay)
 		retry := e.program.writes.begin(w)
 		if retry == nil {
 			return true
 		}
 		select {
 		case <-retry:
-		case <-e.life.Done():
+		case <-e.ctx.Done():
 			return false
 		}
 	}

@@ -79,6 +79,7 @@ func (p *pool) hangUpLater(c *keptConn) {
 	if !c.isPending {
 		return
 	}
+
 	written := c.written
 	time.AfterFunc(max(time.Until(c.due), 0)+cancelGrace, func() {
 		p.mu.Lock()
@@ -87,6 +88,7 @@ func (p *pool) hangUpLater(c *keptConn) {
 		if !isUnanswered || !c.abandoned.Load() {
 			return
 		}
+
 		c.isPending = false
 		if c.began.After(c.peer.broken) {
 			c.peer.broken = c.began // the same connections stay discredited, and no others
@@ -110,7 +112,8 @@ func watchCaller(conn net.Conn, hungUp func()) (stop func()) {
 		}
 	})
 	return func() {
-		if !timer.Stop() {
+		stopped := timer.Stop()
+		if !stopped {
 			_ = conn.SetReadDeadline(time.Now())
 			<-done
 		}

@@ -21,6 +21,7 @@ func (e *Engine) awaitFirstReady(ctx context.Context, dialed *keptConn) (*keptCo
 	w := &waiter{deadline: deadline, idle: make(chan *keptConn, 1)}
 	e.pool.addWaiter(dialed.peer, w)
 	defer e.pool.removeWaiter(dialed.peer, w)
+
 	select {
 	case <-dialed.responses:
 		return dialed, nil
@@ -77,7 +78,9 @@ func (p *pool) handOverLocked(peer *peer) {
 	if i < 0 {
 		return
 	}
-	if c := p.takeLocked(peer, peer.trustedAfter(now), now); c != nil {
+
+	c := p.takeLocked(peer, peer.trustedAfter(now), now)
+	if c != nil {
 		peer.waiters[i].idle <- c
 		peer.waiters = slices.Delete(peer.waiters, i, i+1)
 	}

@@ -68,6 +68,7 @@ func (g *JoinGroup) Join(name string, addr netip.AddrPort) error {
 	if err == nil || !t.isInterrupted() || g.large.Load() <= maxTransfers {
 		return err
 	}
+
 	if !t.hasTurn {
 		g.awaitTurn(t)
 	}
@@ -85,6 +86,7 @@ func (g *JoinGroup) awaitTurn(t *transfer) {
 		case <-time.After(minStall):
 		}
 	}
+
 	t.hasTurn = true
 	g.noteProgress(t)
 }
@@ -154,7 +156,8 @@ func pacedConn(ctx context.Context, s *transport.Stream) net.Conn {
 	if !ok {
 		return s.Conn()
 	}
-	t.Conn, t.stream = s.Conn(), s
+	t.Conn = s.Conn()
+	t.stream = s
 	t.opened = time.Now()
 	return t
 }
@@ -169,7 +172,9 @@ func (t *transfer) Read(b []byte) (int, error) {
 
 func (t *transfer) Write(b []byte) (written int, err error) {
 	t.maybeAwaitTurn(t.moved + len(b))
-	chunk, growsFrom := minChunk, socketBuffer
+
+	chunk := minChunk
+	growsFrom := socketBuffer
 	for written < len(b) && err == nil {
 		var n int
 		began := time.Now()

@@ -50,6 +50,11 @@ func (e *Engine) isPeek(d *swim.Dial) bool {
 	return e.cfg.Wire.Memberlist() && d.Verify && d.First.Kind == swim.FrameOpen
 }
 
+// carriesState reports whether a frame is of a kind that has room for the application's state.
+func (e *Engine) carriesState(f *swim.Frame) bool {
+	return e.cfg.Wire.Memberlist() && (f.Kind == swim.FrameOpen || f.Kind == swim.FrameAnswer)
+}
+
 // addState adds the application's state to a push-pull. The state may be large, so if the application also gossips, it is left out of the
 // extra push-pulls that only reconcile membership lists.
 func (e *Engine) addState(f *swim.Frame, state func(join bool) []byte) {
@@ -60,7 +65,7 @@ func (e *Engine) addState(f *swim.Frame, state func(join bool) []byte) {
 	if e.cfg.Fill != nil && !f.Join {
 		e.Poll(nil) // serf ignores a leave message that arrives after the state
 	}
-	if e.cfg.Wire.Memberlist() && state != nil && (f.Kind == swim.FrameOpen || f.Kind == swim.FrameAnswer) {
+	if e.carriesState(f) && state != nil {
 		f.State = state(f.Join)
 	}
 }
@@ -71,16 +76,19 @@ const mergeWait = time.Second
 // mergeState passes a peer's state to the application, which should know the members in it first. If they are already verified, it does not
 // wait, so the frame's memory is freed soon.
 func (e *Engine) mergeState(f *swim.Frame, verified bool, merge func(state []byte, join bool)) {
-	if e.cfg.Wire.Memberlist() && merge != nil && len(f.State) > 0 && (f.Kind == swim.FrameOpen || f.Kind == swim.FrameAnswer) {
-		ctx, cancel := context.WithTimeout(context.Background(), mergeWait)
-		defer cancel()
-		_ = e.Until(ctx, func(n *node.Node) bool { return verified || !n.IsAdmitting() })
-		state := f.State
-		if len(state) <= seal.MaxKept { // the next connection reuses that buffer
-			state = bytes.Clone(state)
-		}
-		merge(state, f.Join)
+	if !e.carriesState(f) || merge == nil || len(f.State) == 0 {
+		return
 	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), mergeWait)
+	defer cancel()
+	_ = e.Until(ctx, func(n *node.Node) bool { return verified || !n.IsAdmitting() })
+
+	state := f.State
+	if len(state) <= seal.MaxKept { // the next connection reuses that buffer
+		state = bytes.Clone(state)
+	}
+	merge(state, f.Join)
 }
 
 // joinAnswerWait is how long the answer to a join waits for the joining node to be listed. It is capped at a quarter of the connection's
@@ -94,7 +102,10 @@ func (e *Engine) awaitJoiner(f, answer *swim.Frame) (listed bool) {
 		return true
 	}
 	e.awaitVerified(min(joinAnswerWait, e.streams.Limits().Timeout/4), f.Rows)
-	e.input(func(_ time.Duration, n *node.Node) { *answer, listed = n.Answer(f), listsAll(n, f.Rows) })
+	e.input(func(_ time.Duration, n *node.Node) {
+		*answer = n.Answer(f)
+		listed = listsAll(n, f.Rows)
+	})
 	return listed
 }
 
@@ -130,7 +141,8 @@ func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
 	ctx, cancel := context.WithTimeout(context.Background(), min(timing.ProbeInterval, silentJoinerWait))
 	defer cancel()
 	silent := slices.Clone(table)
-	err := e.Until(ctx, func(n *node.Node) bool { // a node that is listed as failed or left is not silent: it has yet to refute that
+	err := e.Until(ctx, func(n *node.Node) bool {
+		// A node that is listed as failed or left is not silent: it has yet to refute that.
 		silent = slices.DeleteFunc(silent, func(r repair.Row) bool {
 			return !r.State.Live() || n.Core().View().Get(r.Name).State != member.Unknown
 		})
@@ -139,6 +151,7 @@ func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return
 	}
+
 	for _, r := range silent {
 		message := "nekton: a joining node does not respond at its advertised address; check that peers can reach it"
 		if !member.Within(e.cfg.Networks, r.Addr.Addr()) {

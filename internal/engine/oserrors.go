@@ -19,6 +19,7 @@ func (e *Engine) logSendError(err error, to probe.Peer) {
 	if !e.IsMemberHost(to.Addr.Addr()) {
 		return // any host can name an unreachable address, and a joining node that does so has a warning of its own
 	}
+
 	isLasting := e.failedSends.note()
 	if isLasting && e.pace.Due("failed sends") {
 		e.cfg.Logger.Warn("nekton: sending UDP packets keeps failing", "member", to.Name, "addr", to.Addr, "error", err)
@@ -31,9 +32,11 @@ const lastingSendFailures = 5
 // failedSends tells a lasting fault from a brief one. Sends that succeed prove nothing, since a fault such as a full neighbor table affects
 // only some peers. It is safe for concurrent use.
 type failedSends struct {
-	mu      sync.Mutex // guards what follows
-	seconds int        // with a failure, since the last pause of forgetSymptomAfter
-	latest  time.Time  // when the latest of them began
+	mu sync.Mutex // guards what follows
+
+	// seconds counts the seconds with a failure since the last pause of forgetSymptomAfter. latest is when the last of them began.
+	seconds int
+	latest  time.Time
 }
 
 // note records a failure, and reports whether the fault is a lasting one.
@@ -51,9 +54,14 @@ func (f *failedSends) note() (isLasting bool) {
 	return f.seconds >= lastingSendFailures
 }
 
-// checkSystem warns, at a limited rate, of problems that last until an operator fixes them: a process of another cluster at a former
-// member's address, and failures to open or accept TCP connections.
+// checkSystem warns, at a limited rate, of problems that last until an operator fixes them.
 func (e *Engine) checkSystem() {
+	e.warnOfForeignProcess()
+	e.warnOfFailedOpens()
+}
+
+// warnOfForeignProcess logs a process of another cluster at a former member's address.
+func (e *Engine) warnOfForeignProcess() {
 	e.mu.Lock()
 	peer, found := e.node.TakeForeign()
 	e.mu.Unlock()
@@ -70,11 +78,16 @@ func (e *Engine) checkSystem() {
 		}
 		e.cfg.Logger.Warn(message, "addr", peer.Addr, "name", peer.Name)
 	}
+}
+
+// warnOfFailedOpens logs new failures to open or accept TCP connections.
+func (e *Engine) warnOfFailedOpens() {
 	t := e.Traffic()
 	before := e.failedOpens.Swap(t.StreamsFailed)
 	if t.StreamsFailed <= before {
 		return
 	}
+
 	message := "nekton: cannot accept TCP connections"
 	switch {
 	case errors.Is(t.Failure, transport.ErrListenerLost):

@@ -110,6 +110,7 @@ func (e *Engine) sendOnKept(ctx context.Context, to endpoint, f *swim.Frame) (c 
 				return nil, err
 			}
 		}
+
 		err = e.sendRequest(ctx, c, f, began)
 		if err == nil || c == dialed {
 			return c, err
@@ -123,7 +124,9 @@ const writeGrace = 20 * time.Millisecond
 // sendRequest writes a request that began at the given time. After an error the connection has ended, and the peer has not received the
 // whole request.
 func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, began time.Time) error {
-	defer c.interruptAfter(ctx)()
+	written := c.interruptAfter(ctx)
+	defer written()
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx.Err() == nil {
@@ -157,7 +160,8 @@ func (c *keptConn) interruptAfter(ctx context.Context) (written func()) {
 		}
 	})
 	return func() {
-		if !stop() {
+		stopped := stop()
+		if !stopped {
 			close(done)
 			<-decided
 		}
@@ -180,6 +184,7 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 		return response{err: context.Cause(ctx)}
 	case <-c.ctx.Done():
 	}
+
 	select {
 	case r := <-c.responses: // the response arrived before the connection ended
 		return r
@@ -201,12 +206,14 @@ func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
 	e.pool.register(c)
+
 	started := e.streams.Run(func() {
 		connected := false
 		err := e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
 			connected = true
 			e.symptoms.clear(symptom{dialFailed, to.addr})
-			c.end(e.readResponses(c, s, &hello)) // the cause is set before the socket is closed, so that a writer finds it
+			// The cause is set before the socket is closed, so that a writer finds it.
+			c.end(e.readResponses(c, s, &hello))
 			return nil
 		})
 		c.end(err)
@@ -231,6 +238,7 @@ func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Fra
 	if err := e.WriteFrame(c.framing, hello); err != nil {
 		return err
 	}
+
 	ack, err := e.readResponse(c, conn)
 	if err != nil {
 		return err
@@ -239,17 +247,23 @@ func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Fra
 		return errUnexpectedFrame
 	}
 	e.pool.noteHello(c, time.Since(greeted))
-	kept := ack.Seq == helloSeq && s.Keep(func() { e.pool.remove(c) })
+
+	kept := false
+	if ack.Seq == helloSeq {
+		kept = s.Keep(func() { e.pool.remove(c) })
+	}
 	if kept {
 		_ = conn.SetDeadline(time.Time{}) // each request has a context, and the pool limits the idle time
 	}
 	e.pool.deliver(c, response{reusable: kept})
+
 	for {
 		f, err := e.readResponse(c, conn)
 		if err != nil && f.Kind != swim.FrameRefusal {
 			return err
 		}
 		e.pool.noteResponse(c)
+
 		// Each end accepts a limited number of bytes on one connection, so it is retired well before that.
 		r := response{err: err, reusable: kept && conn.bytes.Load() < s.Limits().Stream/2}
 		if !c.abandoned.Load() {
@@ -269,6 +283,7 @@ func (e *Engine) readResponse(c *keptConn, conn *watchedConn) (f swim.Frame, err
 	if _, err := conn.in.Peek(1); err != nil {
 		return f, fmt.Errorf("the connection ended without a response: %w", err)
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.awaiting {

@@ -16,7 +16,8 @@ var ErrNoAnswer = errors.New("no response")
 
 // Ping returns the round-trip time to the named node, at the first of some addresses that responds. It tries them all at once.
 func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort) (time.Duration, error) {
-	answers, began := make(chan probe.Verdict, len(addrs)), time.Now()
+	answers := make(chan probe.Verdict, len(addrs))
+	began := time.Now()
 	e.input(func(now time.Duration, n *node.Node) {
 		for _, addr := range addrs {
 			to := probe.Peer{Name: name, Addr: addr}
@@ -24,6 +25,7 @@ func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort)
 			e.pings[to] = append(e.pings[to], answers)
 		}
 	})
+
 	for range addrs {
 		select {
 		case v := <-answers:
@@ -34,7 +36,7 @@ func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort)
 				return v.Took, nil
 			}
 			return max(1, time.Since(began)), nil // the ack was not for the first ping
-		case <-e.life.Done():
+		case <-e.ctx.Done():
 			return 0, net.ErrClosed
 		case <-ctx.Done():
 			return 0, context.Cause(ctx)

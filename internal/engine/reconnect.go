@@ -57,6 +57,7 @@ func (ns *neighbors) note(view member.View, layer seal.Layer, d *swim.Dial, err 
 		delete(ns.mismatches, d.To)
 		return
 	}
+
 	if ns.byAddr == nil {
 		ns.byAddr = map[netip.AddrPort]neighbor{}
 	}
@@ -89,10 +90,12 @@ func (e *Engine) noteKeyMismatch(why seal.Drop, from netip.AddrPort) {
 		return
 	}
 	e.Read(func(now time.Duration, n *node.Node) {
-		ns, view := &e.neighbors, n.Core().View()
+		ns := &e.neighbors
+		view := n.Core().View()
 		if view.NameAt(from) == "" {
 			return
 		}
+
 		if ns.mismatches == nil {
 			ns.mismatches = map[netip.AddrPort]time.Duration{}
 		}

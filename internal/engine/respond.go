@@ -20,15 +20,15 @@ type Request struct {
 	Waited time.Duration // how long the request was queued at the caller
 }
 
-// isForUs reports whether a request is addressed to this process. memberlist's messages name no recipient.
-func (e *Engine) isForUs(f *swim.Frame) bool {
-	us := e.Self()
-	return e.cfg.Wire.Memberlist() || f.Name == us.Name && f.Life == us.Stamp.Life
+// isForSelf reports whether a request is addressed to this process. memberlist's messages name no recipient.
+func (e *Engine) isForSelf(f *swim.Frame) bool {
+	self := e.Self()
+	return e.cfg.Wire.Memberlist() || f.Name == self.Name && f.Life == self.Stamp.Life
 }
 
-// respond returns the application's response to a request. Its kind is 0 if there is none to send.
+// respond returns the application's response to a request. Its kind is noFrame if there is none to send.
 func (e *Engine) respond(s *transport.Stream, f *swim.Frame) swim.Frame {
-	if !e.isForUs(f) {
+	if !e.isForSelf(f) {
 		e.reject(reasonProcess, s.Peer()) // the request may also be a replay
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: ErrAnother.Error()}
 	}
@@ -47,11 +47,13 @@ func (e *Engine) callApplication(s *transport.Stream, f *swim.Frame) ([]byte, er
 	if e.cfg.Serve == nil {
 		return e.cfg.Answer(f.From.Name, f.State)
 	}
+
 	b := budgetOf(f)
 	deadline := time.Now().Add(b.remaining)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	defer watchCaller(s.Conn(), cancel)()
+	stopWatching := watchCaller(s.Conn(), cancel)
+	defer stopWatching()
 	return e.cfg.Serve(ctx, Request{From: f.From.Name, Text: f.State, Due: deadline.Add(-b.transit), Waited: b.waited})
 }
 
@@ -59,13 +61,16 @@ func (e *Engine) callApplication(s *transport.Stream, f *swim.Frame) ([]byte, er
 func (e *Engine) serveSingle(s *transport.Stream, framing seal.Framing, request *swim.Frame) error {
 	e.Responses.Add()
 	defer e.Responses.Done()
+
+	// A waiting request is exempt from eviction, because the application limits those itself, and rejects the rest with a reason.
 	endExemption := func() {}
-	if !e.cfg.Wire.Memberlist() { // the application limits the requests that wait, and rejects the rest with a reason
+	if !e.cfg.Wire.Memberlist() {
 		endExemption = s.Exempt()
 	}
 	response := e.respond(s, request)
 	endExemption()
-	if response.Kind == 0 {
+
+	if response.Kind == noFrame {
 		return nil
 	}
 	return e.WriteFrame(framing, &response)
@@ -75,15 +80,23 @@ func (e *Engine) serveSingle(s *transport.Stream, framing seal.Framing, request 
 // agrees, acceptHello serves the connection until it ends, and returns true. Otherwise its caller serves one request. Only live members get
 // kept connections, so other hosts cannot use them up.
 func (e *Engine) acceptHello(s *transport.Stream, framing seal.Framing, buffers *seal.Buffers, hello *swim.Frame) (kept bool, err error) {
-	e.Read(func(_ time.Duration, n *node.Node) { kept = n.Core().View().Get(hello.From.Name).State.Live() })
-	kept = kept && e.keptInbound.TryAcquire(1)
+	var isMember bool
+	e.Read(func(_ time.Duration, n *node.Node) { isMember = n.Core().View().Get(hello.From.Name).State.Live() })
+	if isMember {
+		kept = e.keptInbound.TryAcquire(1)
+	}
 	if kept {
 		defer e.keptInbound.Release(1)
+		kept = s.Keep(s.EndIdleRead)
 	}
-	if !kept || !s.Keep(s.EndIdleRead) {
+	if !kept {
 		return false, e.WriteFrame(framing, &swim.Frame{Kind: swim.FrameAck, From: e.Self()})
 	}
-	defer s.Exempt()() // an eviction for a slot could cut off a request that is in transit
+
+	// The connection is exempt from eviction, which could cut off a request that is in transit.
+	endExemption := s.Exempt()
+	defer endExemption()
+
 	err = e.writeKept(s, framing, &swim.Frame{Kind: swim.FrameAck, From: e.Self(), Seq: helloSeq})
 	for err == nil {
 		buffers.Trim() // an idle connection must not hold large messages
@@ -100,6 +113,7 @@ func (e *Engine) serveKept(s *transport.Stream, framing seal.Framing) error {
 	}
 	e.Responses.Add()
 	defer e.Responses.Done()
+
 	var request swim.Frame
 	if err := e.parseFrame(s, b, &request, false); err != nil {
 		return err
@@ -107,8 +121,9 @@ func (e *Engine) serveKept(s *transport.Stream, framing seal.Framing) error {
 	if request.Kind != swim.FrameMessage {
 		return errUnexpectedFrame
 	}
+
 	response := e.respond(s, &request)
-	if response.Kind == 0 {
+	if response.Kind == noFrame {
 		return net.ErrClosed
 	}
 	return e.writeKept(s, framing, &response)

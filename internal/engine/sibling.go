@@ -29,7 +29,9 @@ func (e *Engine) serveForSibling(s *transport.Stream, conn net.Conn) error {
 			e.learnAddrForSibling(s, false)
 		}
 	}
-	if other := e.cfg.Other(mayStart); other != nil {
+
+	other := e.cfg.Other(mayStart)
+	if other != nil {
 		return other.serveFrames(s, conn)
 	}
 	if e.cfg.Layer.Private() { // the owner serves memberlist's wire protocol only for peers without keys
@@ -42,15 +44,18 @@ func (e *Engine) serveForSibling(s *transport.Stream, conn net.Conn) error {
 // screenForSibling reads the first frame of a connection, and reports whether it is a peer's request. It refuses a frame that the engine
 // for memberlist's wire protocol would refuse.
 func (e *Engine) screenForSibling(s *transport.Stream, conn net.Conn) (isRequest bool, err error) {
-	out, sibling := e.output(), e.cfg.OtherConfig
+	out := e.takeOutput()
 	defer e.releaseOutput(out)
+	sibling := e.cfg.OtherConfig
 	framing := sibling.Layer.Stream(&out.buffers, conn, s.Limits(), false)
 	b, err := framing.Next()
 	if err != nil {
 		return false, err
 	}
+
 	var f swim.Frame
-	if err = sibling.Wire.ParseFrame(b, &f); err != nil {
+	err = sibling.Wire.ParseFrame(b, &f)
+	if err != nil {
 		e.reject(err.Error(), s.Peer())
 	} else {
 		err = sibling.screenRows(&f, false)

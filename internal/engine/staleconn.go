@@ -84,15 +84,18 @@ func (e *Engine) takeWorking(ctx context.Context, to endpoint, from repair.Row, 
 	if c == nil || trusted {
 		return c
 	}
+
 	deadline, _ := ctx.Deadline()
 	wait := e.pool.beginPing(c, deadline)
 	ping := swim.Frame{Kind: swim.FrameMessage, From: from, Name: to.name, Life: to.life, State: []byte(pingRequest)}
-	if e.sendRequest(ctx, c, &ping, began) != nil {
+	if err := e.sendRequest(ctx, c, &ping, began); err != nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if !e.awaitResponse(ctx, c).reusable {
+	r := e.awaitResponse(ctx, c)
+	if !r.reusable {
 		return nil
 	}
 	return c
@@ -145,6 +148,7 @@ func (p *pool) noteResponse(c *keptConn) {
 	defer p.mu.Unlock()
 	c.answered = time.Now()
 	c.isPending = false
+
 	took := c.answered.Sub(c.written)
 	if c.isPing {
 		c.isPing = false

@@ -23,12 +23,14 @@ var errTooManyPings = errors.New("too many pings over TCP are unanswered")
 func (p *tcpPings) admit(to netip.AddrPort) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	held, free := 0, maxTCPPings-len(p.open)
+	held := 0
 	for _, addr := range p.open {
 		if addr == to {
 			held++
 		}
 	}
+
+	free := maxTCPPings - len(p.open)
 	if free <= maxTCPPings/2 && 4*held >= free {
 		return false
 	}

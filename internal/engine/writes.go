@@ -58,6 +58,7 @@ func (ws *writes) begin(w *write) (retry <-chan struct{}) {
 func (ws *writes) end(w *write) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
+
 	took := max(time.Since(w.began), 1)
 	if ws.fastest == 0 || took < ws.fastest {
 		ws.fastest = took
@@ -65,6 +66,7 @@ func (ws *writes) end(w *write) {
 	if took >= longWait && ws.isBlockedLocked(w) {
 		ws.isShared = !w.overtaken
 	}
+
 	for _, o := range ws.open {
 		o.overtaken = o.overtaken || o.began.Before(w.began)
 	}
@@ -72,6 +74,7 @@ func (ws *writes) end(w *write) {
 		isOutdated := o.to == w.to && o.began.Before(w.began) // one call hangs, but its address works again
 		return o == w || isOutdated
 	})
+
 	if ws.returned != nil {
 		close(ws.returned)
 		ws.returned = nil

@@ -33,6 +33,7 @@ func Listen(network Network, addr string) (transport.Transport, error) {
 	at := transport.AddrOf(streams.Addr())
 	c := &carrier{network: network, addr: at}
 	c.streams = transport.KeepListening(streams, c.listenAgain)
+
 	packets, err := network.ListenPacket("udp", at.String())
 	if errors.Is(err, errors.ErrUnsupported) {
 		return newTunnel(c), nil
@@ -76,16 +77,18 @@ type carrier struct {
 func (c *carrier) LocalAddr() netip.AddrPort { return c.addr }
 
 func (c *carrier) ReadPacket(b []byte) (int, netip.AddrPort, error) {
-	n, from, err := c.packets.ReadFrom(b)
-	for ; err != nil; n, from, err = c.packets.ReadFrom(b) {
-		if err = c.backOff(err); err != nil {
+	for {
+		n, from, err := c.packets.ReadFrom(b)
+		if err == nil {
+			c.in.Add(1)
+			c.bytesIn.Add(uint64(n))
+			return n, transport.AddrOf(from), nil
+		}
+		if err := c.backOff(err); err != nil {
 			c.shutDown.Store(true)
 			return 0, netip.AddrPort{}, err
 		}
 	}
-	c.in.Add(1)
-	c.bytesIn.Add(uint64(n))
-	return n, transport.AddrOf(from), nil
 }
 
 func (c *carrier) WritePacket(b []byte, to netip.AddrPort) error {
@@ -105,6 +108,7 @@ func (c *carrier) Accept() (net.Conn, error) {
 		if err == nil {
 			return conn, nil
 		}
+
 		if err != net.ErrClosed { // ErrClosed is expected after Close
 			c.failure.Store(&err)
 			c.failed.Add(1)
@@ -121,12 +125,15 @@ func (c *carrier) Accept() (net.Conn, error) {
 // OnExhausted sets a function to call when Accept runs out of file descriptors. See [transport.Socket.OnExhausted].
 func (c *carrier) OnExhausted(f func()) { c.exhausted.Store(&f) }
 
+// errorPause keeps a lasting error from causing a busy loop.
+const errorPause = 10 * time.Millisecond
+
 // backOff sleeps briefly after a temporary error, such as running out of file descriptors. It returns [net.ErrClosed] after Close.
 func (c *carrier) backOff(err error) error {
 	if c.closed.Load() || errors.Is(err, net.ErrClosed) {
 		return net.ErrClosed
 	}
-	time.Sleep(10 * time.Millisecond)
+	time.Sleep(errorPause)
 	return nil
 }
 

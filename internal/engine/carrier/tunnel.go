@@ -67,138 +67,161 @@ const (
 )
 
 func newTunnel(c *carrier) *tunnel {
-	l := &tunnel{carrier: c, packets: make(chan received, queueSize), streams: make(chan net.Conn), links: map[netip.AddrPort]*link{},
-		inbound: map[*link]net.Conn{}}
-	l.ctx, l.end = context.WithCancel(context.Background())
-	spawn.Go(&l.group, l.accept)
-	return l
+	t := &tunnel{
+		carrier: c,
+		packets: make(chan received, queueSize),
+		streams: make(chan net.Conn),
+		links:   map[netip.AddrPort]*link{},
+		inbound: map[*link]net.Conn{},
+	}
+	t.ctx, t.end = context.WithCancel(context.Background())
+	spawn.Go(&t.group, t.accept)
+	return t
 }
 
-func (l *tunnel) ReadPacket(b []byte) (int, netip.AddrPort, error) {
+func (t *tunnel) ReadPacket(b []byte) (int, netip.AddrPort, error) {
 	select {
-	case p := <-l.packets:
-		l.in.Add(1)
-		l.bytesIn.Add(uint64(len(p.packet)))
+	case p := <-t.packets:
+		t.in.Add(1)
+		t.bytesIn.Add(uint64(len(p.packet)))
 		return copy(b, p.packet), p.from, nil
-	case <-l.ctx.Done():
+	case <-t.ctx.Done():
 		return 0, netip.AddrPort{}, net.ErrClosed
 	}
 }
 
-func (l *tunnel) WritePacket(b []byte, to netip.AddrPort) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ctx.Err() != nil {
+func (t *tunnel) WritePacket(b []byte, to netip.AddrPort) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ctx.Err() != nil {
 		return net.ErrClosed
 	}
-	link := l.links[to]
+
+	link := t.links[to]
 	if link == nil {
 		link = newLink()
-		l.links[to] = link
-		spawn.Go(&l.group, func() {
-			defer l.drop(to, link)
-			ctx, cancel := context.WithTimeout(l.ctx, dialTimeout)
-			conn, err := l.open(ctx, to, forPackets)
-			cancel()
-			if err == nil {
-				l.carry(conn, to, link.out)
-			}
-		})
+		t.links[to] = link
+		spawn.Go(&t.group, func() { t.runOutbound(to, link) })
 	}
+
 	link.sent = time.Now()
 	select {
 	case link.out <- append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...):
-		l.out.Add(1)
-		l.bytesOut.Add(uint64(len(b)))
-	default:
+		t.out.Add(1)
+		t.bytesOut.Add(uint64(len(b)))
+	default: // the send queue is full, so the packet is dropped
 	}
 	return nil
 }
 
-func (l *tunnel) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	return l.open(ctx, to, forStream)
+// runOutbound opens a packet connection, and carries its packets until it ends.
+func (t *tunnel) runOutbound(to netip.AddrPort, link *link) {
+	defer t.drop(to, link)
+	ctx, cancel := context.WithTimeout(t.ctx, dialTimeout)
+	conn, err := t.open(ctx, to, forPackets)
+	cancel()
+	if err == nil {
+		t.carry(conn, to, link.out)
+	}
 }
 
-func (l *tunnel) open(ctx context.Context, to netip.AddrPort, use byte) (net.Conn, error) {
-	conn, err := l.carrier.Dial(ctx, to)
+func (t *tunnel) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	return t.open(ctx, to, forStream)
+}
+
+// open dials a connection, and sends its type byte.
+func (t *tunnel) open(ctx context.Context, to netip.AddrPort, connType byte) (net.Conn, error) {
+	conn, err := t.carrier.Dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // with TLS, the first write can block on the handshake
-	if _, err := conn.Write([]byte{use}); err != nil {
+
+	// With TLS, the first write can block on the handshake.
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stop()
+	if _, err := conn.Write([]byte{connType}); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil
 }
 
-// accept accepts inbound connections, and dispatches each by its type byte.
-func (l *tunnel) accept() {
+// accept accepts inbound connections until the listener is closed.
+func (t *tunnel) accept() {
 	for {
-		conn, err := l.carrier.Accept()
+		conn, err := t.carrier.Accept()
 		if err != nil {
-			l.end()
+			t.end()
 			return
 		}
-		from, link := transport.AddrOf(conn.RemoteAddr()), l.addInbound(conn)
-		spawn.Go(&l.group, func() {
-			defer l.drop(from, link)
-			defer l.closeAtEnd(conn)()
-			use := make([]byte, 1)
-			_ = conn.SetDeadline(time.Now().Add(ioTimeout))
-			_, err := io.ReadFull(conn, use)
-			_ = conn.SetDeadline(time.Time{})
-			switch {
-			case err == nil && use[0] == forStream:
-				select {
-				case l.streams <- conn:
-					return
-				case <-l.ctx.Done():
-				}
-			case err == nil && use[0] == forPackets:
-				l.mu.Lock()
-				l.links[from] = link
-				l.mu.Unlock()
-				l.carry(conn, from, link.out)
-				return
-			}
-			_ = conn.Close()
-		})
+		from := transport.AddrOf(conn.RemoteAddr())
+		link := t.addInbound(conn)
+		spawn.Go(&t.group, func() { t.runInbound(conn, from, link) })
 	}
+}
+
+// runInbound reads the type byte of a connection. It then passes the connection to Accept, or carries its packets until it ends.
+func (t *tunnel) runInbound(conn net.Conn, from netip.AddrPort, link *link) {
+	defer t.drop(from, link)
+	stop := t.closeAtEnd(conn)
+	defer stop()
+
+	connType := make([]byte, 1)
+	_ = conn.SetDeadline(time.Now().Add(ioTimeout))
+	_, err := io.ReadFull(conn, connType)
+	_ = conn.SetDeadline(time.Time{})
+
+	switch {
+	case err == nil && connType[0] == forStream:
+		select {
+		case t.streams <- conn:
+			return
+		case <-t.ctx.Done():
+		}
+	case err == nil && connType[0] == forPackets:
+		t.mu.Lock()
+		t.links[from] = link
+		t.mu.Unlock()
+		t.carry(conn, from, link.out)
+		return
+	}
+	_ = conn.Close()
 }
 
 // addInbound registers an inbound connection. At the limit, it evicts the connection that was least recently used for sending. A node
 // responds only to authenticated packets, so connections of unauthenticated peers are evicted first, oldest first.
-func (l *tunnel) addInbound(conn net.Conn) *link {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.inbound) == maxInbound {
-		least := slices.MinFunc(slices.Collect(maps.Keys(l.inbound)), func(a, b *link) int {
+func (t *tunnel) addInbound(conn net.Conn) *link {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.inbound) == maxInbound {
+		least := slices.MinFunc(slices.Collect(maps.Keys(t.inbound)), func(a, b *link) int {
 			return cmp.Or(a.sent.Compare(b.sent), a.opened.Compare(b.opened))
 		})
-		closing := l.inbound[least]
-		spawn.Go(&l.group, func() { _ = closing.Close() }) // with TLS, Close can block
-		delete(l.inbound, least)
-		l.refused.Add(1)
+		closing := t.inbound[least]
+		spawn.Go(&t.group, func() { _ = closing.Close() }) // with TLS, Close can block
+		delete(t.inbound, least)
+		t.refused.Add(1)
 	}
 	link := newLink()
-	l.inbound[link] = conn
+	t.inbound[link] = conn
 	return link
 }
 
-func (l *tunnel) Accept() (net.Conn, error) {
+func (t *tunnel) Accept() (net.Conn, error) {
 	select {
-	case conn := <-l.streams:
+	case conn := <-t.streams:
 		return conn, nil
-	case <-l.ctx.Done():
+	case <-t.ctx.Done():
 		return nil, net.ErrClosed
 	}
 }
 
 // carry sends and receives packets on conn until it fails or idleTimeout expires.
-func (l *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
-	defer l.closeAtEnd(conn)()
+func (t *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
+	stop := t.closeAtEnd(conn)
+	defer stop()
+
 	over := make(chan struct{})
-	spawn.Go(&l.group, func() {
+	spawn.Go(&t.group, func() {
 		defer conn.Close()
 		for {
 			select {
@@ -213,6 +236,7 @@ func (l *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 		}
 	})
 	defer close(over)
+
 	head := make([]byte, 2)
 	for {
 		_ = conn.SetReadDeadline(time.Now().Add(idleTimeout))
@@ -224,32 +248,32 @@ func (l *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 			return
 		}
 		select {
-		case l.packets <- received{packet.Bytes(), peer}:
-		default: // the receive queue is full: drop the packet
+		case t.packets <- received{packet.Bytes(), peer}:
+		default: // the receive queue is full, so the packet is dropped
 		}
 	}
 }
 
 // closeAtEnd arranges for conn to be closed when the transport closes. Calling stop cancels that.
-func (l *tunnel) closeAtEnd(conn net.Conn) (stop func() bool) {
-	return context.AfterFunc(l.ctx, func() { _ = conn.Close() })
+func (t *tunnel) closeAtEnd(conn net.Conn) (stop func() bool) {
+	return context.AfterFunc(t.ctx, func() { _ = conn.Close() })
 }
 
 // drop unregisters a link.
-func (l *tunnel) drop(peer netip.AddrPort, link *link) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.inbound, link)
-	if l.links[peer] == link {
-		delete(l.links, peer)
+func (t *tunnel) drop(peer netip.AddrPort, link *link) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.inbound, link)
+	if t.links[peer] == link {
+		delete(t.links, peer)
 	}
 }
 
-func (l *tunnel) Close() error {
-	l.mu.Lock()
-	l.end()
-	l.mu.Unlock()
-	err := l.carrier.Close()
-	l.group.Wait()
+func (t *tunnel) Close() error {
+	t.mu.Lock()
+	t.end()
+	t.mu.Unlock()
+	err := t.carrier.Close()
+	t.group.Wait()
 	return err
 }

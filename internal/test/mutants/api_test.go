@@ -23,9 +23,9 @@ var apiMutants = []mutant{
 	{"gossip: overrides cause no recount", "gossip.TestSimulation", "gossip/start.go",
 		"q.HandleEvent(now, types.UPDATE_CLUSTER_SIZE)", ""},
 	{"gossip: a node joins itself on memberlist's protocol", "gossip.TestAConnectionToItselfIsNoJoinBesideOriginals",
-		"internal/engine/learnaddr.go", "if !e.guest {", "if true {"},
+		"internal/engine/learnaddr.go", "if !e.isSibling {", "if true {"},
 	{"the addresses of a failing name stay trusted", "gossip.TestAStrangerIsRejectedAtTheAddressOfAFailingName",
-		"internal/engine/seeds/seeds.go", "p.isStale = true", ""},
+		"internal/engine/seeds/seeds.go", "h.isStale = true", ""},
 	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",
 		" || size > maxSnappy*len(packed)", ""},
 }
