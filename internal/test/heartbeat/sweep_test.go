@@ -137,7 +137,7 @@ func TestAChangeThatWaitsForItsBatchCausesNoPushPull(t *testing.T) {
 }
 
 // A push-pull can fetch a change ahead of its batch, which is then gossiped. If that gossip made every node start a push-pull, one of those
-// would fetch the next change, and so on without end. About two runs in five would get there.
+// would bring the next change, and so on without end.
 func TestSteadyBatchesNeedNoPushPulls(t *testing.T) {
 	testkit.SkipIfShort(t)
 	runs := 2
