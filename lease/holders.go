@@ -48,7 +48,7 @@ func (l *Leases) watchClock(ctx context.Context) {
 		pause := untilWoken
 		for h := range l.holders.all() {
 			h.stopIfExpired(now)
-			pause = min(pause, h.ttl/100)
+			pause = min(pause, h.clockCheckInterval())
 		}
 		return pause
 	})

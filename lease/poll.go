@@ -10,7 +10,7 @@ import (
 // pollAll returns nil if a quorum would grant the lease, like the pre-vote of Raft. So a candidate that cannot win takes no grants away
 // from one that can: it reaches too few voters, or too few that are past their quiet period, or is too slow for two rounds.
 func (c *candidate) pollAll(ctx context.Context, voters []string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.usable()/2)
+	ctx, cancel := context.WithTimeout(ctx, c.pollTimeout())
 	defer cancel()
 	began := time.Now()
 	if err := c.poll(ctx, voters, voters); err != nil {
@@ -28,7 +28,7 @@ func (c *candidate) pollOne(ctx context.Context, voters []string) error {
 		return err
 	}
 	defer leave()
-	ctx, cancel := context.WithTimeout(ctx, c.ttl/10)
+	ctx, cancel := context.WithTimeout(ctx, c.voterPollTimeout())
 	defer cancel()
 	return c.poll(ctx, voters, []string{c.voterToPoll(voters)})
 }
@@ -37,7 +37,7 @@ func (c *candidate) pollOne(ctx context.Context, voters []string) error {
 func (c *candidate) poll(ctx context.Context, voters, asked []string) error {
 	r := c.request(voters, pollTerm)
 	r.To = newID() // under the candidate's own ID, a delayed poll would cut a grant short
-	_, err := c.collect(ctx, r, asked, c.ttl/10)
+	_, err := c.collect(ctx, r, asked, c.pollGrace())
 	if err == nil {
 		time.Sleep(time.Microsecond) // lets the poll's grant expire, also in virtual time
 	}
@@ -51,7 +51,7 @@ func (c *candidate) poll(ctx context.Context, voters, asked []string) error {
 func (c *candidate) voterToPoll(voters []string) string {
 	turn := uint64(crc32.ChecksumIEEE([]byte(c.name)))
 	if _, isAnnounced := c.node.LeaseHint(c.name); !isAnnounced {
-		turn += uint64(c.clock().wall / (c.ttl / 10))
+		turn += uint64(c.clock().wall / c.pollTurnTime())
 	} else if slices.Contains(voters, c.node.Name()) {
 		return c.node.Name()
 	}
