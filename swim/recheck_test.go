@@ -116,7 +116,9 @@ func TestAPartitionThatEndsOnceItIsDetectedRaisesFewSuspicions(t *testing.T) {
 		for _, side := range sides {
 			g := groupIn(t, w, size, side)
 			cutOff := names(0, side-1)
-			crosses := func(x, y *network.Host) bool { return slices.Contains(cutOff, x.Name) != slices.Contains(cutOff, y.Name) }
+			crosses := func(x, y *network.Host) bool {
+				return slices.Contains(cutOff, x.Name) != slices.Contains(cutOff, y.Name)
+			}
 			heal := g.Break(network.Fault{Between: crosses, Lose: 1})
 			lasted := g.dof("expect n0..n%d hold n%d..n%d dead within 2m", side-1, side, size-1)
 			lasted += g.dof("expect n%d..n%d hold n0..n%d dead within 2m", side, size-1, side-1)
