@@ -16,6 +16,7 @@ import (
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
@@ -101,9 +102,9 @@ func (in *Inspector) runTrial(ctx context.Context, m *member.Member) (t trial) {
 	}
 
 	var pings sync.WaitGroup
-	goIn(&pings, func() { t.smallAcks = in.pingUDP(ctx, m, false, func() {}) })
-	goIn(&pings, func() { t.largeAcks = in.pingUDP(ctx, m, true, sync.OnceFunc(pass)) })
-	goIn(&pings, func() {
+	spawn.Go(&pings, func() { t.smallAcks = in.pingUDP(ctx, m, false, func() {}) })
+	spawn.Go(&pings, func() { t.largeAcks = in.pingUDP(ctx, m, true, sync.OnceFunc(pass)) })
+	spawn.Go(&pings, func() {
 		select {
 		case <-ctx.Done():
 		case <-time.After(smallTCPDelay):
