@@ -31,7 +31,7 @@
 //	respond.go         the receiver's side
 //	persistent.go      persistent connections, which the code calls kept
 //	pool.go            the pool of those that are idle
-//	handover.go        a request that is dialing takes a connection that becomes idle sooner
+//	handover.go        a request that waits for a dial or a ping takes a connection that becomes idle sooner
 //	staleconn.go       detecting the idle connections that a firewall has dropped
 //	cancellation.go    how a caller's deadline or cancellation reaches the receiver
 //

@@ -7,9 +7,10 @@ import (
 )
 
 // A new connection takes two round trips, and a busy one is often free sooner. So a request that dials also waits for the pool, and takes
-// the connection that is ready first. Its dial then goes on for later requests, as in net/http's Transport.
+// the connection that is ready first. Its dial then goes on for later requests, as in net/http's Transport. The same holds for a request
+// that waits for a ping on a discredited connection.
 
-// A waiter is a request that is dialing.
+// A waiter is a request that is dialing, or waiting for a ping.
 type waiter struct {
 	deadline time.Time      // zero if there is none
 	idle     chan *keptConn // capacity 1; the pool sends at most one connection
@@ -17,9 +18,7 @@ type waiter struct {
 
 // awaitFirstReady returns a connection that is being dialed, or another one to its peer that becomes idle sooner.
 func (e *Engine) awaitFirstReady(ctx context.Context, dialed *keptConn) (*keptConn, error) {
-	deadline, _ := ctx.Deadline()
-	w := &waiter{deadline: deadline, idle: make(chan *keptConn, 1)}
-	e.pool.addWaiter(dialed.peer, w)
+	w := e.pool.addWaiter(ctx, dialed.peer)
 	defer e.pool.removeWaiter(dialed.peer, w)
 
 	select {
@@ -36,11 +35,15 @@ func (e *Engine) awaitFirstReady(ctx context.Context, dialed *keptConn) (*keptCo
 	}
 }
 
-func (p *pool) addWaiter(peer *peer, w *waiter) {
+// addWaiter begins the wait of the request that ctx belongs to.
+func (p *pool) addWaiter(ctx context.Context, peer *peer) *waiter {
+	deadline, _ := ctx.Deadline()
+	w := &waiter{deadline: deadline, idle: make(chan *keptConn, 1)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	peer.waiters = append(peer.waiters, w)
 	p.handOverLocked(peer) // A connection may have become idle since the request looked for one.
+	return w
 }
 
 // removeWaiter ends a wait, and takes back a connection that the request has not received.

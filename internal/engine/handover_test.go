@@ -41,6 +41,29 @@ func TestARequestTakesAConnectionThatBecomesIdleWhileItDials(t *testing.T) {
 	}
 }
 
+// Responses of a slow handler have discredited all idle connections. One request has got past its ping, and is answered half a round trip
+// after the next has sent its own.
+func TestARequestTakesAConnectionThatBecomesIdleWhileItWaitsForAPing(t *testing.T) {
+	withPair(t, func(p *pair) {
+		p.mustAsk(10, time.Second)
+		for range 3 { // The second request finds that the alarm was false, so later ones wait for their pings.
+			_ = p.askWithin(100*time.Millisecond, time.Second)
+		}
+		dialed := p.dialed.Load()
+
+		go p.mustAsk(1, 0)
+		time.Sleep(3 * latency)
+		began := time.Now()
+		p.mustAsk(1, time.Microsecond)
+		if took, want := time.Since(began), 3*latency+time.Microsecond; took != want {
+			p.Errorf("the request took %v, want %v", took, want)
+		}
+		time.Sleep(2 * time.Second)
+		p.mustAsk(int(dialed), time.Second) // One of these uses the connection whose ping was left behind.
+		p.expectConns(dialed, dialed)
+	})
+}
+
 func TestARequestTakesAnIdleConnectionOnlyWithARoundTripLeft(t *testing.T) {
 	withPair(t, func(p *pair) {
 		p.mustAsk(1, 0)

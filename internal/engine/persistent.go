@@ -175,12 +175,7 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case r := <-c.responses:
 		return r
 	case <-ctx.Done():
-		if ctx.Err() == context.DeadlineExceeded {
-			e.pool.noteTimeout(c)
-		} else {
-			e.pool.hangUpLater(c)
-		}
-		e.pool.abandon(c)
+		e.pool.giveUp(ctx, c)
 		return response{err: context.Cause(ctx)}
 	case <-c.ctx.Done():
 	}
@@ -192,6 +187,16 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 		e.pool.noteEnd(c)
 		return response{err: context.Cause(c.ctx)}
 	}
+}
+
+// giveUp abandons a connection because ctx has ended before its response has arrived.
+func (p *pool) giveUp(ctx context.Context, c *keptConn) {
+	if ctx.Err() == context.DeadlineExceeded {
+		p.noteTimeout(c)
+	} else {
+		p.hangUpLater(c)
+	}
+	p.abandon(c)
 }
 
 // abandon adds a connection whose next response no caller waits for.

@@ -29,7 +29,7 @@ const responseSlack = 10 * time.Millisecond
 // A peer is what the pool knows about an endpoint while it has connections to it.
 type peer struct {
 	conns      []*keptConn   // the connections that are open or being dialed
-	waiters    []*waiter     // the requests that are dialing, oldest first
+	waiters    []*waiter     // oldest first
 	roundTrip  time.Duration // that of the connection which has answered last
 	broken     time.Time     // when a connection last ended while its response was pending
 	falseAlarm time.Time     // when a discredited connection last answered a ping
@@ -91,14 +91,31 @@ func (e *Engine) takeWorking(ctx context.Context, to endpoint, from repair.Row, 
 	if err := e.sendRequest(ctx, c, &ping, began); err != nil {
 		return nil
 	}
+	return e.awaitPing(ctx, c, wait)
+}
 
+// awaitPing returns a connection once it has answered its ping, or another one to its peer that becomes idle sooner. It returns nil if
+// neither happens within wait.
+func (e *Engine) awaitPing(ctx context.Context, pinged *keptConn, wait time.Duration) *keptConn {
+	w := e.pool.addWaiter(ctx, pinged.peer)
+	defer e.pool.removeWaiter(pinged.peer, w)
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	r := e.awaitResponse(ctx, c)
-	if !r.reusable {
-		return nil
+
+	select {
+	case r := <-pinged.responses:
+		if r.reusable {
+			return pinged
+		}
+	case c := <-w.idle:
+		e.pool.abandon(pinged)
+		return c
+	case <-pinged.ctx.Done():
+		e.pool.noteEnd(pinged)
+	case <-ctx.Done():
+		e.pool.giveUp(ctx, pinged)
 	}
-	return c
+	return nil
 }
 
 // beginPing marks the next request on a connection as a ping, and returns how long its response is worth waiting for. The deadline is
