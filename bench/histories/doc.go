@@ -7,6 +7,6 @@
 //
 // A seed fixes the steps of a history, but not a library's own random choices. Repeat a failing seed with -count.
 //
-// history_test.go has the steps, delegates_test.go and process_test.go the laws, and main_test.go the exemptions. serf_test.go
-// plays fixed histories under real serf.
+// history_test.go has the steps, and main_test.go the exemptions. delegates_test.go, process_test.go and gossip_test.go have the laws.
+// serf_test.go plays fixed histories under real serf.
 package histories

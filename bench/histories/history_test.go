@@ -42,6 +42,7 @@ type history struct {
 	hidden   map[string]time.Time // the members that have departed during a partition, and when it has settled
 	sent     map[string]string    // the receiver of each user message; empty for a broadcast
 	broken   map[string]string    // the first breach of each law
+	traced   *trace               // nil unless a step follows an update
 }
 
 func newHistory(t *testing.T, seed uint64, isMixed bool) *history {
@@ -193,12 +194,7 @@ func (h *history) updateAfterRejoin() {
 	p := h.startOn(old.identity, false)
 	h.running[0] = p
 	p.join(peers[0])
-	p.update(h.newText("m"))
-	time.Sleep(5 * time.Second)
-	h.locked(func() {
-		stale := slices.DeleteFunc(slices.Clone(peers), func(q *process) bool { return q.listed[p.name] == p.show() })
-		h.require(len(stale) <= 1, "an update right after a rejoin spreads by gossip", p, stale) // gossip can miss a member
-	})
+	p.checkUpdateSpreads()
 }
 
 // cutOff separates some members from the others for a while, and returns them before that ends. One of them changes its metadata.

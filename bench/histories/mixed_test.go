@@ -28,7 +28,7 @@ func createDropIn(p *process, socket transport.Transport) (list, error) {
 	c.Name, c.LogOutput, c.EnableCompression = p.name, io.Discard, false
 	c.Delegate, c.Events, c.Merge, c.Alive, c.Conflict, c.Ping = d, d, d, d, d, d
 	c.DelegateProtocolMax, c.DelegateProtocolVersion = stepsPerSeed, p.version
-	c.Transport, c.RequireNodeNames = newWire[dropin.Packet, dropin.Address](socket, p.checkName), true
+	c.Transport, c.RequireNodeNames = newWire[dropin.Packet, dropin.Address](socket, p), true
 	m, err := dropin.Create(c)
 	return dropInList{m}, err
 }

@@ -74,7 +74,7 @@ func (h *history) startOn(id identity, switches bool) *process {
 		c.Name, c.LogOutput, c.EnableCompression = p.name, io.Discard, false
 		c.Delegate, c.Events, c.Merge, c.Alive, c.Conflict, c.Ping = p, p, p, p, p, p
 		c.DelegateProtocolMax, c.DelegateProtocolVersion = stepsPerSeed, p.version
-		c.Transport, c.RequireNodeNames = newWire[memberlist.Packet, memberlist.Address](socket, p.checkName), true
+		c.Transport, c.RequireNodeNames = newWire[memberlist.Packet, memberlist.Address](socket, p), true
 		c.DeadNodeReclaimTime = time.Second
 		p.addSelection(c)
 		p.list, err = memberlist.Create(c)

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
+	"github.com/nekton-go/nekton/bench/internal/wire"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/transport/network"
 )
@@ -48,7 +49,7 @@ func (f fleet) start(host int, change func(*serf.Config)) *serf.Serf {
 		change(c)
 	}
 	c.MemberlistConfig.LogOutput, c.MemberlistConfig.EnableCompression = c.LogOutput, false
-	c.MemberlistConfig.Transport = newWire[memberlist.Packet, memberlist.Address](socket, func(address, string) {})
+	c.MemberlistConfig.Transport = wire.New[memberlist.Packet](socket)
 	agent, err := serf.Create(c)
 	if err != nil {
 		f.Fatal(err)
