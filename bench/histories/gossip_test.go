@@ -3,6 +3,7 @@ package histories
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -22,8 +23,8 @@ func (p *process) notePacket(packet []byte, to string) {
 	})
 }
 
-// checkUpdateSpreads changes the metadata, and checks each hop of its gossip. The number of members that get it is no law, because gossip
-// draws its targets at random: memberlist misses two members of a small cluster about once in 2,000 times.
+// checkUpdateSpreads changes the metadata, and checks each hop of its gossip. With the drop-in, at most one member may miss the update.
+// memberlist alone does not keep that law: it draws its targets at random, and missed two members in 6 of 8,000 trials.
 func (p *process) checkUpdateSpreads() {
 	const transmissions = 4 // the default RetransmitMult, and thus the least that memberlist sends
 	h := p.h
@@ -43,6 +44,11 @@ func (p *process) checkUpdateSpreads() {
 				h.require(q.listed[p.name] == p.show(), "a member that is sent an update lists it", p, q)
 				h.require(t.sent[q] >= transmissions, "a member that is sent an update passes it on", p, q, t.sent[q])
 			}
+		}
+
+		if h.isMixed || isBuiltWithDropIn() {
+			stale := slices.DeleteFunc(slices.Clone(h.running), func(q *process) bool { return q.listed[p.name] == p.show() })
+			h.require(len(stale) <= 1, "an update right after a rejoin spreads by gossip", p, stale)
 		}
 	})
 }
