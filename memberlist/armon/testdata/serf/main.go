@@ -1,5 +1,5 @@
 // This application runs two serf agents with a sink and labels from armon/go-metrics, as Consul does. It fails unless the metrics of
-// both serf and memberlist reach that sink. .ci/alone builds it.
+// both serf and memberlist reach that sink. .ci/installs builds it.
 package main
 
 import (
