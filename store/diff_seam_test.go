@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/nekton-go/nekton/internal/diffstore"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -15,34 +16,34 @@ func TestAKeyDeltaHasWhatTheReplicaLacksOfOneKey(t *testing.T) {
 	touch(t, owner)
 	held := diffstore.Open(replica).Held("o", "0")
 	delta := sender.KeyDelta("o", "0", held, 100)
-	expect(t, "the level of the delta", levelOfDelta(delta), diffstore.AnySize)
+	testkit.Expect(t, "the level of the delta", levelOfDelta(delta), diffstore.AnySize)
 	_, err := mergeDiffs(replica, delta)
-	expect(t, "the error", err, nil)
+	testkit.Expect(t, "the error", err, nil)
 	for key, want := range map[types.StoreKey]byte{"0": 'y', "1": 'x'} {
 		value, _ := replica.Get("o", key)
-		expect(t, "the first byte of "+string(key), value[0], want)
+		testkit.Expect(t, "the first byte of "+string(key), value[0], want)
 	}
-	expect(t, "the replica knows of the other change", replica.Lacks("o"), true)
+	testkit.Expect(t, "the replica knows of the other change", replica.Lacks("o"), true)
 
-	expect(t, "a replica without a base gets the value", len(sender.KeyDelta("o", "0", 0, unlimited)) > 1000, true)
-	expect(t, "the bytes in just enough room", len(sender.KeyDelta("o", "0", held, len(delta))), len(delta))
-	expect(t, "the bytes in too little room", len(sender.KeyDelta("o", "0", held, len(delta)-1)), 0)
-	expect(t, "the bytes for the latest version", len(sender.KeyDelta("o", "0", 3, unlimited)), 0)
-	expect(t, "the bytes for an unknown key", len(sender.KeyDelta("o", "unknown", 0, unlimited)), 0)
-	expect(t, "the bytes for an unknown owner", len(sender.KeyDelta("unknown", "0", 0, unlimited)), 0)
+	testkit.Expect(t, "a replica without a base gets the value", len(sender.KeyDelta("o", "0", 0, unlimited)) > 1000, true)
+	testkit.Expect(t, "the bytes in just enough room", len(sender.KeyDelta("o", "0", held, len(delta))), len(delta))
+	testkit.Expect(t, "the bytes in too little room", len(sender.KeyDelta("o", "0", held, len(delta)-1)), 0)
+	testkit.Expect(t, "the bytes for the latest version", len(sender.KeyDelta("o", "0", 3, unlimited)), 0)
+	testkit.Expect(t, "the bytes for an unknown key", len(sender.KeyDelta("o", "unknown", 0, unlimited)), 0)
+	testkit.Expect(t, "the bytes for an unknown owner", len(sender.KeyDelta("unknown", "0", 0, unlimited)), 0)
 }
 
 func TestHasDiffFollowsTheLatestChange(t *testing.T) {
 	owner := newStore(t, "o")
 	s := diffstore.Open(owner)
-	expect(t, "an unknown owner", s.HasDiff("unknown"), false)
-	expect(t, "an empty map", s.HasDiff("o"), false)
+	testkit.Expect(t, "an unknown owner", s.HasDiff("unknown"), false)
+	testkit.Expect(t, "an empty map", s.HasDiff("o"), false)
 	setPrepared(t, owner, "k", make([]byte, 500))
-	expect(t, "a first value", s.HasDiff("o"), false)
+	testkit.Expect(t, "a first value", s.HasDiff("o"), false)
 	touch(t, owner)
-	expect(t, "a small change", s.HasDiff("o"), true)
+	testkit.Expect(t, "a small change", s.HasDiff("o"), true)
 	set(t, owner, "other", "1")
-	expect(t, "a later change without a difference", s.HasDiff("o"), false)
+	testkit.Expect(t, "a later change without a difference", s.HasDiff("o"), false)
 }
 
 func TestAKeyIsHeldUpToItsOwnVersionOrThatOfTheReplica(t *testing.T) {
@@ -50,9 +51,9 @@ func TestAKeyIsHeldUpToItsOwnVersionOrThatOfTheReplica(t *testing.T) {
 	merge(t, replica, raw("o", 4, 5, false, "c", 5, []byte("1")))
 	s := diffstore.Open(replica)
 	for key, want := range map[types.StoreKey]uint64{"a": 2, "c": 5, "unknown": 2} {
-		expect(t, "the version of "+string(key), s.Held("o", key), want)
+		testkit.Expect(t, "the version of "+string(key), s.Held("o", key), want)
 	}
-	expect(t, "the version of an unknown owner", s.Held("unknown", "a"), 0)
+	testkit.Expect(t, "the version of an unknown owner", s.Held("unknown", "a"), 0)
 }
 
 func TestSkippedYieldsOnlyTheDifferencesThatWereNotApplied(t *testing.T) {
@@ -66,12 +67,12 @@ func TestSkippedYieldsOnlyTheDifferencesThatWereNotApplied(t *testing.T) {
 		_, _ = mergeDiffs(replica, delta)
 		return fmt.Sprint(maps.Collect(diffstore.Open(replica).Skipped(delta)))
 	}
-	expect(t, "without the bases", skipped(delta), "map[0:5 1:6]")
-	expect(t, "a truncated delta", skipped(delta[:len(delta)-1]), "map[]")
+	testkit.Expect(t, "without the bases", skipped(delta), "map[0:5 1:6]")
+	testkit.Expect(t, "a truncated delta", skipped(delta[:len(delta)-1]), "map[]")
 	for key := range diffstore.Open(replica).Skipped(delta) {
-		expect(t, "the first key", key, "1")
+		testkit.Expect(t, "the first key", key, "1")
 		break
 	}
-	expect(t, "the bases", skipped(lost), "map[]")
-	expect(t, "with the bases", skipped(delta), "map[]")
+	testkit.Expect(t, "the bases", skipped(lost), "map[]")
+	testkit.Expect(t, "with the bases", skipped(delta), "map[]")
 }

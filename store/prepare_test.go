@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -23,21 +24,21 @@ func rewrite(owner *Store, key types.StoreKey, serial int) error {
 // syncedPair returns an owner of a large value, and a replica that has it.
 func syncedPair(t *testing.T) (owner, replica *Store) {
 	owner = ownerOf(t)
-	expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
+	testkit.Expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
 	return owner, replicaOf(t, news(owner))
 }
 
 func TestGossipCarriesOnlyTheDifferenceSinceTheLastRound(t *testing.T) {
 	owner, replica := syncedPair(t)
 	for serial := 1; serial <= 50; serial++ {
-		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		testkit.Expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
 		delta := owner.AppendNewsDiffs(nil, "o", 1, unlimited)
 		budget := MaxDelta
 		if _, err := replica.MergeDiffs(delta, true, &budget); err != nil || len(delta) > 100 {
 			t.Fatalf("change %d takes %d bytes, and the error is %v", serial, len(delta), err)
 		}
 	}
-	expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
+	testkit.Expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
 }
 
 func TestARebuiltValueIsStoredWithoutACopy(t *testing.T) {
@@ -45,7 +46,7 @@ func TestARebuiltValueIsStoredWithoutACopy(t *testing.T) {
 	owner, replica := syncedPair(t)
 	var deltas [][]byte
 	for serial := 1; serial <= changes; serial++ {
-		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		testkit.Expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
 		deltas = append(deltas, owner.AppendNewsDiffs(nil, "o", 1, unlimited))
 	}
 	var before, after runtime.MemStats
@@ -53,11 +54,11 @@ func TestARebuiltValueIsStoredWithoutACopy(t *testing.T) {
 	for _, delta := range deltas {
 		budget := MaxDelta
 		_, err := replica.MergeDiffs(delta, false, &budget)
-		expect(t, "the error of the merge", err, nil)
+		testkit.Expect(t, "the error of the merge", err, nil)
 		clear(delta) // The caller may reuse it.
 	}
 	runtime.ReadMemStats(&after)
-	expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
+	testkit.Expect(t, "the replica has the value", show(replica, "o") == show(owner, "o"), true)
 	if each := (after.TotalAlloc - before.TotalAlloc) / changes; each >= 2*size {
 		t.Errorf("a change of a value of %d bytes allocates %d", size, each)
 	}
@@ -65,10 +66,10 @@ func TestARebuiltValueIsStoredWithoutACopy(t *testing.T) {
 
 func TestADifferenceIsKeptUntilTheSecondExpiry(t *testing.T) {
 	owner, replica := syncedPair(t)
-	expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
+	testkit.Expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
 	for _, want := range []bool{true, false} {
 		owner.ExpireDiffs()
-		expect(t, "the delta is small", len(owner.AppendDeltaDiffs(nil, "o", replica.AppendDigest(nil, "o"))) < 100, want)
+		testkit.Expect(t, "the delta is small", len(owner.AppendDeltaDiffs(nil, "o", replica.AppendDigest(nil, "o"))) < 100, want)
 	}
 }
 
@@ -76,7 +77,7 @@ func TestAMissedDifferenceIsAGapAndADuplicateCostsNothing(t *testing.T) {
 	owner, replica := syncedPair(t)
 	var deltas [][]byte
 	for serial := 1; serial <= 2; serial++ {
-		expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
+		testkit.Expect(t, "the error of the change", rewrite(owner, "k", serial), nil)
 		deltas = append(deltas, owner.AppendNewsDiffs(nil, "o", 1, unlimited))
 	}
 	for _, step := range []struct {
@@ -85,9 +86,9 @@ func TestAMissedDifferenceIsAGapAndADuplicateCostsNothing(t *testing.T) {
 	}{{1, false, true}, {0, true, true}, {1, true, false}, {1, false, false}} {
 		budget := MaxDelta
 		_, err := replica.MergeDiffs(deltas[step.delta], true, &budget)
-		expect(t, fmt.Sprintf("%+v: the error", step), err, nil)
-		expect(t, fmt.Sprintf("%+v: rebuilt", step), budget < MaxDelta, step.rebuilt)
-		expect(t, fmt.Sprintf("%+v: lacks", step), replica.Lacks("o"), step.lacks)
+		testkit.Expect(t, fmt.Sprintf("%+v: the error", step), err, nil)
+		testkit.Expect(t, fmt.Sprintf("%+v: rebuilt", step), budget < MaxDelta, step.rebuilt)
+		testkit.Expect(t, fmt.Sprintf("%+v: lacks", step), replica.Lacks("o"), step.lacks)
 	}
 }
 
@@ -97,18 +98,18 @@ func TestADifferenceFromAnotherValueIsReportedAndSkipped(t *testing.T) {
 	set(t, impostor, "k", strings.Repeat("x", 8000))
 	replica := replicaOf(t, news(impostor))
 	budget := MaxDelta
-	expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
+	testkit.Expect(t, "the error of the change", rewrite(owner, "k", 1), nil)
 	_, err := replica.MergeDiffs(owner.AppendNewsDiffs(nil, "o", 1, unlimited), true, &budget)
-	expect(t, "the error is ErrMalformed", errors.Is(err, ErrMalformed), true)
-	expect(t, "the replica lacks the change", replica.Lacks("o"), true)
+	testkit.Expect(t, "the error is ErrMalformed", errors.Is(err, ErrMalformed), true)
+	testkit.Expect(t, "the replica lacks the change", replica.Lacks("o"), true)
 }
 
 func TestAPreparedValueIsSubjectToTheLimits(t *testing.T) {
 	owner := newStoreWith(t, Config{Self: "o", MaxValue: 8000})
-	expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
+	testkit.Expect(t, "the error of the first change", rewrite(owner, "k", 0), nil)
 	value, _ := owner.Get("o", "k")
 	err := owner.Map("o").Prepare("k", slices.Concat(value, []byte("x")))(owner, wall)
-	expect(t, "the error is ErrValueTooLarge", errors.Is(err, ErrValueTooLarge), true)
+	testkit.Expect(t, "the error is ErrValueTooLarge", errors.Is(err, ErrValueTooLarge), true)
 }
 
 // Kept differences count with their key, so 17 changes of this one would exceed the limit of 16 MiB if each counted anew.
@@ -117,9 +118,9 @@ func TestRepeatedChangesDoNotUseUpTheRoomForDifferences(t *testing.T) {
 	owner := newStoreWith(t, Config{Self: "o", MaxKey: len(key)})
 	for serial := range 20 {
 		owner.Retire("o")
-		expect(t, "the error of the change", rewrite(owner, key, serial), nil)
+		testkit.Expect(t, "the error of the change", rewrite(owner, key, serial), nil)
 	}
-	expect(t, "the last change is a difference", len(owner.AppendNewsDiffs(nil, "o", 1, unlimited)) < len(key)+100, true)
+	testkit.Expect(t, "the last change is a difference", len(owner.AppendNewsDiffs(nil, "o", 1, unlimited)) < len(key)+100, true)
 }
 
 // A step is its base version, the distance to its own version, and a difference with its length. The version 0 marks an entry with steps.
@@ -140,7 +141,7 @@ func TestADeltaWithMalformedStepsIsRejectedWhole(t *testing.T) {
 			if !errors.Is(err, test.err) {
 				t.Errorf("got the error %v, want %v", err, test.err)
 			}
-			expect(t, "the replica", show(replica, "o"), test.replica)
+			testkit.Expect(t, "the replica", show(replica, "o"), test.replica)
 		})
 	}
 }

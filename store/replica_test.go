@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -17,7 +18,7 @@ func TestAReplicaPassesOnADeletionWhoseTombstoneIsGone(t *testing.T) {
 	discardDeletions(t, owner)
 	repair(t, owner, first, "o")
 	repair(t, first, second, "o")
-	expect(t, "the second replica", show(second, "o"), "kept=1")
+	testkit.Expect(t, "the second replica", show(second, "o"), "kept=1")
 }
 
 func TestAReplicaDiscardsOldTombstonesToo(t *testing.T) {
@@ -27,21 +28,21 @@ func TestAReplicaDiscardsOldTombstonesToo(t *testing.T) {
 		owner.Delete(wall, types.StoreKey(fmt.Sprint(i)))
 		merge(t, replica, news(owner))
 	}
-	expect(t, "the size of the replica", replica.Size("o"), owner.Size("o"))
+	testkit.Expect(t, "the size of the replica", replica.Size("o"), owner.Size("o"))
 }
 
 func TestAReplicaKeepsItsOwnCopyOfADelta(t *testing.T) {
 	delta := news(ownerOf(t, "a"))
 	replica := replicaOf(t, delta)
 	clear(delta)
-	expect(t, "the replica", show(replica, "o"), "a=1")
+	testkit.Expect(t, "the replica", show(replica, "o"), "a=1")
 }
 
 func TestADeltaOmitsWhatTheReplicaHas(t *testing.T) {
 	owner := ownerOf(t, "a")
 	digest := replicaOf(t, news(owner)).AppendDigest(nil, "o")
 	set(t, owner, "b", "1")
-	expect(t, "the entries of the delta", show(replicaOf(t, owner.AppendDelta(nil, "o", digest)), "o"), "b=1")
+	testkit.Expect(t, "the entries of the delta", show(replicaOf(t, owner.AppendDelta(nil, "o", digest)), "o"), "b=1")
 }
 
 func TestAFullStoreAcceptsChangesButDoesNotFetchWhatItHasRejected(t *testing.T) {
@@ -54,15 +55,15 @@ func TestAFullStoreAcceptsChangesButDoesNotFetchWhatItHasRejected(t *testing.T) 
 	set(t, owner, "b", "1")
 	replica.Expect("o", Life{}, owner.AppendDigest(nil, "o"))
 	_, err := replica.Merge(news(owner), true)
-	expect(t, "a new key fails with ErrStoreFull", errors.Is(err, ErrStoreFull), true)
-	expect(t, "the replica", show(replica, "o"), "a=2")
-	expect(t, "it lacks changes", replica.Lacks("o"), false)
+	testkit.Expect(t, "a new key fails with ErrStoreFull", errors.Is(err, ErrStoreFull), true)
+	testkit.Expect(t, "the replica", show(replica, "o"), "a=2")
+	testkit.Expect(t, "it lacks changes", replica.Lacks("o"), false)
 }
 
 func TestAPeersNewInstanceStartsEmpty(t *testing.T) {
 	replica := replicaOf(t, news(ownerOf(t, "a")))
 	replica.Begin("o", Life{})
-	expect(t, "the replica after Begin for the same instance", show(replica, "o"), "a=1")
+	testkit.Expect(t, "the replica after Begin for the same instance", show(replica, "o"), "a=1")
 	replica.Begin("o", Life{Boot: 1})
-	expect(t, "the replica after Begin for another", show(replica, "o"), "")
+	testkit.Expect(t, "the replica after Begin for another", show(replica, "o"), "")
 }

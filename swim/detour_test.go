@@ -18,7 +18,7 @@ func TestTheOnlyWorkingRelayIsFoundAndRemembered(t *testing.T) {
 			g.do("partition n1..n4 from n5..n8", "wait 20s")
 			suspicions := g.times(sim.Suspected, "", "")
 			g.do("wait 20s")
-			expect(t, "there are still suspicions", len(*suspicions) > 0, want)
+			testkit.Expect(t, "there are still suspicions", len(*suspicions) > 0, want)
 		})
 	}
 }

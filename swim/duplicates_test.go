@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -20,7 +21,7 @@ func TestAnUpdateThatOthersAlreadyHaveIsSentLessOften(t *testing.T) {
 			for range 20 {
 				copies += len(n.ackTo("n3").Claims)
 			}
-			expect(t, fmt.Sprint("copies under ", rules), copies, want)
+			testkit.Expect(t, fmt.Sprint("copies under ", rules), copies, want)
 		})
 	}
 }

@@ -21,10 +21,10 @@ func TestAMemberExitsOnlyAfterItsLeaveIsAcked(t *testing.T) {
 	g := newGroup(t, "nekton", 8, withRounds)
 	failed := g.times(sim.Failed, "", "")
 	g.do("partition n3 to others for 150ms", "leave n3", "wait 150ms")
-	expect(t, "n3 is running before the acks", g.Running("n3"), true)
+	testkit.Expect(t, "n3 is running before the acks", g.Running("n3"), true)
 	g.do("wait 150ms", "expect others hold n3 left")
-	expect(t, "n3 is running after the acks", g.Running("n3"), false)
-	expect(t, "failures", len(*failed), 0)
+	testkit.Expect(t, "n3 is running after the acks", g.Running("n3"), false)
+	testkit.Expect(t, "failures", len(*failed), 0)
 }
 
 func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
@@ -40,7 +40,7 @@ func TestAGracefulRestartCausesNoSuspicion(t *testing.T) {
 				g.dof("wait %dms", i*37%500)
 				g.do("start "+name+" through n0", "wait 4137ms")
 			}
-			expect(t, fmt.Sprint("suspicions among ", size), len(*suspicions), 0)
+			testkit.Expect(t, fmt.Sprint("suspicions among ", size), len(*suspicions), 0)
 		})
 	}
 }
@@ -211,7 +211,7 @@ func TestALeavePingsALimitedNumberOfMembers(t *testing.T) {
 			n := newNode(t, 100, func(cfg *swim.Config) { cfg.ByesWait = waits })
 			n.Leave(n.now)
 			n.expectDeparture(0, 100, false)
-			expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
+			testkit.Expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
 			expectAtMost(t, "further pings", len(n.run(0).packets(probe.Ping)), 2)
 		})
 	}
@@ -223,10 +223,10 @@ func TestRecentLeavesArePassedOnToMembersOnly(t *testing.T) {
 	n.run(900 * ms)
 	n.Leave(n.now)
 	out := n.take()
-	expect(t, "pinged, including the member that may still wait for an ack", out.receivers(probe.Ping), "n1, n2, n3")
-	expect(t, "updates for a member", updatesIn(out.packet(probe.Ping, "n1")), "n0 left, n2 left")
+	testkit.Expect(t, "pinged, including the member that may still wait for an ack", out.receivers(probe.Ping), "n1, n2, n3")
+	testkit.Expect(t, "updates for a member", updatesIn(out.packet(probe.Ping, "n1")), "n0 left, n2 left")
 	n.Ping(n.now, probe.Peer{Name: "n9", Addr: addrOf("n9")})
-	expect(t, "updates for an unlisted peer", updatesIn(n.take().packet(probe.Ping, "n9")), "")
+	testkit.Expect(t, "updates for an unlisted peer", updatesIn(n.take().packet(probe.Ping, "n9")), "")
 }
 
 func TestAnIsolatedNodeStillSendsItsLeave(t *testing.T) {
@@ -234,13 +234,13 @@ func TestAnIsolatedNodeStillSendsItsLeave(t *testing.T) {
 	n.isolate()
 	n.Leave(n.now)
 	ping := n.take().packet(probe.Ping, "n1")
-	expect(t, "updates", updatesIn(ping), "n0 left")
-	expect(t, "the instance that they are for", ping.For, swim.Mark("n1", n.life))
+	testkit.Expect(t, "updates", updatesIn(ping), "n0 left")
+	testkit.Expect(t, "the instance that they are for", ping.For, swim.Mark("n1", n.life))
 }
 
 func TestANodeThatHasLeftDoesNotJoinAgain(t *testing.T) {
 	n := newNode(t, 1)
 	n.Leave(n.now)
 	n.Join(n.now, []netip.AddrPort{addrOf("n9")})
-	expect(t, "push-pulls", len(n.run(time.Minute).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "push-pulls", len(n.run(time.Minute).dials(swim.FrameOpen)), 0)
 }

@@ -76,10 +76,3 @@ func expectBetween[T cmp.Ordered](t *testing.T, what string, got, least, most T)
 		t.Errorf("%s: got %v, want %v to %v", what, got, least, most)
 	}
 }
-
-func expect[T comparable](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want %v", what, got, want)
-	}
-}

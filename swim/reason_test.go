@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 )
@@ -17,7 +18,7 @@ func TestAProbeForTheApplicationOnlyReportsItsResult(t *testing.T) {
 		n.Ping(n.now, probe.Peer{Name: name, Addr: addrOf(name)})
 	}
 	results := describe(n.run(500*ms).Pings, func(v probe.Verdict) string { return fmt.Sprint(v.Member.Name, " ", v.Alive) })
-	expect(t, "targets, and whether they acked", results, "n1 true, n2 false")
+	testkit.Expect(t, "targets, and whether they acked", results, "n1 true, n2 false")
 	n.expectState("n2", member.Alive)
-	expect(t, "the health score", n.Health(), 0)
+	testkit.Expect(t, "the health score", n.Health(), 0)
 }

@@ -26,7 +26,7 @@ func TestAnotherMembersDeadUpdateIsVerified(t *testing.T) {
 	n = newNode(t, 4)
 	out := n.gossip(n.update("n2", member.Dead, "n1"))
 	n.expectState("n2", member.Suspect)
-	expect(t, "updates in the ping", updatesIn(out.packet(probe.Ping, "n2")), "n2 suspect")
+	testkit.Expect(t, "updates in the ping", updatesIn(out.packet(probe.Ping, "n2")), "n2 suspect")
 }
 
 // A member that is running, and can be reached now and then, is not declared dead.
@@ -161,9 +161,9 @@ func TestADisputedMemberIsToldToRefute(t *testing.T) {
 	n := newNode(t, 4)
 	n.Frame(n.now, nil, &swim.Frame{Kind: swim.FrameRest, From: n.rows("n1")[0], Rows: []repair.Row{{Claim: n.update("n2", member.Dead, "")}}})
 	ping := n.take().packet(probe.Ping, "n2")
-	expect(t, "updates for the disputed member", updatesIn(ping), "n2 suspect")
-	expect(t, "the accuser", ping.Claims[0].From, "n0")
-	expect(t, "updates for another member", updatesIn(n.ackTo("n3")), "")
+	testkit.Expect(t, "updates for the disputed member", updatesIn(ping), "n2 suspect")
+	testkit.Expect(t, "the accuser", ping.Claims[0].From, "n0")
+	testkit.Expect(t, "updates for another member", updatesIn(n.ackTo("n3")), "")
 	n.expectState("n2", member.Alive)
 }
 
@@ -172,5 +172,5 @@ func TestAnAccusersPingReqsConfirmItsSuspicion(t *testing.T) {
 	n.lose("n2", member.Suspect)
 	n.gossip(n.update("n2", member.Suspect, "n1"))
 	pingReq := n.run(2*time.Second).packet(probe.PingReq, "n3")
-	expect(t, "the accuser in a ping-req", pingReq.Claims[0].From, "n0")
+	testkit.Expect(t, "the accuser in a ping-req", pingReq.Claims[0].From, "n0")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim"
 )
 
@@ -17,9 +18,9 @@ func TestAntiEntropyRecoversWhatGossipHasMissed(t *testing.T) {
 			n := newNode(t, 1, func(cfg *swim.Config) { cfg.Rules = rules })
 			peer := coreWith(n.rows("n1")[0], n.rows("n0", "n2")...)
 			n.deliver("n1", swim.Packet{Print: peer.View().Fingerprint()})
-			expect(t, fmt.Sprint("push-pulls before ", wait), len(n.run(wait-ms).Dials), 0)
+			testkit.Expect(t, fmt.Sprint("push-pulls before ", wait), len(n.run(wait-ms).Dials), 0)
 			n.pushPull(n.run(ms).dial(swim.FrameOpen, "n1"), peer)
-			expect(t, "changes", n.run(0).changes(), "n2 alive")
+			testkit.Expect(t, "changes", n.run(0).changes(), "n2 alive")
 		})
 	}
 }
@@ -29,7 +30,7 @@ func TestOnlyAnotherMembersFingerprintStartsAPushPull(t *testing.T) {
 		t.Run(sender, func(t *testing.T) {
 			n := newNode(t, 2)
 			n.deliver(sender, swim.Packet{Print: 1})
-			expect(t, "push-pulls after a packet from "+sender, len(n.run(500*ms).Dials), want)
+			testkit.Expect(t, "push-pulls after a packet from "+sender, len(n.run(500*ms).Dials), want)
 		})
 	}
 }
@@ -41,8 +42,8 @@ func TestAMappedSeedIsRecognizedAsAMember(t *testing.T) {
 			n := newNode(t, 0, func(cfg *swim.Config) { cfg.Self.Addr = listed })
 			seeds := []netip.AddrPort{mapped}
 			n.Join(n.now, seeds)
-			expect(t, "push-pulls with the node's own address", len(n.run(time.Minute).Dials), 0)
-			expect(t, "the caller's seed", seeds[0], mapped)
+			testkit.Expect(t, "push-pulls with the node's own address", len(n.run(time.Minute).Dials), 0)
+			testkit.Expect(t, "the caller's seed", seeds[0], mapped)
 		})
 	}
 }

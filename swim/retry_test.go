@@ -1,6 +1,10 @@
 package swim_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+)
 
 // A firewall blocks all UDP. The papers' members declare each other dead. Nekton's repeat each overdue ping over TCP, and stay a group.
 func TestAGroupSurvivesWithoutUDP(t *testing.T) {
@@ -8,7 +12,7 @@ func TestAGroupSurvivesWithoutUDP(t *testing.T) {
 		t.Run(rules, func(t *testing.T) {
 			g := newGroup(t, rules, 5)
 			g.do("block packets", "wait 30s")
-			expect(t, "there are false positives", len(g.falsePositives) > 0, want)
+			testkit.Expect(t, "there are false positives", len(g.falsePositives) > 0, want)
 		})
 	}
 }

@@ -18,7 +18,7 @@ func TestTheSharedScheduleLeavesNoMemberUnprobed(t *testing.T) {
 		return *gap
 	}
 	expectBetween(t, "the longest wait under Lifeguard", longestWait("lifeguard"), 3*time.Second, 15*time.Second)
-	expect(t, "the longest wait under nekton's rules", longestWait("nekton"), time.Second)
+	testkit.Expect(t, "the longest wait under nekton's rules", longestWait("nekton"), time.Second)
 }
 
 // When one of 64 hosts loses power, the first member declares it dead after 8.4 s, and the last a moment later.

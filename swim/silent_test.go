@@ -37,7 +37,7 @@ func TestAMemberThatOnlyARelaysTCPReachesStaysAlive(t *testing.T) {
 					g.do("poweroff " + name)
 				}
 				g.do("wait 20s")
-				expect(t, fmt.Sprint("false positives with seed ", seed), g.falsePositives[last], 0)
+				testkit.Expect(t, fmt.Sprint("false positives with seed ", seed), g.falsePositives[last], 0)
 			}
 		})
 	}

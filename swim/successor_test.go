@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/swim/repair"
@@ -40,9 +41,9 @@ func busyNode(t *testing.T) *node {
 func TestAProberDialsAProcessThatHasAckedInAMembersPlace(t *testing.T) {
 	n := busyNode(t)
 	n.probeProcess(process("n1", 2, 1))
-	expect(t, "push-pulls while the process may join by itself", len(n.run(390*ms).dials(swim.FrameOpen)), 0)
-	expect(t, "the push-pull checks its peer", n.run(20*ms).dial(swim.FrameOpen, "n1").Verify, true)
-	expect(t, "further push-pulls", len(n.run(5*time.Second).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "push-pulls while the process may join by itself", len(n.run(390*ms).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "the push-pull checks its peer", n.run(20*ms).dial(swim.FrameOpen, "n1").Verify, true)
+	testkit.Expect(t, "further push-pulls", len(n.run(5*time.Second).dials(swim.FrameOpen)), 0)
 }
 
 func TestASuccessorThatJoinsByItselfIsNotDialed(t *testing.T) {
@@ -50,21 +51,21 @@ func TestASuccessorThatJoinsByItselfIsNotDialed(t *testing.T) {
 	successor := process("n1", 2, 1)
 	n.probeProcess(successor)
 	n.admit(successor.Claim)
-	expect(t, "push-pulls", len(n.run(time.Second).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "push-pulls", len(n.run(time.Second).dials(swim.FrameOpen)), 0)
 }
 
 // That is common in a mass start, and lasts if the prober is behind a firewall.
 func TestAMemberThatDoesNotListItsProberIsNoSuccessor(t *testing.T) {
 	n := busyNode(t)
 	n.probeProcess(process("n1", 1, 1))
-	expect(t, "push-pulls", len(n.run(500*ms).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "push-pulls", len(n.run(500*ms).dials(swim.FrameOpen)), 0)
 }
 
 func TestOnlyASolicitedAckRevealsASuccessor(t *testing.T) {
 	n := busyNode(t)
 	ack := busyNode(t).probeProcess(process("n1", 2, 1))
 	n.deliver("n1", ack)
-	expect(t, "push-pulls", len(n.run(500*ms).dials(swim.FrameOpen)), 0)
+	testkit.Expect(t, "push-pulls", len(n.run(500*ms).dials(swim.FrameOpen)), 0)
 }
 
 // The value is the example of docs/internals/wire-v2.md.
@@ -75,5 +76,5 @@ func TestAnAckToAnUnlistedProberIdentifiesItsSender(t *testing.T) {
 	core.Receive(0, addrOf("n2"), &swim.Packet{From: "eel", Probe: probe.Message{Kind: probe.Ping, Name: "crab"}})
 	var r swim.Ready
 	core.Ready(0, false, &r)
-	expect(t, "the fingerprint", fmt.Sprintf("%x", r.Packets[0].Print), "696e73748d754a77")
+	testkit.Expect(t, "the fingerprint", fmt.Sprintf("%x", r.Packets[0].Print), "696e73748d754a77")
 }

@@ -15,7 +15,7 @@ func TestTimeoutsAdaptToASlowNetwork(t *testing.T) {
 			g.do("delay 400ms", "wait 1m")
 			pingReqs := g.count("ping-req")
 			g.do("wait 30s")
-			expect(t, rules+": relays are still asked", *pingReqs > 0, want)
+			testkit.Expect(t, rules+": relays are still asked", *pingReqs > 0, want)
 		})
 	}
 }

@@ -22,14 +22,14 @@ func TestAChannelLogsWhyItDoesNotRun(t *testing.T) {
 	taken := listen(t, "127.0.0.1:0").LocalAddr().String()
 	server := NewRunnableMessageChannel(taken, answer)
 	server.RunOnRcvData(0)
-	expect(t, "lines about a port in use", logged.Count("cannot listen"), 1)
+	testkit.Expect(t, "lines about a port in use", logged.Count("cannot listen"), 1)
 	server.Close()
 	server.RunOnRcvData(0)
 	server.Close()
-	expect(t, "lines after a call on the closed channel", logged.Count("cannot listen"), 1)
+	testkit.Expect(t, "lines after a call on the closed channel", logged.Count("cannot listen"), 1)
 
 	dial(t, taken).RunOnRcvData(0)
-	expect(t, "lines about a dialing channel", logged.Count("has no effect"), 1)
+	testkit.Expect(t, "lines about a dialing channel", logged.Count("has no effect"), 1)
 }
 
 func TestAcceptErrorsAreLoggedOnceAMinute(t *testing.T) {
@@ -39,7 +39,7 @@ func TestAcceptErrorsAreLoggedOnceAMinute(t *testing.T) {
 		time.AfterFunc(150*time.Second, server.Close)
 		server.serve(&failingListener{acceptErr: syscall.EMFILE}, 0)
 	})
-	expect(t, "lines in 150 s", logged.Count("cannot accept"), 3)
+	testkit.Expect(t, "lines in 150 s", logged.Count("cannot accept"), 3)
 }
 
 func TestOnlyATimeoutLeavesAConnectionUsable(t *testing.T) {
@@ -47,7 +47,7 @@ func TestOnlyATimeoutLeavesAConnectionUsable(t *testing.T) {
 		var number int
 		expectError(t, "a receive from a silent peer", c.RcvData(&number), os.ErrDeadlineExceeded)
 		expectError(t, "the next receive", c.RcvData(&number), nil)
-		expect(t, "the message", number, 7)
+		testkit.Expect(t, "the message", number, 7)
 		expectError(t, "a receive of an oversized message", c.RcvData(&number), ErrMessageTooLarge)
 		expectError(t, "the receive after it", c.RcvData(&number), net.ErrClosed)
 	}
@@ -62,7 +62,7 @@ func TestOnlyATimeoutLeavesAConnectionUsable(t *testing.T) {
 
 func TestAValueThatIsNotJSONIsNotSent(t *testing.T) {
 	err := dial(t, listen(t, "127.0.0.1:0").LocalAddr().String()).SendData(func() {})
-	expect(t, "the error is that of package json", errors.As(err, new(*json.UnsupportedTypeError)), true)
+	testkit.Expect(t, "the error is that of package json", errors.As(err, new(*json.UnsupportedTypeError)), true)
 }
 
 // captureLog collects the default logger's output until the test ends.

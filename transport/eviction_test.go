@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A host's share of the slots is full of connections that wait for the application. They are busy, and cannot be evicted.
@@ -34,8 +36,8 @@ func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 				time.Sleep(2 * evictableAfter)
 				ended := p.begin(linger)
 				synctest.Wait()
-				expect(t, "rejected connections", p.b.Rejected(), test.rejected)
-				expect(t, "the new connection has ended", len(ended) > 0, test.rejected > 0)
+				testkit.Expect(t, "rejected connections", p.b.Rejected(), test.rejected)
+				testkit.Expect(t, "the new connection has ended", len(ended) > 0, test.rejected > 0)
 			})
 		})
 	}
@@ -77,8 +79,8 @@ func TestANewConnectionWaitsBrieflyBeforeItEvictsAnother(t *testing.T) {
 			waited := time.Duration(0)
 			time.AfterFunc(time.Millisecond, func() { step.event(previous) })
 			last, waited = connect()
-			expect(t, step.name+": the wait", waited, step.wait)
-			expect(t, step.name+": evictions", p.b.Rejected(), step.rejected)
+			testkit.Expect(t, step.name+": the wait", waited, step.wait)
+			testkit.Expect(t, step.name+": evictions", p.b.Rejected(), step.rejected)
 		}
 	})
 }

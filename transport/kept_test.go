@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // An exhaustedTransport has no file descriptors left to dial.
@@ -40,7 +42,7 @@ func TestIdleConnectionsGiveWayWhenDescriptorsRunOut(t *testing.T) {
 				})
 				connect := func(wantKept bool) <-chan error {
 					ended := p.begin(linger)
-					expect(t, "the connection is kept", <-kept, wantKept)
+					testkit.Expect(t, "the connection is kept", <-kept, wantKept)
 					synctest.Wait()
 					return ended
 				}
@@ -54,8 +56,8 @@ func TestIdleConnectionsGiveWayWhenDescriptorsRunOut(t *testing.T) {
 					exhausted.acceptFailed()
 				}
 				synctest.Wait()
-				expect(t, "the idle connection has ended", len(idle) > 0, true)
-				expect(t, "the recent connection has ended", len(recent) > 0, false)
+				testkit.Expect(t, "the idle connection has ended", len(idle) > 0, true)
+				testkit.Expect(t, "the recent connection has ended", len(recent) > 0, false)
 
 				connect(false)
 				time.Sleep(exhaustionPause)

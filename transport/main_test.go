@@ -85,13 +85,6 @@ func listenIn(t testing.TB, n *Network, addr string) Transport {
 
 func ap(s string) netip.AddrPort { return netip.MustParseAddrPort(s) }
 
-func expect[T comparable](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want %v", what, got, want)
-	}
-}
-
 func expectError(t *testing.T, what string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {

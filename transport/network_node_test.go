@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/transport/network"
 )
 
@@ -30,8 +31,8 @@ func TestASecondAddressWorksUntilItsNodeCloses(t *testing.T) {
 		expectError(t, "Dial", err, nil)
 		b.Close()
 		_, err = a.Dial(t.Context(), second)
-		expect(t, "Dial is refused after Close", IsRefused(err), true)
-		expect(t, "ListenAlso after Close", problemOf(n.ListenAlso(b, second.Addr())), cannotListen)
+		testkit.Expect(t, "Dial is refused after Close", IsRefused(err), true)
+		testkit.Expect(t, "ListenAlso after Close", problemOf(n.ListenAlso(b, second.Addr())), cannotListen)
 	})
 }
 
@@ -40,11 +41,11 @@ func TestLatencyDelaysAConnectionAndLimitsItsThroughput(t *testing.T) {
 		n.Break(network.Fault{Latency: time.Second})
 		began := time.Now()
 		ends := dialled(t, a, b)
-		expect(t, "the time to connect", time.Since(began), 2*time.Second)
+		testkit.Expect(t, "the time to connect", time.Since(began), 2*time.Second)
 		go ends[0].Write(make([]byte, 3*pipeBuffer))
 		_, err := io.CopyN(io.Discard, ends[1], 3*pipeBuffer)
 		expectError(t, "the transfer", err, nil)
-		expect(t, "the time until three windows have arrived", time.Since(began), 5*time.Second)
+		testkit.Expect(t, "the time until three windows have arrived", time.Since(began), 5*time.Second)
 	})
 }
 
@@ -54,8 +55,8 @@ func TestCloseAbandonsAPendingDial(t *testing.T) {
 		began := time.Now()
 		time.AfterFunc(time.Second, func() { a.Close() })
 		_, err := a.Dial(t.Context(), b.LocalAddr())
-		expect(t, "the error of Dial", err, net.ErrClosed)
-		expect(t, "its duration", time.Since(began), time.Second)
+		testkit.Expect(t, "the error of Dial", err, net.ErrClosed)
+		testkit.Expect(t, "its duration", time.Since(began), time.Second)
 
 		time.AfterFunc(time.Minute, func() { b.Close() })
 		_, err = b.Accept()
@@ -82,6 +83,6 @@ func TestAFullBacklogResetsFurtherConnections(t *testing.T) {
 		}
 		_, err := last.Read(make([]byte, 1))
 		expectError(t, "Read", err, syscall.ECONNRESET)
-		expect(t, "it counts as a hang-up", IsHangUp(err), true)
+		testkit.Expect(t, "it counts as a hang-up", IsHangUp(err), true)
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestASocketListensAgainOnItsPort(t *testing.T) {
@@ -65,13 +67,13 @@ func TestOnlyConsecutiveFailuresReplaceAListener(t *testing.T) {
 	l := KeepListening(first, func() (net.Listener, error) { return &failingListener{}, nil })
 	for _, interruption := range []error{nil, syscall.EMFILE} {
 		first.acceptErr = syscall.EINVAL
-		expect(t, "lost after too few failures", errors.Is(acceptTimes(l, lostAfter-1), ErrListenerLost), false)
+		testkit.Expect(t, "lost after too few failures", errors.Is(acceptTimes(l, lostAfter-1), ErrListenerLost), false)
 		first.acceptErr = interruption
 		expectError(t, "the call in between", acceptTimes(l, 1), interruption)
 	}
 	first.acceptErr = syscall.EINVAL
 	expectError(t, "enough failures", acceptTimes(l, lostAfter), ErrListenerLost)
-	expect(t, "the lost listener is closed", first.closed, true)
+	testkit.Expect(t, "the lost listener is closed", first.closed, true)
 	expectError(t, "the next call", acceptTimes(l, 1), nil)
 }
 
@@ -88,7 +90,7 @@ func TestCloseDuringAReopenClosesTheNewListener(t *testing.T) {
 	second := &failingListener{}
 	l = KeepListening(&failingListener{acceptErr: syscall.EINVAL}, func() (net.Listener, error) { return second, l.Close() })
 	expectError(t, "Accept", acceptTimes(l, lostAfter), net.ErrClosed)
-	expect(t, "the new listener is closed", second.closed, true)
+	testkit.Expect(t, "the new listener is closed", second.closed, true)
 }
 
 func TestASocketReportsALackOfDescriptors(t *testing.T) {
@@ -100,6 +102,6 @@ func TestASocketReportsALackOfDescriptors(t *testing.T) {
 	defer context.AfterFunc(within(t), func() { s.Close() })()
 	_, err := s.Accept()
 	expectError(t, "Accept, once the callback has freed descriptors", err, nil)
-	expect(t, "StreamsFailed", s.Stats().StreamsFailed, 1)
+	testkit.Expect(t, "StreamsFailed", s.Stats().StreamsFailed, 1)
 	expectError(t, "Failure", s.Stats().Failure, syscall.EMFILE)
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestStreamsCountTheirBytes(t *testing.T) {
@@ -17,13 +19,13 @@ func TestStreamsCountTheirBytes(t *testing.T) {
 		p := newPair(t, StreamsConfig{}, echo)
 		defer p.close()
 		expectError(t, "the exchange", p.open(t.Context(), hello), nil)
-		expect(t, "bytes sent", p.a.Sent(), 5)
-		expect(t, "bytes received", p.a.Received(), 5)
+		testkit.Expect(t, "bytes sent", p.a.Sent(), 5)
+		testkit.Expect(t, "bytes received", p.a.Received(), 5)
 	})
 }
 
 func TestZeroLimitsMeanTheDefaults(t *testing.T) {
-	expect(t, "the limits", Limits{}.WithDefaults(), Limits{DefaultMaxStream, DefaultStreamTimeout})
+	testkit.Expect(t, "the limits", Limits{}.WithDefaults(), Limits{DefaultMaxStream, DefaultStreamTimeout})
 }
 
 func TestRenewRestartsTheTimeoutAndWaitHasNone(t *testing.T) {
@@ -36,7 +38,7 @@ func TestRenewRestartsTheTimeoutAndWaitHasNone(t *testing.T) {
 		defer p.close()
 		began := time.Now()
 		expectError(t, "Wait", p.open(t.Context(), (*Stream).Wait), io.EOF)
-		expect(t, "the lifetime of the connection", time.Since(began), time.Second+DefaultStreamTimeout)
+		testkit.Expect(t, "the lifetime of the connection", time.Since(began), time.Second+DefaultStreamTimeout)
 	})
 }
 
@@ -44,7 +46,7 @@ func TestNothingStartsAfterClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, StreamsConfig{}, echo)
 		p.close()
-		expect(t, "Run", p.a.Run(func() {}), false)
+		testkit.Expect(t, "Run", p.a.Run(func() {}), false)
 		expectError(t, "Go", <-p.begin(hello), net.ErrClosed)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -81,5 +82,5 @@ func TestASecondRoundWaitsForDuplicates(t *testing.T) {
 }
 
 func TestACopyOfAnItemThatIsNotQueuedIsIgnored(t *testing.T) {
-	expect(t, "dropped", NewQueue[string](4, 3).HeardOften(0, "change", listAt(0, 2).View()), false)
+	testkit.Expect(t, "dropped", NewQueue[string](4, 3).HeardOften(0, "change", listAt(0, 2).View()), false)
 }

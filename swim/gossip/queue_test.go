@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // SWIM §4.1: the least-sent item goes first, and each item is sent λ log n times.
@@ -41,8 +43,8 @@ func TestARemovedItemIsNotSent(t *testing.T) {
 			q.Add("b", false)
 			test.remove(q)
 			q.Add("c", false)
-			expect(t, "the length after "+name, q.Len(), len(test.want))
-			expect(t, "the packet after "+name, fmt.Sprint(take(q, 9, 9)), fmt.Sprint(test.want))
+			testkit.Expect(t, "the length after "+name, q.Len(), len(test.want))
+			testkit.Expect(t, "the packet after "+name, fmt.Sprint(take(q, 9, 9)), fmt.Sprint(test.want))
 		})
 	}
 }

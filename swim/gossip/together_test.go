@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // Five broadcasts are queued, and a packet holds two. SWIM's order gives each member of a round different ones, so no broadcast reaches all
@@ -12,7 +14,7 @@ func TestTogetherGivesABroadcastToAllMembersOfARound(t *testing.T) {
 	for together, want := range map[bool]string{false: "[e d] [c b] [a b]", true: "[a b] [a b] [a b]"} {
 		t.Run(fmt.Sprint("together=", together), func(t *testing.T) {
 			q := queueOfFive(together)
-			expect(t, fmt.Sprint("the packets with Together ", together), fmt.Sprint(take(q, 9, 2), take(q, 9, 2), take(q, 9, 2)), want)
+			testkit.Expect(t, fmt.Sprint("the packets with Together ", together), fmt.Sprint(take(q, 9, 2), take(q, 9, 2), take(q, 9, 2)), want)
 		})
 	}
 }

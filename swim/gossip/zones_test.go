@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -26,8 +27,8 @@ func TestOnlyCarriersSendAcrossZones(t *testing.T) {
 			}
 		}
 	}
-	expect(t, "packets across zones", crossings, 4)
-	expect(t, "members reached within their zone", len(reached), 20)
+	testkit.Expect(t, "packets across zones", crossings, 4)
+	testkit.Expect(t, "members reached within their zone", len(reached), 20)
 }
 
 // All carriers of an edge may be among the suspects.
@@ -36,8 +37,8 @@ func TestZonesAreIgnoredWhileSeveralMembersAreSuspect(t *testing.T) {
 	list.Apply(0, update(1, member.Suspect), member.Own)
 	list.Apply(0, update(2, member.Suspect), member.Own)
 	targets, due := newRounds().RoundByZone(time.Second, list.View())
-	expect(t, "a round is due", due, true)
-	expect(t, "targets that are not left to chance", len(targets), 0)
+	testkit.Expect(t, "a round is due", due, true)
+	testkit.Expect(t, "targets that are not left to chance", len(targets), 0)
 }
 
 func zonedList(self int) *member.Table {

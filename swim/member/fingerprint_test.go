@@ -1,6 +1,10 @@
 package member
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+)
 
 // Two lists differ exactly while one has missed a change, so anti-entropy sends nothing otherwise.
 func TestFingerprintsDifferUntilAChangeHasArrived(t *testing.T) {
@@ -15,9 +19,9 @@ func TestFingerprintsDifferUntilAChangeHasArrived(t *testing.T) {
 			theirs := New(Config{MaxMembers: 9}, claim("m", Alive, 2))
 			theirs.Apply(0, claim("self", Alive, 2), Own)
 			update := change(ours).Member.Claim
-			expect(t, "equal after "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
+			testkit.Expect(t, "equal after "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
 			theirs.Apply(0, update, Own)
-			expect(t, "equal after the update about "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
+			testkit.Expect(t, "equal after the update about "+name, ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
 		})
 	}
 }
@@ -25,8 +29,8 @@ func TestFingerprintsDifferUntilAChangeHasArrived(t *testing.T) {
 func TestAFingerprintCoversTheMetadataOfTheCurrentInstance(t *testing.T) {
 	ours, theirs := table("m"), table("m")
 	ours.Publish("m", 7)
-	expect(t, "equal with different metadata", ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
+	testkit.Expect(t, "equal with different metadata", ours.View().Fingerprint() == theirs.View().Fingerprint(), false)
 	ours.Apply(0, instance("m", Alive, 2), Own)
 	theirs.Apply(0, instance("m", Alive, 2), Own)
-	expect(t, "equal after a restart", ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
+	testkit.Expect(t, "equal after a restart", ours.View().Fingerprint() == theirs.View().Fingerprint(), true)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func at(i int) netip.AddrPort {
@@ -36,13 +38,6 @@ func btoi(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-func expect[T comparable](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want %v", what, got, want)
-	}
 }
 
 // fiveOthers returns a list in which m is about to be accused, and a to d can confirm. Its suspicion lasts 24 s, or 4 s if three do.
@@ -97,7 +92,7 @@ func requests(change Change) string {
 
 func expectAddrs(t *testing.T, what string, got []netip.AddrPort, want ...netip.AddrPort) {
 	t.Helper()
-	expect(t, what, fmt.Sprint(got), fmt.Sprint(want))
+	testkit.Expect(t, what, fmt.Sprint(got), fmt.Sprint(want))
 }
 
 // instance returns an update about the first incarnation of a process. The members of a table have the boot 1.

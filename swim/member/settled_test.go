@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A simulated node shares the entries of another list. It behaves like a node with its own, and leaves the shared ones alone.
@@ -19,10 +21,10 @@ func TestASettledListCopiesWhatItChanges(t *testing.T) {
 	for _, name := range []string{"m", "a", "b", "c", "d"} {
 		settled.Apply(time.Second, claim(name, Suspect, 2), Gossip)
 		plain.Apply(time.Second, claim(name, Suspect, 2), Gossip)
-		expect(t, "the list after the suspicion of "+name, state(settled), state(plain))
+		testkit.Expect(t, "the list after the suspicion of "+name, state(settled), state(plain))
 	}
 	timeline(settled)
 	settled.Expire(2 * time.Hour)
-	expect(t, "a member whose tombstone has expired", settled.View().Get("m").State, Unknown)
-	expect(t, "the shared list", state(shared), state(fiveOthers()))
+	testkit.Expect(t, "a member whose tombstone has expired", settled.View().Get("m").State, Unknown)
+	testkit.Expect(t, "the shared list", state(shared), state(fiveOthers()))
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // With a fixed timeout, all members would send their final probe to a suspect at the same time. In a large cluster each is early by an
@@ -21,7 +23,7 @@ func TestFinalProbesAreSpreadInALargeCluster(t *testing.T) {
 				tab.Apply(time.Second, accusation(Suspect, "0"), Gossip)
 				times[tab.Next()] = true
 			}
-			expect(t, fmt.Sprint("distinct times at five members of ", size), len(times), want)
+			testkit.Expect(t, fmt.Sprint("distinct times at five members of ", size), len(times), want)
 		})
 	}
 }

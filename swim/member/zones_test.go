@@ -1,6 +1,10 @@
 package member
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+)
 
 // Traffic is routed by zone only while the zone of every live member is known. A member that restarts may be in another one.
 func TestAZoneHoldsForOneLiveInstance(t *testing.T) {
@@ -8,13 +12,13 @@ func TestAZoneHoldsForOneLiveInstance(t *testing.T) {
 	tab.SetZone("self", "east")
 	tab.SetZone("m", "west")
 	tab.Apply(0, claim("m", Suspect, 2), Gossip)
-	expect(t, "zoned after a suspicion", tab.View().IsZoned(), true)
+	testkit.Expect(t, "zoned after a suspicion", tab.View().IsZoned(), true)
 	tab.Apply(0, instance("m", Alive, 2), Own)
-	expect(t, "zoned after a restart", tab.View().IsZoned(), false)
+	testkit.Expect(t, "zoned after a restart", tab.View().IsZoned(), false)
 
 	tab.Apply(0, instance("m", Left, 2), Gossip)
 	for _, name := range []string{"m", "unknown"} {
 		tab.SetZone(name, "west")
-		expect(t, "the zone of the absent member "+name, tab.View().ZoneOf(name), "")
+		testkit.Expect(t, "the zone of the absent member "+name, tab.View().ZoneOf(name), "")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -47,7 +48,7 @@ func TestARelayNacksInTimeAndForwardsOneLateAck(t *testing.T) {
 	r.receive("n2", Message{Kind: PingReq, Name: "n1", Addr: numbered(1).Addr, Wait: time.Second})
 	r.run(950 * ms)
 	out := r.Receive(r.now, r.sends[0].To, Message{Kind: Ack, Seq: r.sends[0].Msg.Seq}, r.view)
-	expect(t, "the ack shows that the relay is connected", out.Answered, true)
+	testkit.Expect(t, "the ack shows that the relay is connected", out.Answered, true)
 	r.record(out)
 	r.ack(r.sends[0])
 	r.expectTimeline("n2", "nack 400ms, ack 950ms")
@@ -65,5 +66,5 @@ func TestARelayKeepsItsPingsApart(t *testing.T) {
 	r.relay("n1", member.Life{})
 	r.relay("n3", member.Life{})
 	r.ack(r.sent(Ping, "n3")[0])
-	expect(t, "the member that the relay vouches for", r.sends[2].Msg.Target, "n3")
+	testkit.Expect(t, "the member that the relay vouches for", r.sends[2].Msg.Target, "n3")
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // probeThroughRelay probes n1, lets a relay answer, and waits until a time has passed in all. It returns the probe's first ping.
@@ -25,7 +27,7 @@ func TestAMemberIsRelayedAfterFourProbesAndHalfAMinute(t *testing.T) {
 		for ; len(r.Relayed()) == 0 && probes < 100; probes++ {
 			r.probeThroughRelay(interval)
 		}
-		expect(t, fmt.Sprint("probes at intervals of ", interval), probes, want)
+		testkit.Expect(t, fmt.Sprint("probes at intervals of ", interval), probes, want)
 	}
 }
 
@@ -45,9 +47,9 @@ func TestAnyDirectAckEndsTheStreakOfARelayedMember(t *testing.T) {
 		for range minRelayedProbes {
 			ping = r.probeThroughRelay(relayedSpacing)
 		}
-		expect(t, "before "+name, fmt.Sprint(r.Relayed()), "[n1]")
+		testkit.Expect(t, "before "+name, fmt.Sprint(r.Relayed()), "[n1]")
 		respond(r, ping)
 		r.probeThroughRelay(relayedSpacing)
-		expect(t, "after "+name, fmt.Sprint(r.Relayed()), "[]")
+		testkit.Expect(t, "after "+name, fmt.Sprint(r.Relayed()), "[]")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -18,8 +19,8 @@ func TestEachPassHasAnOrderOfItsOwn(t *testing.T) {
 		for pass := range slices.Chunk(scheduledTargets(p, listOf(8).View(), time.Minute, 14), 7) {
 			orders[fmt.Sprint(pass)] = true
 			slices.Sort(pass)
-			expect(t, "the targets of a pass", fmt.Sprint(pass), "[n1 n2 n3 n4 n5 n6 n7]")
+			testkit.Expect(t, "the targets of a pass", fmt.Sprint(pass), "[n1 n2 n3 n4 n5 n6 n7]")
 		}
 	}
-	expect(t, "distinct orders", len(orders), 4)
+	testkit.Expect(t, "distinct orders", len(orders), 4)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -78,9 +79,9 @@ func TestNewcomersAreProbedInAdditionToTheEstablishedMembers(t *testing.T) {
 	want := scheduledTargets(newProber(0), list.View(), time.Minute, 4)
 	list.Apply(time.Minute, numbered(9), member.Own)
 	targets := scheduledTargets(newProber(0), list.View(), time.Minute, 4)
-	expect(t, "probes in four periods", len(targets), 5)
+	testkit.Expect(t, "probes in four periods", len(targets), 5)
 	established := slices.DeleteFunc(targets, func(name string) bool { return name == "n9" })
-	expect(t, "the established targets", fmt.Sprint(established), fmt.Sprint(want))
+	testkit.Expect(t, "the established targets", fmt.Sprint(established), fmt.Sprint(want))
 }
 
 // The wall clock may be stepped back a little between the plan and the probe.
@@ -91,5 +92,5 @@ func TestNoPeriodIsProbedTwice(t *testing.T) {
 	now := p.Next()
 	ping := p.Tick(now, now-ms, view).Sends[0]
 	p.Receive(now, ping.To, Message{Kind: Ack, Seq: ping.Msg.Seq}, view)
-	expect(t, "the time until the next probe", p.Next()-now, time.Second+ms)
+	testkit.Expect(t, "the time until the next probe", p.Next()-now, time.Second+ms)
 }

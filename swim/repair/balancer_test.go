@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/swim/member"
 )
 
@@ -34,13 +35,13 @@ func TestOnlyALoadBalancerIsDialedAgainAfterAJoin(t *testing.T) {
 				r.NoteChange(r.list.Apply(r.now, peer, member.Own), r.list.View())
 
 				tried, lookUps := r.runQuickTurns(time.Hour)
-				expect(t, "look-ups", lookUps, 0)
+				testkit.Expect(t, "look-ups", lookUps, 0)
 				for _, addr := range tried {
-					expect(t, "the address", addr, service)
+					testkit.Expect(t, "the address", addr, service)
 					dials++
 				}
 			}
-			expect(t, "connections", dials, test.want)
+			testkit.Expect(t, "connections", dials, test.want)
 		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // A large value changes all the time, and each change needs a push-pull. The first eight are fetched at once. After that there are nine
@@ -19,6 +21,6 @@ func TestFrequentChangesSharePushPulls(t *testing.T) {
 		}
 		return r.now - began
 	}
-	expect(t, "the time for the first 8 push-pulls", fetch(8), 0)
-	expect(t, "the time for the next 18", fetch(18), 2*time.Second)
+	testkit.Expect(t, "the time for the first 8 push-pulls", fetch(8), 0)
+	testkit.Expect(t, "the time for the next 18", fetch(18), 2*time.Second)
 }
