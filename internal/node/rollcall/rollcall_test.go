@@ -143,7 +143,7 @@ func TestAStatementCrossesTheLongestPathWithoutAGap(t *testing.T) {
 	}
 }
 
-// docs/gossip.md says that the span exceeds a minute above 22 nodes, and is 2.7 s per node.
+// docs/reference/limits.md says that the span exceeds a minute above 22 nodes, and is 2.7 s per node.
 func TestTheSpanGrowsWithTheCluster(t *testing.T) {
 	for n, want := range map[int]time.Duration{11: 31, 22: 60, 30: 81, 100: 268, 300: 801} {
 		if got := newNode(claimOf(0), n, n).span().Round(time.Second); got != want*time.Second {

@@ -83,6 +83,8 @@ func TestOnlyLinksThatAreStillSlowDelayDetection(t *testing.T) {
 	}
 }
 
+// The minute needs UDP. In single runs, a minority lost quorum after 62 s among 11 nodes of which one had no UDP, and after 82 s among 21
+// nodes without UDP.
 func TestAMinorityOnASlowNetworkLosesQuorumWithinAMinute(t *testing.T) {
 	roundTrips := []time.Duration{5 * time.Second}
 	if isLong() {

@@ -47,6 +47,7 @@ func (r result) isFarWorseThan(other result) bool {
 }
 
 // A difference has the same size in every record, so it has the same cost: about one copy for each member.
+// On an uplink that has too little UDP bandwidth for that copy, single runs had a p99 delay of up to 1.6 s.
 func TestADifferenceCostsTheSameInEveryRecord(t *testing.T) {
 	changes := []int{400}
 	if isLong() {

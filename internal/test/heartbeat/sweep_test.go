@@ -63,6 +63,18 @@ func checkGoals(t *testing.T, c cell) {
 	}
 }
 
+// The rule for sizing in docs/reference/costs.md comes from loads like these. Each row is one run of 10 to 12 s, and has the
+// mean of the bytes that a node sends, as a multiple of the changes per second times their size plus 100 bytes.
+//
+//	api     nodes  changed of size  period  travels by  sent        multiple
+//	nekton  12     100 of 100       2 s     gossip      6.05 kB/s   5.0
+//	nekton  12     800 of 2,500     2 s     gossip      19.9 kB/s   3.7
+//	nekton  40     100 of 100       2 s     gossip      19.4 kB/s   4.8
+//	nekton  40     800 of 800       2 s     gossip      60.4 kB/s   3.4
+//	nekton  120    100 of 100       6 s     gossip      16.8 kB/s   4.2
+//	nekton  40     100 of 100       1 s     batches     7.74 kB/s   1.0
+//	gossip  12     800 of 800       0.1 s   batches     112 kB/s    1.0
+//	nekton  12     4,000 of 4,000   2 s     TCP         37.2 kB/s   1.5
 func TestAChangeCostsTheSameAtEverySize(t *testing.T) {
 	testkit.SkipIfShort(t)
 	counts, sizes := []int{5, 12}, []int{100, 1216, 100_000}
