@@ -86,7 +86,7 @@ func (c *cluster) newNode(name string, host int) *node {
 // start runs a member with the cluster's rules and voters. Its instance ID comes from a clock that is late by clockLag.
 func (c *cluster) start(name string, host int, clockLag time.Duration) *process {
 	n := c.newNode(name, host)
-	cfg := coreConfig(n.core.View().Self().Claim, rand.New(rand.NewPCG(rand.Uint64(), 0)))
+	cfg := n.coreConfig(n.core.View().Self().Claim, rand.New(rand.NewPCG(rand.Uint64(), 0)))
 	cfg.Self.Stamp.Life = member.NewLife(0, time.Now().Add(-clockLag), cfg.Rand)
 	cfg.Rules = c.rules
 	cfg.TombstoneTTL = tombstoneTTL
