@@ -13,8 +13,9 @@ import (
 // sides numbers the sides of a partition, starting with 0 for that of the first node.
 //
 // A side consists of a node with a full answer and the nodes that it sees as live and that do not see it as failed. AskAll fetches
-// a full answer from every node that the first one does not see as live, so each side has one.
-func (c *Cluster) sides() map[string]int {
+// a full answer from every node that the first one does not see as live, so each side has one. A starved node is no side of
+// its own, because no link to it is broken.
+func (c *Cluster) sides(slow map[string]slowness) map[string]int {
 	answered := map[string]*Reply{}
 	for i := range c.Nodes {
 		if r := &c.Nodes[i]; r.Err == nil {
@@ -28,7 +29,7 @@ func (c *Cluster) sides() map[string]int {
 		r := &c.Nodes[i]
 		_, isPlaced := side[r.Name]
 		isWithFirst := r.Summary && !r.seesFailed(c.Nodes[0].Name)
-		if isPlaced || r.Err != nil || r.isStarting() || isWithFirst {
+		if isPlaced || r.Err != nil || r.isStarting() || isWithFirst || slow[r.Name].isStarved() {
 			continue
 		}
 

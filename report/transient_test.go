@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -70,6 +71,43 @@ func TestAFailingMemberIsNoJoinerWithAWrongAddress(t *testing.T) {
 		}}
 		if found := c.Findings(nil); len(found) != want {
 			t.Errorf("x is %s: got %+v, want %d findings", state, found, want)
+		}
+	}
+}
+
+// The member d is so short of CPU that it never answers. Its socket is full, so it acks no ping, but it still serves a connection at times.
+func TestTestsThatHangBlameTheProcessUnlessTheirLinksAreSilent(t *testing.T) {
+	for silence, want := range map[time.Duration]string{3 * time.Second: "process unresponsive", time.Minute: "connections stall"} {
+		now := time.Now()
+		var c report.Cluster
+		for name, path := range map[string]report.Path{"a": report.Hanging, "b": report.Hanging, "c": report.NoPackets} {
+			d := report.Member{Name: "d", State: report.Alive, Path: path, Heard: now.Add(-silence)}
+			answer := report.Answer{Name: name, Joined: true, Summary: true, Time: now, Members: []report.Member{d}}
+			c.Nodes = append(c.Nodes, report.Reply{Answer: answer})
+		}
+		c.Nodes = append(c.Nodes, report.Reply{Answer: report.Answer{Name: "d"}, Err: report.ErrHangs})
+		if found := c.Findings(&c); len(found) == 0 || found[0].Kind != want {
+			t.Errorf("after a silence of %v: got %+v, want %s", silence, found, want)
+		}
+	}
+}
+
+// Its peers have declared c failed. It answers the query, and their tests connect to it. A proxy would accept those connections too.
+func TestAFailedMemberIsNotPartitionedIfItStalls(t *testing.T) {
+	for late, want := range map[time.Duration]bool{0: true, 5 * time.Second: false} {
+		a, b := report.Member{Name: "a", State: report.Alive}, report.Member{Name: "b", State: report.Alive}
+		majority := []report.Member{a, b, {Name: "c", State: report.Failed, Path: report.Hanging}}
+		a.State, b.State = report.Failed, report.Failed
+		alone := []report.Member{a, b, {Name: "c", State: report.Alive}}
+		c := report.Cluster{Nodes: []report.Reply{
+			{Answer: report.Answer{Name: "a", Joined: true, Members: majority}},
+			{Answer: report.Answer{Name: "b", Joined: true, Members: majority}},
+			{Answer: report.Answer{Name: "c", Joined: true, Alone: true, Late: late, Members: alone}},
+		}}
+		found := c.Findings(&c)
+		blamesNetwork := func(f report.Finding) bool { return f.Kind == report.Partition || f.Kind == "node isolated" }
+		if len(found) == 0 || slices.ContainsFunc(found, blamesNetwork) != want {
+			t.Errorf("with a delay of %v: got %+v", late, found)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func tally(present, missing []string) string {
 // Quorum returns a line that names the voters that form the quorum: "Quorum: a,b,c (3 of 5 voters)", or "Quorum: none" if no node that
 // answered has quorum. It is empty if none of them has voters. If further voters have quorum with other votes, the line has those
 // quorums too. In package gossip, it ends with the nodes that have quorum but no vote.
-func (c *Cluster) Quorum() string { return quorumLine(c.group(c.sides())) }
+func (c *Cluster) Quorum() string { return quorumLine(c.group(c.sides(gatherSlowness(nil, c)))) }
 
 func quorumLine(groups []*group) string {
 	if len(groups) == 0 {

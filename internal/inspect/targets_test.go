@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/inspect/pathtest"
+	"github.com/nekton-go/nekton/internal/pathtest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/nekton-go/nekton/internal/inspect/pathtest"
 	"github.com/nekton-go/nekton/internal/logs"
+	"github.com/nekton-go/nekton/internal/pathtest"
 	"github.com/nekton-go/nekton/report"
 )
 

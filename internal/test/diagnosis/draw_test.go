@@ -37,7 +37,7 @@ var (
 	operations = []string{"rolling restart", "scale-up", "scale-down", "redeployment"}
 	passing    = []string{"crash", "host down", "pause", "partition", "link", "one-way link", "rejected link", "inbound", "outbound",
 		"UDP at host", "TCP at host", "MTU at host", "slow host", "lossy host"}
-	local   = append(slices.Clone(passing), "timing", "key", "advertise")
+	local   = append(slices.Clone(passing), "timing", "key", "advertise", "starved")
 	lasting = append(slices.Clone(local), "UDP everywhere", "MTU everywhere", "two sites")
 	rows    = strings.Fields("healthy operation operation lasting lasting lasting lasting lasting lasting begins ends ends two two")
 )
@@ -48,10 +48,15 @@ func seconds(r *rand.Rand, from, to float64) time.Duration {
 	return time.Duration((from + r.Float64()*(to-from)) * float64(time.Second))
 }
 
+const doubts = "false positive,suspected while running"
+
+func starvation(host string) truth {
+	return truth{Name: "starved", Hosts: []string{host}, Want: "process stalling,process unresponsive", Also: "high latency," + doubts}
+}
+
 // inject begins a fault at host v, or between v and p.
 func (w *world) inject(r *rand.Rand, name, v, p string) (t truth, heal func()) {
 	const silence = "partition,host unreachable,node isolated"
-	const doubts = "false positive,suspected while running"
 	t = truth{Name: name, Hosts: []string{v}}
 	var heals []func()
 	until := func(heal func()) { heals = append(heals, heal) }
@@ -124,6 +129,9 @@ func (w *world) inject(r *rand.Rand, name, v, p string) (t truth, heal func()) {
 	case "lossy host":
 		t.Want, t.Optional = doubts, true
 		until(w.Drop(link{To: v}, 0.05+0.25*r.Float64()))
+	case "starved":
+		t = starvation(v)
+		w.starve(v, seconds(r, 0.5, 3.5))
 	case "timing":
 		t.Want = "configuration mismatch"
 		restart(settings{probe: 2 * time.Second})
@@ -187,6 +195,9 @@ func draw(t *testing.T, seed uint64) (s situation, found []report.Finding) {
 		inject := func(name string, i int) func() {
 			if name == "MTU everywhere" {
 				s.Host = s.Target
+			}
+			if name == "starved" && s.Row == "lasting" && r.IntN(3) == 0 {
+				s.Target = hosts[i]
 			}
 			truth, heal := w.inject(r, name, hosts[i], pick(r, append(slices.Clone(hosts[max(1, len(hosts)/2):]), s.Target)...))
 			truth.Optional = truth.Optional || s.Row == "begins" || s.Row == "ends"

@@ -27,6 +27,7 @@ type world struct {
 	t             *testing.T
 	isGossip      bool
 	names, voters []string
+	waits         map[string]time.Duration // what the nodes report as Answer.Late
 
 	mu      sync.Mutex
 	stops   map[string]func(graceful bool)
@@ -37,6 +38,7 @@ type settings struct {
 	probe     time.Duration
 	keys      [][]byte
 	advertise string
+	network   nekton.Network
 }
 
 func nameOf(i int) string { return fmt.Sprintf("n%02d", i) }
@@ -45,6 +47,7 @@ func play(t *testing.T, isGossip bool, size, voters int, f func(*world)) {
 	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, isGossip: isGossip, stops: map[string]func(bool){}, gossips: map[string]*gossip.Node{}}
+		w.waits = map[string]time.Duration{}
 		for i := range size {
 			w.names = append(w.names, nameOf(i))
 			w.Host(nameOf(i))
@@ -69,8 +72,11 @@ func play(t *testing.T, isGossip bool, size, voters int, f func(*world)) {
 
 func (w *world) start(name string, s settings) {
 	quiet := slog.New(slog.DiscardHandler)
+	if s.network == nil {
+		s.network = w.Host(name)
+	}
 	if !w.isGossip {
-		n, err := nekton.Start(nekton.Config{Name: name, Network: w.Host(name), Join: []string{"n00", "n01", "n02"}, Voters: w.voters,
+		n, err := nekton.Start(nekton.Config{Name: name, Network: s.network, Join: []string{"n00", "n01", "n02"}, Voters: w.voters,
 			Logger: quiet, Keys: s.keys, Advertise: s.advertise, Timing: nekton.Timing{ProbeInterval: s.probe}})
 		if err != nil {
 			panic(err)
@@ -85,7 +91,7 @@ func (w *world) start(name string, s settings) {
 		}
 		return
 	}
-	n, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: w.Host(name), Logger: quiet, Keys: s.keys,
+	n, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: s.network, Logger: quiet, Keys: s.keys,
 		Advertise: s.advertise, ProbeInterval: s.probe})
 	if err != nil {
 		panic(err)
@@ -129,7 +135,7 @@ func (w *world) stop(name string, graceful bool) {
 
 // client returns the source of "nekton doctor target" on a host.
 func (w *world) client(host, target string) report.Source {
-	return nekton.Config{Network: w.Host(host), Join: []string{target}}
+	return measured{nekton.Config{Network: w.Host(host), Join: []string{target}}, w.waits}
 }
 
 func (w *world) askAll(from report.Source) *report.Cluster {
