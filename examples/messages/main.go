@@ -15,6 +15,7 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/nekton-go/nekton"
 )
@@ -56,8 +57,10 @@ func main() {
 		log.Fatal(err)
 	}
 	defer node.Close()
-	if err := node.WaitJoined(ctx); err != nil {
-		log.Print(err)
+	joinCtx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := node.WaitJoined(joinCtx); err != nil {
+		log.Print(err) // lists each seed address and its error
 		return
 	}
 

@@ -182,3 +182,22 @@ func TestAPostThatWasNeverSentIsRetried(t *testing.T) {
 		c.expectPost(room, 1)
 	})
 }
+
+func TestAPostToARoomWithoutAnOwnerEnds(t *testing.T) {
+	play(t, func(c *chat) {
+		room := c.roomOn("d")
+		c.Split([]string{"a", "b"}, []string{"c", "d"})
+		c.Crash("b") // no side has a quorum
+		ctx, cancel := context.WithTimeout(c.t.Context(), maxPostTime+time.Second)
+		defer cancel()
+		request, _ := http.NewRequestWithContext(ctx, "POST", "http://a:80/"+room, nil)
+		response, err := c.Running()["a"].client.Do(request)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if response.StatusCode == http.StatusOK {
+			c.t.Error("the post has succeeded")
+		}
+	})
+}

@@ -142,3 +142,27 @@ func TestSuspectSickAndDrainingMembersGetNoRequests(t *testing.T) {
 		})
 	}
 }
+
+func TestARequestToADeadHostEnds(t *testing.T) {
+	for _, isPooled := range []bool{false, true} {
+		play(t, func(s *service) {
+			key := 0
+			for nekton.Owners(fmt.Sprint(key), backends(s.instances["a"].Node), 1)[0].Name != "c" {
+				key++
+			}
+			if isPooled {
+				s.get("a", key, 0)
+			}
+			s.Split([]string{"c"})
+			s.client.Timeout = maxRequestTime + time.Second
+			response, err := s.client.Get(fmt.Sprint("http://a:8080/?key=", key))
+			if err != nil {
+				s.Fatalf("with a pooled connection (%t): %v", isPooled, err)
+			}
+			defer response.Body.Close()
+			if response.StatusCode != http.StatusBadGateway {
+				s.Errorf("with a pooled connection (%t): %s", isPooled, response.Status)
+			}
+		})
+	}
+}
