@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -62,5 +65,28 @@ func TestCommandsAfterATraceRunWithAnyLineEnd(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), "line 6") {
 			t.Errorf("with %q: got %v, want the last expectation to fail", end, err)
 		}
+	}
+}
+
+func TestBlankLinesCostNoMemory(t *testing.T) {
+	story := strings.Repeat("\n", 1<<18) + "no command"
+	c := New(LAN())
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err := c.Play(story, io.Discard)
+	runtime.ReadMemStats(&after)
+	if err == nil || !strings.HasPrefix(err.Error(), "line 262145:") {
+		t.Errorf("got %v, want the last line to fail", err)
+	}
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > uint64(len(story)) {
+		t.Errorf("%d bytes were allocated for a scenario of %d", allocated, len(story))
+	}
+}
+
+func TestAContextEndsAScenarioOfBlankLines(t *testing.T) {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := New(LAN()).PlayContext(ctx, "\n\n", io.Discard); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -146,3 +146,10 @@ func TestSimTellsHowToReplayWhatBreaksALaw(t *testing.T) {
 		}
 	}
 }
+
+func TestLookingForCommandsCostsNoMemory(t *testing.T) {
+	story := strings.Repeat("\n", 1000)
+	if allocations := testing.AllocsPerRun(10, func() { hasCommands(story) }); allocations > 0 {
+		t.Errorf("%v allocations", allocations)
+	}
+}
