@@ -3,8 +3,11 @@
 package memberlist
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,40 +54,136 @@ func TestJoinTransfersMoreStatesThanFitInOneTimeout(t *testing.T) {
 	}
 }
 
-func TestPeersThatFreezeInATransferDoNotHoldUpAJoin(t *testing.T) {
+// freeze opens n ports from host 100 on, whose process stops after it has read the first bytes, and returns their addresses.
+func (l *lan) freeze(n int) (addrs []string) {
+	for i := 100; i < 100+n; i++ {
+		socket, err := l.Listen(hostAddr(i))
+		if err != nil {
+			l.Fatal(err)
+		}
+		l.Cleanup(func() { _ = socket.Close() })
+		addrs = append(addrs, hostAddr(i))
+		go func() {
+			if conn, err := socket.Accept(); err == nil {
+				context.AfterFunc(l.Context(), func() { _ = conn.Close() })
+				_, _ = io.CopyN(io.Discard, conn, 32<<10)
+			}
+		}()
+	}
+	return addrs
+}
+
+func TestFrozenPeersShareOneTimeout(t *testing.T) {
+	for _, k := range []struct {
+		live, size int
+		within     time.Duration
+	}{
+		{1, 0, stateTimeout},
+		{1, largeState, stateTimeout * 3 / 2}, // the link may be the cause, so they get a ping
+		{0, 0, stateTimeout * 3 / 2},
+		{0, largeState, stateTimeout * 3 / 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			seeds := append(l.freeze(12), l.startSeeds(k.live, k.size)...)
+			began := time.Now()
+			joined, err := l.start("new", 0, withState(k.size)).Join(seeds)
+			if took := time.Since(began); joined != k.live || took > k.within+stateTimeout/4 {
+				t.Errorf("%+v: joined %d in %v: %v", k, joined, took, err)
+			}
+		})
+	}
+}
+
+func TestFrozenPeersHoldUpNoRepetition(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		l := newLAN(t)
-		seeds := l.startSeeds(1, largeState)
-		for i := 2; i < 14; i++ {
-			socket, err := l.Listen(hostAddr(i))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer socket.Close()
-			seeds = append(seeds, hostAddr(i))
-			go func() {
-				if conn, err := socket.Accept(); err == nil {
-					_, _ = io.CopyN(io.Discard, conn, 32<<10)
-				}
-			}()
-		}
+		seeds := append(l.freeze(12), l.startSeeds(12, 0)...)
+		l.Break(network.Fault{Only: network.Packets, Lose: 1})
 		began := time.Now()
 		joined, err := l.start("new", 0, withState(largeState)).Join(seeds)
-		if took := time.Since(began); joined != 1 || took > 2*stateTimeout {
+		if took := time.Since(began); joined != 12 || took > 12*stateTimeout {
 			t.Errorf("joined %d in %v: %v", joined, took, err)
 		}
 	})
 }
 
-func TestShutdownEndsTheJoinsThatWaitForATurn(t *testing.T) {
+// A counting program has a large state that begins with the number of states that it has merged.
+type counting struct {
+	*program
+	merges atomic.Int32
+}
+
+func (c *counting) LocalState(bool) []byte {
+	state := make([]byte, largeState)
+	state[0] = byte(c.merges.Load())
+	return state
+}
+
+func (c *counting) MergeRemoteState(state []byte, _ bool) {
+	c.merges.Add(1)
+	c.note("state after %d merges", state[0])
+}
+
+func TestARepeatedJoinSendsACurrentState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLAN(t)
-		seeds, m := l.startSeeds(12, largeState), l.start("new", 0, withState(0))
-		const runs = 600 * time.Millisecond
-		time.AfterFunc(runs, func() { _ = m.Shutdown() })
-		began := time.Now()
-		if _, err := m.Join(seeds); err == nil || time.Since(began) > runs {
-			t.Errorf("Join returns %v after %v", err, time.Since(began))
+		l.Break(network.Fault{Latency: time.Millisecond, Rate: largeState})
+		start := func(i int, c *counting) *Memberlist {
+			return l.start(fmt.Sprint("n", i), i, func(config *Config) { withState(0)(config); config.Delegate = c })
+		}
+		heard := newProgram("")
+		var seeds []string
+		for i := 1; i <= 3; i++ {
+			seeds = append(seeds, start(i, &counting{program: heard}).LocalNode().Address())
+		}
+		joined, err := start(0, &counting{program: newProgram("")}).Join(seeds)
+		time.Sleep(time.Second)
+		if joined != 3 || !heard.has("state after 2 merges") {
+			t.Errorf("joined %d: %v; the seeds have heard %q", joined, err, heard.heard)
 		}
 	})
+}
+
+// A veto rejects every join.
+type veto struct{ calls atomic.Int32 }
+
+func (v *veto) NotifyMerge([]*Node) error { v.calls.Add(1); return errors.New("no") }
+
+func TestARejectedJoinIsNotRepeated(t *testing.T) {
+	for _, bySeeds := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l, v := newLAN(t), new(veto)
+			start := func(i int, rejects bool) *Memberlist {
+				return l.start(fmt.Sprint("n", i), i, func(c *Config) {
+					withState(largeState)(c)
+					if rejects {
+						c.Merge = v
+					}
+				})
+			}
+			start(1, bySeeds)
+			start(2, bySeeds)
+			_, err := start(0, !bySeeds).Join([]string{hostAddr(1), hostAddr(2)})
+			if calls := v.calls.Load(); calls != 2 {
+				t.Errorf("by the seeds (%t): %d calls of NotifyMerge: %v", bySeeds, calls, err)
+			}
+		})
+	}
+}
+
+func TestShutdownEndsAJoinInEachOfItsPhases(t *testing.T) {
+	for _, runs := range []time.Duration{stateTimeout / 2, stateTimeout * 3 / 2, stateTimeout * 5 / 2} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			seeds, m := append(l.startSeeds(6, 0), l.freeze(1)...), l.start("new", 0, withState(largeState))
+			l.Break(network.Fault{Rate: largeState})
+			time.AfterFunc(runs, func() { _ = m.Shutdown() })
+			began := time.Now()
+			if _, err := m.Join(seeds); time.Since(began) != runs {
+				t.Errorf("Join returns %v after %v, and Shutdown came after %v", err, time.Since(began), runs)
+			}
+		})
+	}
 }

@@ -1,5 +1,7 @@
 // States lets nodes with large states join, on memberlist and on nekton, and prints what each join costs. It is the same
 // program with either, but for one line in go.mod. The nodes of a run live in one process, on loopback.
+//
+// Its tests also compare the seeds that Join reaches on slow links, in virtual time. NEKTON_LONG=1 widens that sweep.
 package main
 
 import (
