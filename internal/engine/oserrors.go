@@ -54,30 +54,22 @@ func (f *failedSends) note() (isLasting bool) {
 	return f.seconds >= lastingSendFailures
 }
 
-// checkSystem warns, at a limited rate, of problems that last until an operator fixes them.
-func (e *Engine) checkSystem() {
-	e.warnOfForeignProcess()
-	e.warnOfFailedOpens()
-}
-
 // warnOfForeignProcess logs a process of another cluster at a former member's address.
-func (e *Engine) warnOfForeignProcess() {
-	e.mu.Lock()
-	peer, found := e.node.TakeForeign()
-	e.mu.Unlock()
-	if found && e.pace.Due("foreign") {
-		var message string
-		switch {
-		case e.cfg.Wire.Memberlist():
-			message = "nekton: ignoring a process of another cluster at the address of a former member; set Config.Label"
-		case e.cfg.IsClusterSet:
-			message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute"
-		default:
-			message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute; " +
-				"if clusters share addresses, set Config.Cluster"
-		}
-		e.cfg.Logger.Warn(message, "addr", peer.Addr, "name", peer.Name)
+func (e *Engine) warnOfForeignProcess(peer probe.Peer) {
+	if !e.pace.Due("foreign") {
+		return
 	}
+	var message string
+	switch {
+	case e.cfg.Wire.Memberlist():
+		message = "nekton: ignoring a process of another cluster at the address of a former member; set Config.Label"
+	case e.cfg.IsClusterSet:
+		message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute"
+	default:
+		message = "nekton: ignoring a process of another cluster at the address of a former member, or a renamed seed for up to a minute; " +
+			"if clusters share addresses, set Config.Cluster"
+	}
+	e.cfg.Logger.Warn(message, "addr", peer.Addr, "name", peer.Name)
 }
 
 // warnOfFailedOpens logs new failures to open or accept TCP connections.
