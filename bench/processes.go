@@ -14,35 +14,43 @@ import (
 
 const idleProcesses = 12
 
-// A process runs one of the programs in the directory idle, which link only one library each.
+// A process runs one member of a cluster.
 type process struct {
 	*exec.Cmd
+	addr   string
 	input  io.Closer
 	output io.Reader
 }
 
 // A footprint is what a process has used so far.
 type footprint struct {
-	cpu float64 // seconds
-	rss float64 // bytes
+	cpu      float64 // seconds
+	rss      float64 // bytes
+	switches float64 // voluntary context switches
 }
 
-// startProcesses starts a cluster of a program. The processes end when their input does, so they cannot outlive this one.
+// startProcess returns when the process has printed its address. It ends when its input does, so it cannot outlive this one.
+func (b *bench) startProcess(command *exec.Cmd) (p process) {
+	p.Cmd = command
+	p.Stderr = os.Stderr
+	var err error
+	p.input, err = p.StdinPipe()
+	b.check(err)
+	p.output, err = p.StdoutPipe()
+	b.check(err)
+	b.check(p.Start())
+	_, err = fmt.Fscan(p.output, &p.addr)
+	b.check(err)
+	return p
+}
+
+// startProcesses starts a cluster of one of the programs in the directory idle, which link only one library each.
 func (b *bench) startProcesses(program string) (all []process) {
 	var addrs []string
 	for i := range idleProcesses {
-		command := exec.Command(program, append([]string{name(i)}, addrs...)...)
-		command.Stderr = os.Stderr
-		input, err := command.StdinPipe()
-		b.check(err)
-		output, err := command.StdoutPipe()
-		b.check(err)
-		b.check(command.Start())
-		var addr string
-		_, err = fmt.Fscan(output, &addr)
-		b.check(err)
-		addrs = append(addrs, addr)
-		all = append(all, process{command, input, output})
+		p := b.startProcess(exec.Command(program, append([]string{name(i)}, addrs...)...))
+		addrs = append(addrs, p.addr)
+		all = append(all, p)
 	}
 	return all
 }
@@ -66,10 +74,11 @@ func (b *bench) meanFootprint(all []process) (mean footprint) {
 	count := float64(len(all))
 	for _, p := range all {
 		dir := fmt.Sprint("/proc/", p.Process.Pid)
-		threads, err := filepath.Glob(dir + "/task/*/schedstat") // the file stat counts only in steps of 10 ms
+		threads, err := filepath.Glob(dir + "/task/*")
 		b.check(err)
 		for _, thread := range threads {
-			mean.cpu += b.numberAfter(thread, "") / 1e9 / count
+			mean.cpu += b.numberAfter(thread+"/schedstat", "") / 1e9 / count // the file stat counts only in steps of 10 ms
+			mean.switches += b.numberAfter(thread+"/status", "\nvoluntary_ctxt_switches:") / count
 		}
 		mean.rss += b.numberAfter(dir+"/status", "VmRSS:") * 1024 / count
 	}
