@@ -27,10 +27,12 @@ type world struct {
 	t             *testing.T
 	isGossip      bool
 	names, voters []string
+	log           testkit.Log              // the warnings of all nodes
 	waits         map[string]time.Duration // what the nodes report as Answer.Late
 
 	mu      sync.Mutex
 	stops   map[string]func(graceful bool)
+	nodes   map[string]*nekton.Node
 	gossips map[string]*gossip.Node
 }
 
@@ -47,6 +49,7 @@ func play(t *testing.T, isGossip bool, size, voters int, f func(*world)) {
 	testkit.SkipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, isGossip: isGossip, stops: map[string]func(bool){}, gossips: map[string]*gossip.Node{}}
+		w.nodes = map[string]*nekton.Node{}
 		w.waits = map[string]time.Duration{}
 		for i := range size {
 			w.names = append(w.names, nameOf(i))
@@ -71,18 +74,19 @@ func play(t *testing.T, isGossip bool, size, voters int, f func(*world)) {
 }
 
 func (w *world) start(name string, s settings) {
-	quiet := slog.New(slog.DiscardHandler)
+	logger := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if s.network == nil {
 		s.network = w.Host(name)
 	}
 	if !w.isGossip {
 		n, err := nekton.Start(nekton.Config{Name: name, Network: s.network, Join: []string{"n00", "n01", "n02"}, Voters: w.voters,
-			Logger: quiet, Keys: s.keys, Advertise: s.advertise, Timing: nekton.Timing{ProbeInterval: s.probe}})
+			Logger: logger, Keys: s.keys, Advertise: s.advertise, Timing: nekton.Timing{ProbeInterval: s.probe}})
 		if err != nil {
 			panic(err)
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		w.nodes[name] = n
 		w.stops[name] = func(graceful bool) {
 			if graceful {
 				n.Close()
@@ -91,7 +95,7 @@ func (w *world) start(name string, s settings) {
 		}
 		return
 	}
-	n, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: s.network, Logger: quiet, Keys: s.keys,
+	n, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: s.network, Logger: logger, Keys: s.keys,
 		Advertise: s.advertise, ProbeInterval: s.probe})
 	if err != nil {
 		panic(err)
