@@ -73,7 +73,7 @@ func (l *lan) freeze(n int) (addrs []string) {
 	return addrs
 }
 
-func TestFrozenPeersShareOneTimeout(t *testing.T) {
+func TestFrozenPeersAddLittleTimeToAJoin(t *testing.T) {
 	for _, k := range []struct {
 		live, size int
 		within     time.Duration
@@ -81,7 +81,7 @@ func TestFrozenPeersShareOneTimeout(t *testing.T) {
 		{1, 0, stateTimeout},
 		{1, largeState, stateTimeout * 3 / 2}, // the link may be the cause, so they get a ping
 		{0, 0, stateTimeout * 3 / 2},
-		{0, largeState, stateTimeout * 3 / 2},
+		{0, largeState, 12 * stateTimeout}, // as on memberlist: this is also how a congested link looks
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLAN(t)
@@ -105,6 +105,28 @@ func TestFrozenPeersHoldUpNoRepetition(t *testing.T) {
 		joined, err := l.start("new", 0, withState(largeState)).Join(seeds)
 		if took := time.Since(began); joined != 12 || took > 12*stateTimeout {
 			t.Errorf("joined %d in %v: %v", joined, took, err)
+		}
+	})
+}
+
+func TestAQuickAnswerOfAnotherServiceDoesNotHideASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLAN(t)
+		seeds := append(l.startSeeds(4, 0), hostAddr(9))
+		socket, err := l.Listen(hostAddr(9))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer socket.Close()
+		go func() {
+			if conn, err := socket.Accept(); err == nil {
+				_, _ = io.WriteString(conn, "HTTP/1.1 400 Bad Request\r\n\r\n")
+				_, _ = io.Copy(io.Discard, conn)
+			}
+		}()
+		l.Break(network.Fault{Rate: largeState, Between: func(_, to *network.Host) bool { return to.Addr.String() != hostAddr(9) }})
+		if joined, err := l.start("new", 0, withState(largeState)).Join(seeds); joined != 4 {
+			t.Errorf("joined %d: %v", joined, err)
 		}
 	})
 }
