@@ -146,3 +146,33 @@ func TestACrashLeavesTheStatusesBesideAnOriginal(t *testing.T) {
 		}
 	})
 }
+
+// x1 has no UDP, and cannot dial the nodes of the domain w, so its list omits them. Beside an original, both wire protocols are in use.
+func TestABadlyConnectedNodeCostsOthersNoQuorum(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for _, hasOriginal := range []bool{false, true} {
+		t.Run(fmt.Sprint("an original: ", hasOriginal), func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.name("e1", "e2", "e3", "w1", "w2", "x1")
+				s.start("e1", "e2", "w1", "w2")
+				if hasOriginal {
+					defer s.launchOriginal("e3").stop(0)
+				} else {
+					s.launch("e3")
+				}
+				time.Sleep(20 * time.Second)
+
+				s.Cut(nektontest.Link{To: "x1", Only: nektontest.UDP})
+				s.Firewall(nektontest.Link{From: "x1", To: "w1", OneWay: true})
+				s.Firewall(nektontest.Link{From: "x1", To: "w2", OneWay: true})
+				s.launch("x1")
+				for i := 0; i < 180 && !t.Failed(); i++ {
+					time.Sleep(time.Second)
+					s.wantShown("w1", "w1", up)
+					s.wantShown("w2", "w2", up)
+				}
+				s.expect(s.log.String(), "!inbound firewall")
+			})
+		})
+	}
+}

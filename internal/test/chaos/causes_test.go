@@ -90,6 +90,9 @@ func causes() map[feature][]cause {
 		blockedUDP:        {noUDP, onlyTCP},
 		blockedTCP:        {noTCP, onlyUDP},
 		mtuHoles:          {mtu},
+		badMembers: slices.Concat(silence, loss, []cause{
+			oneWay, twoWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP, noTCP, onlyUDP,
+		}),
 	}
 }
 

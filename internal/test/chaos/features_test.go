@@ -58,6 +58,7 @@ const (
 	lossyHosts        feature = "lossy-hosts"
 	firewallFlushes   feature = "firewall-flushes"
 	mtuHoles          feature = "mtu-holes"
+	badMembers        feature = "badly-connected-members"
 )
 
 func workloads() featureList {
@@ -79,7 +80,7 @@ func networkFaults() featureList {
 
 // grayFaults leave a member partly reachable.
 func grayFaults() featureList {
-	return featureList{brokenLinks, oneWayCuts, blockedUDP, blockedTCP, lossyHosts, firewallFlushes, mtuHoles}
+	return featureList{brokenLinks, oneWayCuts, blockedUDP, blockedTCP, lossyHosts, firewallFlushes, mtuHoles, badMembers}
 }
 
 // A featureList is also the value of a flag, with commas between the names.

@@ -81,7 +81,7 @@ func invariants() []invariant {
 		broadcastOnce, broadcastOrder, broadcastFresh, broadcastCounted, lossesWereDue,
 		broadcastArrives, broadcastReachesNewcomer, lastBroadcastArrives, broadcastRepaired, slowHandlerLosesNothing,
 		askOnce, askIsolated, askAvoidsMuteConnections, deadlinesKept, requestCapacityReturns, voterChangeResumes, overloadIsUseful, overloadEnds,
-		minorityNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
+		minorityNoQuorum, quorumKept, droppedNoQuorum, oneVoterList, longerListGoesOn, quorumReturns, doctorQuorum, doctorHealthy,
 		oneHolder, tokensGrow, leaseKept, leaseKeptThroughFaults, leaseTakeover, leaseTakeoverThroughFaults, leaseHint, leaseHintThroughFaults,
 		oneOwner, keyTokensGrow, everyKeyIsOwned, moveEnds, routeOnce, keyFailover, keyFailoverAtCapacity, callsKeptInRestart, callsKeptInChange,
 		closeAnswers, closeFlushes, memberListed, seedRejoins,
@@ -106,6 +106,7 @@ func (w *world) sample() {
 	w.checkOwners()
 	w.checkDelivery()
 	w.checkQuorum()
+	w.checkQuorumFollowsVoters()
 	w.checkHolders()
 	w.checkTakeover()
 	w.checkHints()

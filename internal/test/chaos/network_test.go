@@ -69,6 +69,7 @@ func covers(l nektontest.Link, from, to string) bool {
 type path struct {
 	udp, tcp quality // of the datagrams that the first sends, and of the connections that it dials
 
+	lastFault    time.Duration // udp or tcp was not perfect
 	lastTCPFault time.Duration // tcp was not perfect
 	lastNoUDP    time.Duration // udp was dead; zero if it never was
 	lastUnlinked time.Duration // neither protocol was perfect in both directions

@@ -107,6 +107,7 @@ func (p *planner) networkActivities() []activity {
 		{lossyHosts, every, p.lasting(time.Minute, p.loseAtHost)},
 		{mtuHoles, every, p.lasting(3*time.Minute, p.limitMTU)},
 		{firewallFlushes, time.Minute, p.flushFirewall},
+		{badMembers, every, p.connectBadly},
 	}
 }
 
@@ -200,8 +201,8 @@ func (p *planner) blockTCP() *fault {
 	return p.firewall(l)
 }
 
-func (p *planner) firewall(l nektontest.Link) *fault {
-	f := onLinks("firewall", dead, p.cluster.Firewall, l)
+func (p *planner) firewall(links ...nektontest.Link) *fault {
+	f := onLinks("firewall", dead, p.cluster.Firewall, links...)
 	f.stateful = true
 	return f
 }

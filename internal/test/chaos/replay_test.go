@@ -149,10 +149,13 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		singleFault(oneWayCuts, 194447685),
 	}
 	for _, seed := range []uint64{
-		232, 2388, 2932, 4097, 5134, 5819, 10060, 10638, 50917, 60144, 62713, 63376, 65861281, 106920576, 106920828, 194447798, 194451001,
-		176424475, 239307747, 239307794, 239308171, 239308367,
+		232, 2388, 2932, 4097, 5134, 10060, 10638, 50917, 60144, 62713, 63376, 106920576, 106920828, 194447798, 194451001,
+		176424475, 239307794, 239308171, 239308367,
 	} {
 		runs = append(runs, selection{seed: seed})
+	}
+	for _, seed := range []uint64{5819, 65861281, 239307747} { // a further fault would hide what these have found
+		runs = append(runs, selection{seed: seed, without: featureList{badMembers}})
 	}
 	for _, s := range runs {
 		t.Run(fmt.Sprint("seed=", s.seed), func(t *testing.T) {

@@ -59,7 +59,7 @@ func newTruth() truth {
 	}
 	for i := range t.paths {
 		for j := range t.paths[i] {
-			t.paths[i][j] = path{lastTCPFault: longAgo, lastUnlinked: longAgo, lastSilenced: longAgo}
+			t.paths[i][j] = path{lastFault: longAgo, lastTCPFault: longAgo, lastUnlinked: longAgo, lastSilenced: longAgo}
 		}
 	}
 	return t
@@ -70,6 +70,7 @@ type observation struct {
 	voters      []string
 	votersSince time.Duration
 	quorum      bool
+	quorumSince time.Duration
 	lastRival   time.Duration // another voter list that is at least as long had a majority
 	admitted    time.Duration // when all running processes first listed it
 	peers       map[*process]*peer
@@ -79,6 +80,7 @@ type observation struct {
 type peer struct {
 	met          time.Duration // when it first listed this very process, and was listed by it
 	lastUnlisted time.Duration
+	lastListed   time.Duration // it listed a process with the name of the other, whatever the other listed
 	lastExcused  time.Duration // it listed the other, or did not have to
 	contacts     []span        // in which the two were linked, and listed each other
 	lastOverdue  time.Duration // when it sent the latest request that got no response in time
@@ -131,6 +133,9 @@ func (w *world) notePaths() {
 	}
 	w.eachPath(func(from, to *machine, p *path) {
 		linked := w.areLinked(from, to)
+		if p.tcp != perfect || p.udp != perfect {
+			p.lastFault = now
+		}
 		if p.tcp != perfect {
 			p.lastTCPFault = now
 		}
@@ -238,6 +243,9 @@ func (w *world) observe() {
 			o.votersSince = now
 		}
 		lists[fmt.Sprint(o.voters)] = true
+		if !o.quorum {
+			o.quorumSince = now
+		}
 		o.quorum = p.InMajority()
 		if o.quorum {
 			w.lastQuorum = now
