@@ -90,7 +90,7 @@ func TestAgentsMeetAndPart(t *testing.T) {
 	a.exits(exitOK)
 }
 
-func TestWANGivesAnAgentTheTimingOfItsWorkers(t *testing.T) {
+func TestFlagsGiveAnAgentTheTimingOfItsWorkers(t *testing.T) {
 	settingsAt := func(addr string) map[string]string {
 		_, out, errs := runs(t, "members", "-json", addr)
 		var answer report.Answer
@@ -99,18 +99,22 @@ func TestWANGivesAnAgentTheTimingOfItsWorkers(t *testing.T) {
 		}
 		return answer.Settings
 	}
-	worker, err := nekton.Start(nekton.Config{Name: "worker", Listen: "127.0.0.1:0", Timing: nekton.WAN(), Logger: quiet()})
+	timing := nekton.WAN()
+	timing.ForgivenPause = 45 * time.Second
+	timing.NoIdleStreams = true
+	worker, err := nekton.Start(nekton.Config{Name: "worker", Listen: "127.0.0.1:0", Timing: timing, Logger: quiet()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer worker.Kill()
 	self, _ := worker.Member("worker")
 	want := settingsAt(self.Addr.String())
-	if got := settingsAt(launch(t, "-wan").line(`listens on (\S+)`)); !maps.Equal(got, want) {
-		t.Errorf("with -wan, the settings are %v, want %v", got, want)
+	agent := launch(t, "-forgiven-pause", "45s", "-wan", "-no-idle-streams")
+	if got := settingsAt(agent.line(`listens on (\S+)`)); !maps.Equal(got, want) {
+		t.Errorf("with the flags, the settings are %v, want %v", got, want)
 	}
 	if got := settingsAt(launch(t).line(`listens on (\S+)`)); maps.Equal(got, want) {
-		t.Errorf("without -wan, the settings are also %v", got)
+		t.Errorf("without them, the settings are also %v", got)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -201,5 +202,14 @@ func TestTheDoctorFailsOnlyWhenQuorumIsLost(t *testing.T) {
 		if code != test.code || !strings.HasPrefix(out, test.first) || !strings.Contains(out, test.later) {
 			t.Errorf("status %d, want %d, %q and %q:\n%s%s", code, test.code, test.first, test.later, out, errs)
 		}
+	}
+}
+
+func TestTheCauseOfLostQuorumComesBeforeTheSummary(t *testing.T) {
+	var out strings.Builder
+	cluster := &report.Cluster{Nodes: []report.Reply{{Answer: report.Answer{Name: "a", Voters: []string{"a", "b", "c"}}}}}
+	printDiagnosis(&out, cluster, cluster.Findings(nil))
+	if !regexp.MustCompile(`(?s)^Not joined: a .*Quorum lost on a.*1 of 1 members responded`).MatchString(out.String()) {
+		t.Error(&out)
 	}
 }

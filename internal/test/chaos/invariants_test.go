@@ -320,7 +320,7 @@ func (w *world) checkRecovery() {
 		findings, err := p.findings()
 		faults := slices.DeleteFunc(findings, func(f report.Finding) bool {
 			isTrue := w.old != nil && strings.Contains(f.What, "shard group") // the voters of the old release do not join it here
-			return f.Note || isTrue || w.has(distantMachine) && f.Kind == "high latency"
+			return f.Note || isTrue
 		})
 		w.check(doctorHealthy, err == nil && len(faults) == 0, "the doctor of %s finds %+v, %v", p, faults, err)
 	}

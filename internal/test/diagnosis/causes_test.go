@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport/network"
@@ -202,4 +204,28 @@ func TestStallsOfAllNodesAreOneFinding(t *testing.T) {
 		}
 		w.expectNames(found[0].What, strings.Join(w.names, ","), "up to 1.4 s late")
 	})
+}
+
+func TestEveryDifferenceOfTimingIsReported(t *testing.T) {
+	unusual := map[reflect.Type]any{reflect.TypeFor[time.Duration](): 700 * ms, reflect.TypeFor[int](): 7, reflect.TypeFor[bool](): true}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[nekton.Timing]()) {
+		t.Run(field.Name, func(t *testing.T) {
+			timing := nekton.Timing{ProbeTimeout: 500 * ms} // the default, which would otherwise follow ProbeInterval
+			reflect.ValueOf(&timing).Elem().FieldByIndex(field.Index).Set(reflect.ValueOf(unusual[field.Type]))
+			play(t, false, 3, 3, func(w *world) {
+				w.stop("n02", true)
+				w.start("n02", settings{timing: timing})
+				time.Sleep(10 * time.Second)
+				w.expectNames(w.expectOne("configuration mismatch", "n02"), field.Name+" is ")
+
+				c := w.askAll(w.client("laptop", "n00"))
+				for _, earlierRelease := range c.Nodes[:2] {
+					delete(earlierRelease.Settings, field.Name)
+				}
+				if found := c.Findings(c); len(found) > 0 {
+					w.t.Errorf("only one node reports the field, and doctor finds\n%s", describe(found))
+				}
+			})
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport/network"
@@ -134,10 +135,10 @@ func (w *world) inject(r *rand.Rand, name, v, p string) (t truth, heal func()) {
 		w.starve(v, seconds(r, 0.5, 3.5))
 	case "timing":
 		t.Want = "configuration mismatch"
-		restart(settings{probe: 2 * time.Second})
+		restart(settings{timing: nekton.Timing{ProbeInterval: 2 * time.Second}})
 	case "key":
 		t.Want = "key or cluster mismatch,traffic rejected"
-		restart(settings{keys: [][]byte{[]byte("0123456789abcdef")}})
+		restart(settings{keys: otherKey()})
 	case "advertise":
 		t.Want = "wrong advertise address"
 		restart(settings{advertise: "10.0.9.9:7946"})

@@ -37,9 +37,10 @@ type world struct {
 }
 
 type settings struct {
-	probe     time.Duration
+	timing    nekton.Timing // package gossip takes only its ProbeInterval
 	keys      [][]byte
 	advertise string
+	cluster   string
 	network   nekton.Network
 }
 
@@ -80,7 +81,8 @@ func (w *world) start(name string, s settings) {
 	}
 	if !w.isGossip {
 		n, err := nekton.Start(nekton.Config{Name: name, Network: s.network, Join: []string{"n00", "n01", "n02"}, Voters: w.voters,
-			Logger: logger, Keys: s.keys, Advertise: s.advertise, Timing: nekton.Timing{ProbeInterval: s.probe}})
+			Cluster: s.cluster,
+			Logger:  logger, Keys: s.keys, Advertise: s.advertise, Timing: s.timing})
 		if err != nil {
 			panic(err)
 		}
@@ -96,7 +98,7 @@ func (w *world) start(name string, s settings) {
 		return
 	}
 	n, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: s.network, Logger: logger, Keys: s.keys,
-		Advertise: s.advertise, ProbeInterval: s.probe})
+		Advertise: s.advertise, ProbeInterval: s.timing.ProbeInterval})
 	if err != nil {
 		panic(err)
 	}
