@@ -37,6 +37,9 @@ func checkLoad(t *testing.T, api string, size int, links string, roundTrip time.
 			if bytes > 2*healthy || dials > 0.1 {
 				c.t.Error("want at most twice the bytes, and 0.1 connections")
 			}
+			if c.log.Count("responds to probes but") > 0 {
+				c.t.Errorf("a node blames TCP:\n%s", &c.log)
+			}
 			for i, n := range c.nodes {
 				if listed := n.listed(); listed != size {
 					c.t.Errorf("%s lists %d of %d members", name(i), listed, size)

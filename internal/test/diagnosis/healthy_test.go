@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/test/worlds"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/status"
 )
 
@@ -72,4 +73,24 @@ func (w *world) headline(name string) string {
 		time.Sleep(2 * time.Second)
 	}
 	return view.Headline
+}
+
+// A lost SYN is sent again after a second, which leaves a distant member too little of the test's time.
+func TestPacketLossIsNoMTUBlackHole(t *testing.T) {
+	play(t, false, 5, 3, func(w *world) {
+		w.Delay(link{}, 75*ms, 75*ms)
+		w.Drop(link{Only: nektontest.TCP}, 0.01)
+		blamed := 0
+		for range 50 {
+			time.Sleep(4 * time.Second)
+			for _, f := range w.askAll(w.client("n00", "n00")).Findings(nil) {
+				if f.Kind == "MTU black hole" {
+					blamed++
+				}
+			}
+		}
+		if blamed > 6 {
+			w.t.Errorf("1,000 path tests find %d black holes", blamed)
+		}
+	})
 }
