@@ -34,14 +34,16 @@ func TestABadlyConnectedNewcomerCostsOthersNoQuorum(t *testing.T) {
 				c.Start("w1")
 				c.Start("w2")
 				c.WaitAgreed()
-				worlds.KeepChanging(t, slices.Collect(maps.Values(c.Running()))...)
 
 				c.Cut(nektontest.Link{To: "new", Only: nektontest.UDP})
 				for _, name := range omitted {
 					c.Firewall(nektontest.Link{From: "new", To: name, OneWay: true})
 				}
 				c.Start("new")
-				for range 600 {
+				for i := range 600 {
+					if i == 400 { // steady changes from the start would postpone the first push-pull with the newcomer
+						worlds.KeepChanging(t, slices.Collect(maps.Values(c.Running()))...)
+					}
 					time.Sleep(100 * time.Millisecond)
 					for _, name := range omitted {
 						if !c.Running()[name].InMajority() {
