@@ -1,5 +1,7 @@
 package memberlist
 
+import "sync/atomic"
+
 // stateCalls exchanges the Delegate's state in push-pulls.
 type stateCalls struct {
 	m *Memberlist
@@ -22,6 +24,23 @@ func (s stateCalls) state(join bool) (state []byte) {
 		m.log.Error("state from Delegate.LocalState is too large; peers will reject it", "bytes", len(state), "limit", maxOnStream)
 	}
 	return state
+}
+
+// sharedState returns a function like state that calls the Delegate only once. A push-pull needs the state before it dials, so each dead
+// address of a Join would otherwise cost a call.
+func (s stateCalls) sharedState() func(join bool) []byte {
+	var isAsked atomic.Bool
+	var state []byte
+	ready := make(chan struct{})
+	return func(join bool) []byte {
+		wasAsked := isAsked.Swap(true)
+		if !wasAsked {
+			state = s.state(join)
+			close(ready)
+		}
+		<-ready
+		return state
+	}
 }
 
 // merge passes a peer's state to the Delegate, after the membership events and earlier messages. On a join, only the events come
