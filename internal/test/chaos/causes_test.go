@@ -83,7 +83,7 @@ func causes() map[feature][]cause {
 		packetLoss:        loss,
 		lossyHosts:        loss,
 		duplicates:        {replayed},
-		brokenConnections: {noTCP},
+		brokenConnections: {noTCP, onlyUDP},
 		firewallFlushes:   {},
 		brokenLinks:       {twoWay, pathBlocked, onlyRelays},
 		oneWayCuts:        append(silence, oneWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP), // a firewall spares TCP

@@ -105,12 +105,15 @@ func (w *world) checkQuorumFollowsVoters() {
 	}
 }
 
-// checkQuorumKept: a node has quorum while a majority of its voters list it, and have a faultless link with it. It counts as checked if
-// another member omits the node.
+// checkQuorumKept: a node has quorum while a majority of its voters list it, have its voter list, and have a faultless link with it. It
+// counts as checked if another member omits the node.
 func (w *world) checkQuorumKept(p *process) {
 	since := w.majoritySince(p, func(voter *machine) time.Duration {
+		if voter.process == nil || !slices.Equal(voter.process.observed.voters, p.observed.voters) {
+			return never
+		}
 		lastFault := max(w.path(p.machine, voter).lastFault, w.path(voter, p.machine).lastFault)
-		return max(lastFault, w.reachedSince(p, voter.process))
+		return max(lastFault, w.reachedSince(p, voter.process), p.observed.votersSince, voter.process.observed.votersSince)
 	})
 	if w.since(since) < regainTime {
 		return
