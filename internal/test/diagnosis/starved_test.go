@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 )
@@ -157,5 +158,22 @@ func TestAStallIsReportedIfTheMemberAnswersOnlyOnce(t *testing.T) {
 		answered, missed := w.askAll(client), w.askAll(missing{client, "n03"})
 		w.expectAmong(answered.Findings(missed), "process stalling", "n03")
 		w.expectAmong(missed.Findings(answered), "process stalling", "n03")
+	})
+}
+
+// The member is suspected in each pause, and refutes that after its peers have begun their tests.
+func TestAFirewallStaysVisibleAfterARefutation(t *testing.T) {
+	play(t, false, 5, 3, func(w *world) {
+		w.Cut(link{To: "n03", Only: nektontest.UDP})
+		time.Sleep(20 * time.Second)
+		w.Pause("n03")
+		isSuspect := func() bool { return w.nodes["n00"].Stats().Suspect > 0 }
+		testkit.Until(w.t, time.Minute, 10*ms, "n03 is suspect", isSuspect)
+		time.AfterFunc(100*ms, func() { w.Pause() })
+
+		a, err := w.nodes["n00"].Inspect(w.t.Context(), "", report.Question{Try: true})
+		if m, _ := a.Sees("n03"); err != nil || m.Path != report.NoPackets {
+			w.t.Errorf("got %+v, %v", m, err)
+		}
 	})
 }
