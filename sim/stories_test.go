@@ -83,6 +83,15 @@ func TestBlankLinesCostNoMemory(t *testing.T) {
 	}
 }
 
+func TestBlankLinesAreEchoed(t *testing.T) {
+	for _, story := range []string{"\n", "\n\n\n", "# a\n\n\n# b\n\n", "tell nothing\n\n\n \n\n----\n\n\nstart a\n"} {
+		var out strings.Builder
+		if err := New(LAN()).Play(story, &out); err != nil || out.String() != story {
+			t.Errorf("%q is echoed as %q: %v", story, out.String(), err)
+		}
+	}
+}
+
 func TestAContextEndsAScenarioOfBlankLines(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
