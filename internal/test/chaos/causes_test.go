@@ -35,6 +35,7 @@ const (
 	onlyTCP       cause = "over TCP but not UDP"
 	noTCP         cause = "TCP blocked"
 	onlyUDP       cause = "accepts no TCP connections"
+	failingTCP    cause = "new connections to it fail"
 	mtu           cause = "MTU black hole"
 	foreignHost   cause = "a process of another cluster"
 	otherNode     cause = "a different node"
@@ -83,15 +84,15 @@ func causes() map[feature][]cause {
 		packetLoss:        loss,
 		lossyHosts:        loss,
 		duplicates:        {replayed},
-		brokenConnections: {noTCP, onlyUDP},
+		brokenConnections: {noTCP, failingTCP},
 		firewallFlushes:   {},
 		brokenLinks:       {twoWay, pathBlocked, onlyRelays},
 		oneWayCuts:        append(silence, oneWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP), // a firewall spares TCP
 		blockedUDP:        {noUDP, onlyTCP},
-		blockedTCP:        {noTCP, onlyUDP},
+		blockedTCP:        {noTCP, onlyUDP, failingTCP},
 		mtuHoles:          {mtu},
 		badMembers: slices.Concat(silence, loss, []cause{
-			oneWay, twoWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP, noTCP, onlyUDP,
+			oneWay, twoWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP, noTCP, onlyUDP, failingTCP,
 		}),
 	}
 }
