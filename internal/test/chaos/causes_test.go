@@ -84,7 +84,7 @@ func causes() map[feature][]cause {
 		packetLoss:        loss,
 		lossyHosts:        loss,
 		duplicates:        {replayed},
-		brokenConnections: {noTCP, failingTCP},
+		brokenConnections: {noTCP, onlyUDP, failingTCP}, // a firewall may reset connections too
 		firewallFlushes:   {},
 		brokenLinks:       {twoWay, pathBlocked, onlyRelays},
 		oneWayCuts:        append(silence, oneWay, pathBlocked, onlyRelays, inboundBlock, onTheWay, noUDP, onlyTCP), // a firewall spares TCP
