@@ -82,7 +82,8 @@ func TestSetAndStartWarnOnceOfEachDroppedField(t *testing.T) {
 		if e, err := nekton.Get[endpoint](c.nodes[0].Members()[0], "key0"); e.Role != "api" {
 			c.Errorf("the other fields read as %v, %v", e, err)
 		}
-		fromStart, fromSet := log.Count("key=first field=apitest.endpoint.Gateway"), log.Count("key=key0 field=apitest.endpoint.Backup")
+		fromStart := log.Count(fmt.Sprintf("key=first field=%T.Gateway", endpoint{}))
+		fromSet := log.Count(fmt.Sprintf("key=key0 field=%T.Backup", endpoint{}))
 		if fromStart != 1 || fromSet != 1 || log.Count("field is not sent") != 2 {
 			c.Error(log.String())
 		}
