@@ -49,7 +49,7 @@ const replayVariable = "NEKTON_REPLAY"
 
 func chosenSeeds() (seeds []uint64) {
 	if *firstSeed == 0 {
-		return []uint64{1, 3, 5, 6, 8, 7, 14, 19, 33, 45, 48, 120} // the last seven have found faults
+		return []uint64{1, 3, 5, 6, 8, 7, 14, 19, 33, 45, 48, 120, 731082} // the last eight have found faults
 	}
 	for i := range *seedCount {
 		seeds = append(seeds, *firstSeed+i)
