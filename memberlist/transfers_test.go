@@ -95,6 +95,21 @@ func TestFrozenPeersAddLittleTimeToAJoin(t *testing.T) {
 	}
 }
 
+// Behind an MTU black hole, the seeds answer pings and their transfers time out, just as on a congested link.
+func TestSeedsThatAnswerOnlyPingsCostOneTimeoutMoreThanOnMemberlist(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seeds, size = 6, 4000
+		l := newLAN(t)
+		addrs := l.startSeeds(seeds, size)
+		l.Break(network.Fault{Above: 1300, Lose: 1})
+		began := time.Now()
+		joined, err := l.start("new", 0, withState(size)).Join(addrs)
+		if took := time.Since(began); joined != 0 || took > (seeds+1)*stateTimeout+stateTimeout/4 {
+			t.Errorf("joined %d in %v: %v", joined, took, err)
+		}
+	})
+}
+
 func TestFrozenPeersHoldUpNoRepetition(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
