@@ -49,6 +49,7 @@ type setup struct {
 
 	adjust func(name string, s *setup) // changes the setup for one member
 
+	timing              nekton.Timing
 	cancelRequestsAfter time.Duration
 	stopTime            time.Duration // how long every canceled call takes to return
 }
@@ -116,6 +117,7 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	case "typo":
 		c.Voters = []string{"a", " b", " c"}
 	}
+	c.Timing = w.timing
 	c.Check = func(context.Context) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()

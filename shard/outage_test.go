@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
@@ -71,16 +72,25 @@ func TestAnOutageOfTheWholeNetworkExcludesNoMember(t *testing.T) {
 // Those hosts fall silent as in an outage of the network, but their keys must not wait for Grace.
 func TestKeysFailOverAfterTheLossOfMostHosts(t *testing.T) {
 	testkit.SkipIfShort(t)
-	for _, lost := range []string{"d", "def", "defghi"} {
-		t.Run(fmt.Sprint(len(lost), " of 9"), func(t *testing.T) {
-			play(t, setup{members: 9, serves: true}, func(w *world) {
+	for _, test := range []struct {
+		lost                  string
+		forgivenPause, within time.Duration
+	}{
+		{"d", 0, 2 * ttl},
+		{"def", 0, 2 * ttl},
+		{"defghi", 0, 2 * ttl},
+		{"defg", time.Minute, 2 * ttl},
+		{"defgh", time.Minute, 5 * ttl}, // The voters forget the sessions before the failure detector has decided.
+	} {
+		t.Run(fmt.Sprint(len(test.lost), " of 9"), func(t *testing.T) {
+			play(t, setup{members: 9, serves: true, timing: nekton.Timing{ForgivenPause: test.forgivenPause}}, func(w *world) {
 				time.Sleep(3 * ttl)
 				began := time.Now()
-				for _, name := range strings.Split(lost, "") {
+				for _, name := range strings.Split(test.lost, "") {
 					w.Cut(nektontest.Link{To: name})
 					w.Crash(name)
 				}
-				w.await("all keys", 2*ttl, w.allRun)
+				w.await("all keys", test.within, w.allRun)
 				w.t.Logf("the keys run again after %v", time.Since(began))
 			})
 		})
