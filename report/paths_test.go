@@ -99,11 +99,24 @@ func TestABlockThatHasEndedIsNotReported(t *testing.T) {
 func TestTheEndOfATwoWayBlockIsNoOneWayBlock(t *testing.T) {
 	for receiver, sender := range map[string]string{"b": "c", "c": "b"} {
 		synctest.Test(t, func(t *testing.T) {
-			if found := findingsAsACutEnds(t, []string{"b"}, receiver, sender); len(found) != 1 || found[0].Kind != "path blocked" {
+			before, after := looksAsACutEnds(t, []string{"b"}, receiver, sender)
+			if found := after.Findings(before); len(found) != 1 || found[0].Kind != "path blocked" {
 				t.Errorf("%s has just heard from %s: %+v", receiver, sender, found)
 			}
 		})
 	}
+}
+
+// The node that receives the first packet has missed the first look, so nothing shows that it has heard its peer before.
+func TestOneAnswerShowsNoDirectionToWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		before, after := looksAsACutEnds(t, []string{"b"}, "c", "b")
+		i := slices.IndexFunc(before.Nodes, func(r report.Reply) bool { return r.Name == "c" })
+		before.Nodes[i] = report.Reply{Answer: report.Answer{Name: "c", Addr: before.Nodes[i].Addr}, Err: report.ErrNoHost}
+		if found := after.Findings(before); len(found) != 1 || found[0].Kind != "path blocked" {
+			t.Errorf("%+v", found)
+		}
+	})
 }
 
 // An outage of c's network ends during the second look, and one packet has arrived so far.
@@ -118,7 +131,8 @@ func TestTheEndOfAnOutageIsNoOneWayBlock(t *testing.T) {
 		{[]string{"a", "b"}, "c", "b", "node isolated"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			found := findingsAsACutEnds(t, tt.cutFrom, tt.receiver, tt.sender)
+			before, after := looksAsACutEnds(t, tt.cutFrom, tt.receiver, tt.sender)
+			found := after.Findings(before)
 			found = slices.DeleteFunc(found, func(f report.Finding) bool { return f.Kind == report.Partition }) // which is true too
 			if len(found) != 1 || found[0].Kind != tt.want {
 				t.Errorf("%+v: %+v", tt, found)
@@ -127,8 +141,8 @@ func TestTheEndOfAnOutageIsNoOneWayBlock(t *testing.T) {
 	}
 }
 
-// findingsAsACutEnds cuts node c off from some hosts, and looks twice. The second time, receiver has just heard from sender.
-func findingsAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string) []report.Finding {
+// looksAsACutEnds cuts node c off from some hosts, and looks twice. The second time, receiver has just heard from sender.
+func looksAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string) (before, after *report.Cluster) {
 	w := &world{t: t, nodes: map[string]*nekton.Node{}}
 	for _, name := range []string{"a", "b", "c"} {
 		w.start(name, func(c *nekton.Config) { c.Voters = nil })
@@ -146,8 +160,8 @@ func findingsAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string)
 	for _, host := range cutFrom {
 		w.Cut(nektontest.Link{From: host, To: "c"})
 	}
-	before := lookAfter(30 * time.Second)
-	after := lookAfter(4 * time.Second)
+	before = lookAfter(30 * time.Second)
+	after = lookAfter(4 * time.Second)
 	for _, r := range after.Nodes {
 		for i := range r.Members {
 			if r.Name == receiver && r.Members[i].Name == sender {
@@ -155,7 +169,7 @@ func findingsAsACutEnds(t *testing.T, cutFrom []string, receiver, sender string)
 			}
 		}
 	}
-	return after.Findings(before)
+	return before, after
 }
 
 func TestALinkIsConfirmedWhicheverEndIsBlamed(t *testing.T) {

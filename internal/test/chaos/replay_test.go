@@ -141,6 +141,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		singleFault(reusedAddress, 126000001),
 		singleFault(strays, 99877085),
 		singleFault(partitions, 220022258),
+		singleFault(brokenLinks, 163000002),
 		singleFault(brokenLinks, 167171372),
 		singleFault(oneWayCuts, 106919969),
 		singleFault(oneWayCuts, 194447629),
