@@ -133,17 +133,23 @@ func TestARestartedNodeShowsALostHostAsDownWhenItsPeersDo(t *testing.T) {
 	}
 }
 
-// w1 cannot dial e1, so its list has the other voters, but not e1. The core concludes that none of them lists e1.
+// w1 cannot dial e1, so its list has the other voters, but not e1. If e1 cannot request their own lists, only the roll call shows that they
+// list it.
 func TestAPeerBehindAFirewallCostsNoOtherVote(t *testing.T) {
 	testkit.SkipIfShort(t)
-	playSites(t, func(s *sites) {
-		s.startExclusive()
-		s.Cut(nektontest.Link{To: "w1", Only: nektontest.UDP})
-		s.Firewall(nektontest.Link{From: "w1", To: "e1", OneWay: true})
-		time.Sleep(settlingTime)
-		for range 60 {
-			time.Sleep(time.Second)
-			s.wantShown("e1", "e1", up)
-		}
-	})
+	for _, withoutTCP := range [][]string{nil, {"e2", "w2", "x1"}} {
+		playSites(t, func(s *sites) {
+			s.startExclusive()
+			s.Cut(nektontest.Link{To: "w1", Only: nektontest.UDP})
+			s.Firewall(nektontest.Link{From: "w1", To: "e1", OneWay: true})
+			for _, voter := range withoutTCP {
+				s.Cut(nektontest.Link{From: "e1", To: voter, Only: nektontest.TCP})
+			}
+			time.Sleep(settlingTime)
+			for range 60 {
+				time.Sleep(time.Second)
+				s.wantShown("e1", "e1", up)
+			}
+		})
+	}
 }
