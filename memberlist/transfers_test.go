@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -108,6 +109,26 @@ func TestSeedsThatAnswerOnlyPingsCostOneTimeoutMoreThanOnMemberlist(t *testing.T
 			t.Errorf("joined %d in %v: %v", joined, took, err)
 		}
 	})
+}
+
+// Healthy seeds show that the link is fast. That rules out congestion only for a seed that has sent nothing, and the first segment of a
+// large state can be small enough for an MTU black hole.
+func TestBesideHealthySeedsOnlyTransfersThatBrokeOffAreRepeated(t *testing.T) {
+	const healthy, broken = 5, 3
+	for size, timeouts := range map[int]time.Duration{2000: 1, 20_000: 1 + broken} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			seeds := l.startSeeds(healthy+broken, size)
+			isBroken := func(from, _ *network.Host) bool { return slices.Contains(seeds[healthy:], from.Addr.String()) }
+			l.Break(network.Fault{Above: 1300, Lose: 1, Between: isBroken})
+
+			began := time.Now()
+			joined, err := l.start("new", 0, withState(0)).Join(seeds)
+			if took := time.Since(began); joined != healthy || took.Round(stateTimeout) != timeouts*stateTimeout {
+				t.Errorf("states of %d bytes: joined %d in %v: %v", size, joined, took, err)
+			}
+		})
+	}
 }
 
 func TestFrozenPeersHoldUpNoRepetition(t *testing.T) {
