@@ -69,6 +69,27 @@ func TestAnOutageOfTheWholeNetworkExcludesNoMember(t *testing.T) {
 	}
 }
 
+// The outage ends at the moment when a voter loses quorum, which it then regains before its judge's next tick. It has declared all members
+// failed, and hears from d a little later than from the other voters.
+func TestAnOutageThatCostsQuorumForAMomentExcludesNoMember(t *testing.T) {
+	testkit.SkipIfShort(t)
+	play(t, setup{members: 4, serves: true, routers: "bc"}, func(w *world) {
+		for round := range 12 {
+			voter := w.Running()["abc"[round%3:][:1]]
+			heal := w.Cut(nektontest.Link{})
+			healD := w.Cut(nektontest.Link{To: "d"})
+			testkit.Until(w.t, 2*ttl, time.Millisecond, "the loss of quorum", func() bool { return !voter.InMajority() })
+			heal()
+			time.Sleep(2 * tick)
+			healD()
+			if excluded := w.excludedIn(2 * ttl); len(excluded) > 0 {
+				w.t.Fatalf("outage %d has excluded %v", round, excluded)
+			}
+			w.await("all keys", ttl, w.allRun)
+		}
+	})
+}
+
 // Those hosts fall silent as in an outage of the network, but their keys must not wait for Grace.
 func TestKeysFailOverAfterTheLossOfMostHosts(t *testing.T) {
 	testkit.SkipIfShort(t)
