@@ -70,11 +70,11 @@ func TestAnOutageOfTheWholeNetworkExcludesNoMember(t *testing.T) {
 }
 
 // The outage ends at the moment when a voter loses quorum, which it then regains before its judge's next tick. It has declared all members
-// failed, and hears from d a little later than from the other voters.
+// failed, and hears from d a little later than from the other voters. That is no crash of d, and does not add up to one either.
 func TestAnOutageThatCostsQuorumForAMomentExcludesNoMember(t *testing.T) {
 	testkit.SkipIfShort(t)
 	play(t, setup{members: 4, serves: true, routers: "bc"}, func(w *world) {
-		for round := range 12 {
+		for round := range 2 * maxOutages {
 			voter := w.Running()["abc"[round%3:][:1]]
 			heal := w.Cut(nektontest.Link{})
 			healD := w.Cut(nektontest.Link{To: "d"})
