@@ -20,10 +20,10 @@ type Request struct {
 	Waited time.Duration // how long the request was queued at the caller
 }
 
-// isForSelf reports whether a request is addressed to this process. memberlist's messages name no recipient.
+// isForSelf reports whether a request is addressed to this process.
 func (e *Engine) isForSelf(f *swim.Frame) bool {
 	self := e.Self()
-	return e.cfg.Wire.Memberlist() || f.Name == self.Name && f.Life == self.Stamp.Life
+	return f.Name == self.Name && f.Life == self.Stamp.Life
 }
 
 // respond returns the application's response to a request. Its kind is noFrame if there is none to send.
@@ -34,20 +34,16 @@ func (e *Engine) respond(s *transport.Stream, f *swim.Frame) swim.Frame {
 	}
 	text, err := e.callApplication(s, f)
 	switch {
-	case e.cfg.Wire.Memberlist() || err == net.ErrClosed:
-		return swim.Frame{} // memberlist has no responses, the node is closed, or the caller has hung up
+	case err == net.ErrClosed:
+		return swim.Frame{} // the node is closed, or the caller has hung up
 	case err != nil:
 		return swim.Frame{Kind: swim.FrameRefusal, Refusal: err.Error()}
 	}
 	return swim.Frame{Kind: swim.FrameReply, From: e.Self(), State: text}
 }
 
-// callApplication passes a request to Config.Serve, or else to Config.Answer.
+// callApplication passes a request to Config.Serve.
 func (e *Engine) callApplication(s *transport.Stream, f *swim.Frame) ([]byte, error) {
-	if e.cfg.Serve == nil {
-		return e.cfg.Answer(f.From.Name, f.State)
-	}
-
 	b := budgetOf(f)
 	deadline := time.Now().Add(b.remaining)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
@@ -63,10 +59,7 @@ func (e *Engine) serveSingle(s *transport.Stream, framing seal.Framing, request 
 	defer e.Responses.Done()
 
 	// A waiting request is exempt from eviction, because the application limits those itself, and rejects the rest with a reason.
-	endExemption := func() {}
-	if !e.cfg.Wire.Memberlist() {
-		endExemption = s.Exempt()
-	}
+	endExemption := s.Exempt()
 	response := e.respond(s, request)
 	endExemption()
 
