@@ -41,6 +41,9 @@ func setBudget(ctx context.Context, request *swim.Frame, transit time.Duration) 
 	request.Seq = uint32(waited.Microseconds())
 }
 
+// SetBudget writes the budget of a request that is sent now, on a connection of its own.
+func SetBudget(ctx context.Context, request *swim.Frame) { setBudget(ctx, request, responseSlack) }
+
 func budgetOf(request *swim.Frame) budget {
 	if request.Print == 0 {
 		return budget{remaining: maxRemaining}
@@ -93,7 +96,7 @@ func (p *pool) hangUpLater(c *keptConn) {
 		if c.began.After(c.peer.broken) {
 			c.peer.broken = c.began // the same connections stay discredited, and no others
 		}
-		c.end(errRetired)
+		c.end(ErrRetired)
 	})
 }
 

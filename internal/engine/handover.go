@@ -17,20 +17,20 @@ type waiter struct {
 }
 
 // awaitFirstReady returns a connection that is being dialed, or another one to its peer that becomes idle sooner.
-func (e *Engine) awaitFirstReady(ctx context.Context, dialed *keptConn) (*keptConn, error) {
-	w := e.pool.addWaiter(ctx, dialed.peer)
-	defer e.pool.removeWaiter(dialed.peer, w)
+func (cl *Client) awaitFirstReady(ctx context.Context, dialed *keptConn) (*keptConn, error) {
+	w := cl.pool.addWaiter(ctx, dialed.peer)
+	defer cl.pool.removeWaiter(dialed.peer, w)
 
 	select {
 	case <-dialed.responses:
 		return dialed, nil
 	case c := <-w.idle:
-		e.pool.abandon(dialed)
+		cl.pool.abandon(dialed)
 		return c, nil
 	case <-dialed.ctx.Done():
 		return nil, context.Cause(dialed.ctx)
 	case <-ctx.Done():
-		e.pool.abandon(dialed)
+		cl.pool.abandon(dialed)
 		return nil, context.Cause(ctx)
 	}
 }

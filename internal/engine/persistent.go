@@ -3,7 +3,6 @@ package engine
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -47,16 +46,38 @@ const (
 	maxKeptInbound = 1024
 )
 
-// An endpoint is one process at one address.
-type endpoint struct {
-	name string
-	life member.Life
-	addr netip.AddrPort
+// An Endpoint is one process at one address.
+type Endpoint struct {
+	Name string
+	Life member.Life
+	Addr netip.AddrPort
 }
+
+// ClientConfig connects a Client to an engine. All fields are required.
+type ClientConfig struct {
+	Streams *transport.Streams // opens the connections, and owns their goroutines
+	Layer   seal.Layer
+
+	// Write encodes and sends a frame.
+	Write func(seal.Framing, *swim.Frame) error
+	// Parse decodes a response, and returns a refusal as an error.
+	Parse func([]byte, *swim.Frame) error
+	// Dialed receives the result of each dial: nil if the connection has opened.
+	Dialed func(Endpoint, error)
+}
+
+// A Client sends requests over kept connections. It is safe for concurrent use.
+type Client struct {
+	cfg  ClientConfig
+	pool pool
+}
+
+// NewClient returns a Client without connections.
+func NewClient(cfg ClientConfig) *Client { return &Client{cfg: cfg} }
 
 // A keptConn is an outbound connection for requests. At any time it belongs to one caller of Ask or to the pool.
 type keptConn struct {
-	to        endpoint
+	to        Endpoint
 	peer      *peer           // set before the dial; the pool's lock guards its fields
 	ctx       context.Context // ends with the connection, and its cause says why
 	end       context.CancelCauseFunc
@@ -80,38 +101,38 @@ type response struct {
 	reusable bool // the connection can carry another request
 }
 
-// askOnKept sends a request over a connection from the pool, or over a new one.
-func (e *Engine) askOnKept(ctx context.Context, to endpoint, f *swim.Frame) ([]byte, error) {
-	c, err := e.sendOnKept(ctx, to, f)
+// Ask sends a request over a connection from the pool, or over a new one, and waits for the response until ctx ends.
+func (cl *Client) Ask(ctx context.Context, to Endpoint, f *swim.Frame) ([]byte, error) {
+	c, err := cl.sendOnKept(ctx, to, f)
 	if err != nil {
 		return nil, &UnsentError{err}
 	}
-	r := e.awaitResponse(ctx, c)
+	r := cl.awaitResponse(ctx, c)
 	if r.reusable {
-		e.pool.put(c)
+		cl.pool.put(c)
 	}
 	return r.body, r.err
 }
 
 // sendOnKept writes a request, and returns the connection that carries it. A connection from the pool may have ended, so only a failure
 // of the request's own dial is final.
-func (e *Engine) sendOnKept(ctx context.Context, to endpoint, f *swim.Frame) (c *keptConn, err error) {
+func (cl *Client) sendOnKept(ctx context.Context, to Endpoint, f *swim.Frame) (c *keptConn, err error) {
 	began := time.Now()
 	for {
 		var dialed *keptConn
-		c = e.takeWorking(ctx, to, f.From, began)
+		c = cl.takeWorking(ctx, to, f.From, began)
 		if c == nil {
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
-			dialed = e.dialKept(to, f.From)
-			c, err = e.awaitFirstReady(ctx, dialed)
+			dialed = cl.dialKept(to, f.From)
+			c, err = cl.awaitFirstReady(ctx, dialed)
 			if err != nil {
 				return nil, err
 			}
 		}
 
-		err = e.sendRequest(ctx, c, f, began)
+		err = cl.sendRequest(ctx, c, f, began)
 		if err == nil || c == dialed {
 			return c, err
 		}
@@ -123,23 +144,23 @@ const writeGrace = 20 * time.Millisecond
 
 // sendRequest writes a request that began at the given time. After an error the connection has ended, and the peer has not received the
 // whole request.
-func (e *Engine) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, began time.Time) error {
+func (cl *Client) sendRequest(ctx context.Context, c *keptConn, f *swim.Frame, began time.Time) error {
 	written := c.interruptAfter(ctx)
 	defer written()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx.Err() == nil {
-		transit := e.pool.noteRequest(c, began)
+		transit := cl.pool.noteRequest(c, began)
 		setBudget(ctx, f, transit)
-		err := e.WriteFrame(c.framing, f)
+		err := cl.cfg.Write(c.framing, f)
 		if err == nil {
 			c.awaiting = true
 			return nil
 		}
 		c.end(err)
 	}
-	e.pool.noteEnd(c)
+	cl.pool.noteEnd(c)
 	return context.Cause(c.ctx)
 }
 
@@ -170,12 +191,12 @@ func (c *keptConn) interruptAfter(ctx context.Context) (written func()) {
 
 // awaitResponse waits for the next response. If ctx ends first, the connection goes to the pool, where it becomes usable once that
 // response has arrived. Callers that stop at the first answers of a quorum would otherwise dial for every request.
-func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
+func (cl *Client) awaitResponse(ctx context.Context, c *keptConn) response {
 	select {
 	case r := <-c.responses:
 		return r
 	case <-ctx.Done():
-		e.pool.giveUp(ctx, c)
+		cl.pool.giveUp(ctx, c)
 		return response{err: context.Cause(ctx)}
 	case <-c.ctx.Done():
 	}
@@ -184,7 +205,7 @@ func (e *Engine) awaitResponse(ctx context.Context, c *keptConn) response {
 	case r := <-c.responses: // the response arrived before the connection ended
 		return r
 	default:
-		e.pool.noteEnd(c)
+		cl.pool.noteEnd(c)
 		return response{err: context.Cause(c.ctx)}
 	}
 }
@@ -206,85 +227,83 @@ func (p *pool) abandon(c *keptConn) {
 }
 
 // dialKept opens a connection in the background. The dial outlives the request, for the same reason as in awaitResponse.
-func (e *Engine) dialKept(to endpoint, from repair.Row) *keptConn {
+func (cl *Client) dialKept(to Endpoint, from repair.Row) *keptConn {
 	c := &keptConn{to: to, responses: make(chan response, 1)}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
-	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.name, Life: to.life}
-	e.pool.register(c)
+	hello := swim.Frame{Kind: swim.FrameMessage, Seq: helloSeq, From: from, Name: to.Name, Life: to.Life}
+	cl.pool.register(c)
 
-	started := e.streams.Run(func() {
+	started := cl.cfg.Streams.Run(func() {
 		connected := false
-		err := e.streams.OpenExempt(withName(c.ctx, to.name), to.addr, func(s *transport.Stream) error {
+		err := cl.cfg.Streams.OpenExempt(c.ctx, to.Addr, func(s *transport.Stream) error {
 			connected = true
-			e.symptoms.clear(symptom{dialFailed, to.addr})
+			cl.cfg.Dialed(to, nil)
 			// The cause is set before the socket is closed, so that a writer finds it.
-			c.end(e.readResponses(c, s, &hello))
+			c.end(cl.readResponses(c, s, &hello))
 			return nil
 		})
 		c.end(err)
-		e.pool.unregister(c)
+		cl.pool.unregister(c)
 		if !connected {
-			e.noteDialFailure(to, err)
+			cl.cfg.Dialed(to, err)
 		}
 	})
 	if !started {
 		c.end(net.ErrClosed)
-		e.pool.unregister(c)
+		cl.pool.unregister(c)
 	}
 	return c
 }
 
 // readResponses sends the hello, and passes on responses until the connection ends or is used up.
-func (e *Engine) readResponses(c *keptConn, s *transport.Stream, hello *swim.Frame) error {
+func (cl *Client) readResponses(c *keptConn, s *transport.Stream, hello *swim.Frame) error {
 	conn := &watchedConn{Conn: s.Conn(), in: bufio.NewReader(s.Conn())}
-	c.framing = e.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true)
+	c.framing = cl.cfg.Layer.Stream(&c.buffers, conn, s.Limits(), true)
 	c.awaiting = true
 	greeted := time.Now()
-	if err := e.WriteFrame(c.framing, hello); err != nil {
+	if err := cl.cfg.Write(c.framing, hello); err != nil {
 		return err
 	}
 
-	ack, err := e.readResponse(c, conn)
+	ack, err := cl.readResponse(c, conn)
 	if err != nil {
 		return err
 	}
 	if ack.Kind != swim.FrameAck {
-		return errUnexpectedFrame
+		return ErrUnexpectedFrame
 	}
-	e.pool.noteHello(c, time.Since(greeted))
+	cl.pool.noteHello(c, time.Since(greeted))
 
 	kept := false
 	if ack.Seq == helloSeq {
-		kept = s.Keep(func() { e.pool.remove(c) })
+		kept = s.Keep(func() { cl.pool.remove(c) })
 	}
 	if kept {
 		_ = conn.SetDeadline(time.Time{}) // each request has a context, and the pool limits the idle time
 	}
-	e.pool.deliver(c, response{reusable: kept})
+	cl.pool.deliver(c, response{reusable: kept})
 
 	for {
-		f, err := e.readResponse(c, conn)
+		f, err := cl.readResponse(c, conn)
 		if err != nil && f.Kind != swim.FrameRefusal {
 			return err
 		}
-		e.pool.noteResponse(c)
+		cl.pool.noteResponse(c)
 
 		// Each end accepts a limited number of bytes on one connection, so it is retired well before that.
 		r := response{err: err, reusable: kept && conn.bytes.Load() < s.Limits().Stream/2}
 		if !c.abandoned.Load() {
 			r.body = append([]byte(nil), f.State...)
 		}
-		e.pool.deliver(c, r)
+		cl.pool.deliver(c, r)
 		if !r.reusable {
 			return io.EOF
 		}
 	}
 }
 
-var errUnexpectedFrame = errors.New("the peer sent an unexpected frame")
-
 // readResponse waits for a frame, without the lock until its first byte arrives. The frame's State is valid until the next call.
-func (e *Engine) readResponse(c *keptConn, conn *watchedConn) (f swim.Frame, err error) {
+func (cl *Client) readResponse(c *keptConn, conn *watchedConn) (f swim.Frame, err error) {
 	if _, err := conn.in.Peek(1); err != nil {
 		return f, fmt.Errorf("the connection ended without a response: %w", err)
 	}
@@ -292,12 +311,12 @@ func (e *Engine) readResponse(c *keptConn, conn *watchedConn) (f swim.Frame, err
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.awaiting {
-		return f, errUnexpectedFrame
+		return f, ErrUnexpectedFrame
 	}
 	c.awaiting = false
 	b, err := c.framing.Next()
 	if err == nil {
-		err = e.parseResponse(b, &f)
+		err = cl.cfg.Parse(b, &f)
 	}
 	c.buffers.Trim()
 	return f, err

@@ -76,29 +76,29 @@ func (p *peer) expectsFalseAlarm(now time.Time) bool {
 }
 
 // takeWorking returns an idle connection that is not discredited, or has just answered a ping. Without one the caller has to dial.
-func (e *Engine) takeWorking(ctx context.Context, to endpoint, from repair.Row, began time.Time) *keptConn {
+func (cl *Client) takeWorking(ctx context.Context, to Endpoint, from repair.Row, began time.Time) *keptConn {
 	if ctx.Err() != nil {
 		return nil
 	}
-	c, trusted := e.pool.take(to)
+	c, trusted := cl.pool.take(to)
 	if c == nil || trusted {
 		return c
 	}
 
 	deadline, _ := ctx.Deadline()
-	wait := e.pool.beginPing(c, deadline)
-	ping := swim.Frame{Kind: swim.FrameMessage, From: from, Name: to.name, Life: to.life, State: []byte(pingRequest)}
-	if err := e.sendRequest(ctx, c, &ping, began); err != nil {
+	wait := cl.pool.beginPing(c, deadline)
+	ping := swim.Frame{Kind: swim.FrameMessage, From: from, Name: to.Name, Life: to.Life, State: []byte(pingRequest)}
+	if err := cl.sendRequest(ctx, c, &ping, began); err != nil {
 		return nil
 	}
-	return e.awaitPing(ctx, c, wait)
+	return cl.awaitPing(ctx, c, wait)
 }
 
 // awaitPing returns a connection once it has answered its ping, or another one to its peer that becomes idle sooner. It returns nil if
 // neither happens within wait.
-func (e *Engine) awaitPing(ctx context.Context, pinged *keptConn, wait time.Duration) *keptConn {
-	w := e.pool.addWaiter(ctx, pinged.peer)
-	defer e.pool.removeWaiter(pinged.peer, w)
+func (cl *Client) awaitPing(ctx context.Context, pinged *keptConn, wait time.Duration) *keptConn {
+	w := cl.pool.addWaiter(ctx, pinged.peer)
+	defer cl.pool.removeWaiter(pinged.peer, w)
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 
@@ -108,12 +108,12 @@ func (e *Engine) awaitPing(ctx context.Context, pinged *keptConn, wait time.Dura
 			return pinged
 		}
 	case c := <-w.idle:
-		e.pool.abandon(pinged)
+		cl.pool.abandon(pinged)
 		return c
 	case <-pinged.ctx.Done():
-		e.pool.noteEnd(pinged)
+		cl.pool.noteEnd(pinged)
 	case <-ctx.Done():
-		e.pool.giveUp(ctx, pinged)
+		cl.pool.giveUp(ctx, pinged)
 	}
 	return nil
 }
