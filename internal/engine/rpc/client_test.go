@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package engine_test
+package rpc_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/engine/carrier"
+	"github.com/nekton-go/nekton/internal/engine/rpc"
 	"github.com/nekton-go/nekton/internal/node"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/internal/wirev2"
@@ -71,7 +72,7 @@ func (p *pair) start(name string, host carrier.Network) *engine.Engine {
 	return e
 }
 
-func (p *pair) serve(_ context.Context, r engine.Request) ([]byte, error) {
+func (p *pair) serve(_ context.Context, r rpc.Request) ([]byte, error) {
 	delay, err := time.ParseDuration(string(r.Text))
 	if err != nil { // such as the ping that tests a connection
 		return nil, err
@@ -206,7 +207,7 @@ func TestARequestDoesNotWaitBehindAnAbandonedOne(t *testing.T) {
 
 func TestADeadlineBeforeTheConnectionIsOpenSendsNothing(t *testing.T) {
 	withPair(t, func(p *pair) {
-		var unsent *engine.UnsentError
+		var unsent *rpc.UnsentError
 		if err := p.askWithin(latency, 0); !errors.As(err, &unsent) || !errors.Is(err, context.DeadlineExceeded) {
 			p.Fatalf("got %v, want an UnsentError for the deadline", err)
 		}
@@ -305,7 +306,7 @@ func TestAConnectionThatTheServerHasClosedIsNotUsed(t *testing.T) {
 		_ = p.server.Close(false)
 		time.Sleep(2 * latency)
 		p.expectConns(3, 0)
-		var unsent *engine.UnsentError
+		var unsent *rpc.UnsentError
 		if err := p.askWithin(time.Second, 0); !errors.As(err, &unsent) {
 			p.Errorf("got %v, want an UnsentError", err)
 		}
@@ -317,7 +318,7 @@ func TestCloseEndsIdleAndBusyConnections(t *testing.T) {
 		p.mustAsk(3, time.Second)
 		began := time.Now()
 		time.AfterFunc(time.Second, func() { _ = p.client.Close(false) })
-		var unsent *engine.UnsentError
+		var unsent *rpc.UnsentError
 		if err := p.ask(p.Context(), 5*time.Second); err == nil || errors.As(err, &unsent) || time.Since(began) != time.Second {
 			p.Errorf("a request that the server has received returns %v after %v", err, time.Since(began))
 		}

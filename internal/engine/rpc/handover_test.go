@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package engine_test
+package rpc_test
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/engine"
+	"github.com/nekton-go/nekton/internal/engine/rpc"
 )
 
 // Something makes a connection idle half a round trip after a request has begun to dial.
@@ -75,7 +75,7 @@ func TestARequestTakesAnIdleConnectionOnlyWithARoundTripLeft(t *testing.T) {
 		if err := p.askWithin(3*latency, 0); err != nil {
 			p.Errorf("the request with enough time has failed: %v", err)
 		}
-		if err := <-hasty; !errors.As(err, new(*engine.UnsentError)) {
+		if err := <-hasty; !errors.As(err, new(*rpc.UnsentError)) {
 			p.Errorf("the request without enough time was sent: %v", err)
 		}
 	})
