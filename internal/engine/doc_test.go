@@ -1,8 +1,8 @@
 package engine_test
 
 import (
+	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,7 +10,12 @@ import (
 )
 
 func TestDocListsEveryFile(t *testing.T) {
-	doc, err := os.ReadFile("doc.go")
+	t.Run("engine", func(t *testing.T) { checkFileList(t, os.DirFS(".")) })
+	t.Run("rpc", func(t *testing.T) { checkFileList(t, os.DirFS("rpc")) })
+}
+
+func checkFileList(t *testing.T, dir fs.FS) {
+	doc, err := fs.ReadFile(dir, "doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,7 +24,7 @@ func TestDocListsEveryFile(t *testing.T) {
 		listed = append(listed, row[1])
 	}
 
-	files, _ := filepath.Glob("*.go") // the pattern is valid
+	files, _ := fs.Glob(dir, "*.go") // the pattern is valid
 	for _, file := range files {
 		if file != "doc.go" && !strings.HasSuffix(file, "_test.go") && !slices.Contains(listed, file) {
 			t.Errorf("doc.go does not list %s", file)

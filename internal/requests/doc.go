@@ -1,4 +1,4 @@
-// Package requests takes a node's incoming requests and broadcasts to their handlers, and limits its outgoing requests. The engine
+// Package requests takes a node's incoming requests and broadcasts to their handlers, and limits its outgoing requests. Package rpc
 // carries the bytes, and package nekton has the API.
 //
 // The life of a request at its receiver:
