@@ -61,8 +61,8 @@ func (h Handler) validate() error {
 }
 
 func checkSize(topic string, body []byte, limit int) error {
-	if len(topic) > 255 || len(body) > limit {
-		return fmt.Errorf("%w: topic is %d bytes (limit 255), body is %d bytes (limit %d)", ErrTooLarge, len(topic), len(body), limit)
+	if len(topic) > maxTopic || len(body) > limit {
+		return fmt.Errorf("%w: topic is %d bytes (limit %d), body is %d bytes (limit %d)", ErrTooLarge, len(topic), maxTopic, len(body), limit)
 	}
 	return nil
 }

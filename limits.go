@@ -13,9 +13,17 @@ const (
 	MaxMessage   = 1 << 20 // the body of a request, and of its response
 )
 
+const (
+	// maxTopic is the longest topic in bytes. Its length travels in one byte.
+	maxTopic = 255
+
+	// maxRecord limits all metadata of one member, in bytes.
+	maxRecord = 16 * MaxValue
+)
+
 // lengthOfValue is the size in bytes of the msgpack header before a string or []byte of MaxValue.
 const lengthOfValue = 5
 
 func storeLimits() store.Config {
-	return store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: 16 * MaxValue}
+	return store.Config{MaxValue: MaxValue + lengthOfValue, MaxRecord: maxRecord}
 }

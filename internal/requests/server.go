@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	// MaxWaitingBytes is how much memory the requests of all application topics may take while they wait. Internal topics have a quarter.
+	// MaxWaitingBytes is how much memory the requests of all application topics may take while they wait.
 	MaxWaitingBytes = 128 * MaxBody
+	// internalWaitingBytes is the same for internal topics.
+	internalWaitingBytes = MaxWaitingBytes / 4
 	// requestCost is the least that a waiting request counts, in bytes. It holds a connection, and this limits those to 4,096.
 	requestCost = MaxWaitingBytes / 4096
 )
@@ -32,7 +34,7 @@ type Server struct {
 
 // NewServer returns the Server of a node that runs until ctx ends. Its goroutines belong to the node: spawn starts one, as attach.Go does.
 func NewServer(ctx context.Context, spawn func(func(context.Context)) bool, log *slog.Logger) *Server {
-	inboxes := Split[*inbox[*call]]{newInbox[*call](MaxWaitingBytes), newInbox[*call](MaxWaitingBytes / 4)}
+	inboxes := Split[*inbox[*call]]{newInbox[*call](MaxWaitingBytes), newInbox[*call](internalWaitingBytes)}
 	return &Server{ctx: ctx, spawn: spawn, log: log, inboxes: inboxes}
 }
 

@@ -10,8 +10,13 @@ import (
 // Limits on requests in flight. Each occupies a TCP connection. For peers that keep none open, those come from the transport's 1,024
 // outbound slots, of which the protocol needs some.
 const (
-	applicationShared, applicationLimit = 384, 640
-	internalShared, internalLimit       = 96, 224
+	// The first limit of each pair is for one member and topic, and the second for all together.
+	applicationLane, applicationLimit = 128, 640
+	internalLane, internalLimit       = 32, 224
+
+	// A lane that is alone gets a third of the shared slots: see Limiter.
+	applicationShared = 3 * applicationLane
+	internalShared    = 3 * internalLane
 )
 
 // NewLimiters returns the limiters for the requests that one node sends.

@@ -28,3 +28,12 @@ func TestStalledLanesLeaveEachOtherLaneASlotUpToTheLimit(t *testing.T) {
 		t.Errorf("after a release, a new lane gets %d slots and %d lanes wait, want 1 and 0", got, len(f.waiting))
 	}
 }
+
+func TestALaneThatIsAloneGetsItsLimit(t *testing.T) {
+	limiters := NewLimiters()
+	for topic, want := range map[string]int{"orders": applicationLane, "nekton/lease": internalLane} {
+		if got := fillLane(limiters.For(topic), Lane{"a", topic}); got != want {
+			t.Errorf("%d requests for %q are in flight, want %d", got, topic, want)
+		}
+	}
+}
