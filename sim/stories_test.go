@@ -68,6 +68,41 @@ func TestCommandsAfterATraceRunWithAnyLineEnd(t *testing.T) {
 	}
 }
 
+func TestNoCommandBelowATraceIsSkipped(t *testing.T) {
+	const (
+		head  = "start a,b\nwait 5s\n----\n"
+		event = "    0.002  b: a alive\n"
+		wrong = "expect a hold b dead"
+	)
+	for _, test := range []struct{ name, rest, want string }{
+		{"a line of spaces ends the trace", event + "    \nexpct agreed", `line 6: sim: "expct agreed": unknown command`},
+		{"a line of other white space ends the trace", event + "\t\u00a0\nexpct agreed", `line 6: sim: "expct agreed": unknown command`},
+		{"a command ends the trace", event + wrong, "line 5: " + wrong},
+		{"a command ends an empty trace", wrong, "line 4: " + wrong},
+		{"an indented command ends the trace", event + "    " + wrong, "line 5: " + wrong},
+		{"a command with tabs ends the trace", event + "expect\ta hold b dead", "line 5: " + wrong},
+		{"a command with a comment ends the trace", event + "heal# all\nexpct agreed", `line 6: sim: "expct agreed": unknown command`},
+		{"a command below a comment ends the trace", event + "# Now b.\n" + wrong, "line 6: " + wrong},
+		{"a command with wrong arguments is refused", event + "kill", `line 5: sim: "kill": missing argument`},
+		{"comments and other text do not end the trace", event + "# kill a\n#\n...\nand so on\n" + event + wrong, "line 10: " + wrong},
+	} {
+		if err := New(LAN()).Play(head+test.rest, io.Discard); err == nil || !strings.HasPrefix(err.Error(), test.want) {
+			t.Errorf("%s: got %v, want %s", test.name, err, test.want)
+		}
+	}
+}
+
+func TestACommandThatEndsATraceIsEchoedBelowIt(t *testing.T) {
+	var first, second strings.Builder
+	if err := New(LAN()).Play("tell packets\nstart a,b\nwait 2s\n----\nkill b\nwait 1s\n----\n", &first); err != nil {
+		t.Fatal(err)
+	}
+	err := New(LAN()).Play(first.String(), &second)
+	if err != nil || second.String() != first.String() || !strings.Contains(first.String(), "\nkill b\n") {
+		t.Errorf("the output\n%s\nis played as\n%s\n%v", &first, &second, err)
+	}
+}
+
 func TestBlankLinesCostNoMemory(t *testing.T) {
 	story := strings.Repeat("\n", 1<<18) + "no command"
 	c := New(LAN())

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,6 +100,7 @@ func TestSimWarnsOfAnEmptyScenario(t *testing.T) {
 	for text, empty := range map[string]bool{
 		"": true, "\n \t\r\n": true, "\ufeff": true, "\xff\xfe": true, "# start a\n": true, "----\n 0.001  a: b alive\n": true,
 		"# One node\nstart a": false, "----\n 0.001  a: b alive\n\nstart a\n": false,
+		"----\n 0.001  a: b alive\n  \nstart a\n": false, "----\n 0.001  a: b alive\nstart a\n": false,
 	} {
 		file := filepath.Join(t.TempDir(), "scenario.txt")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -108,6 +110,25 @@ func TestSimWarnsOfAnEmptyScenario(t *testing.T) {
 			code, _, errs := runs(t, args...)
 			if code != exitOK || strings.Contains(errs, "warning: the scenario has no commands") != empty {
 				t.Errorf("%q with %q: exit %d, stderr %q; want exit 0, and a warning: %v", args, text, code, errs, empty)
+			}
+		}
+	}
+}
+
+func TestSimNamesTheLineOfACommandBelowATrace(t *testing.T) {
+	for _, test := range []struct {
+		command, want string
+		code          int
+	}{
+		{"expect a hold b dead", "line 5: expect a hold b dead", exitFailed},
+		{"expect a hold b", `line 5: sim: "expect a hold b"`, exitFailed},
+		{"expct a hold b dead", "warning: line 5 is in a trace", exitOK},
+	} {
+		for _, flags := range [][]string{nil, {"-random", "2"}, {"-set", "Keys=on", "-seed", "7", "-packets"}} {
+			story := "start a,b\nwait 1s\n----\n    0.002  b: a alive\n" + test.command
+			code, out, errs := runs(t, slices.Concat([]string{"sim"}, flags, []string{story})...)
+			if code != test.code || !strings.Contains(out+errs, test.want) {
+				t.Errorf("%q with %q: exit %d, want %d; %q is missing in\n%s%s", test.command, flags, code, test.code, test.want, out, errs)
 			}
 		}
 	}
@@ -149,7 +170,7 @@ func TestSimTellsHowToReplayWhatBreaksALaw(t *testing.T) {
 
 func TestLookingForCommandsCostsNoMemory(t *testing.T) {
 	story := strings.Repeat("\n", 1000)
-	if allocations := testing.AllocsPerRun(10, func() { hasCommands(story) }); allocations > 0 {
+	if allocations := testing.AllocsPerRun(10, func() { warningAbout(story) }); allocations > 0 {
 		t.Errorf("%v allocations", allocations)
 	}
 }
