@@ -47,8 +47,8 @@ func measureGroup(o options) {
 	test := testing.InternalTest{Name: o.group, F: func(t *testing.T) {
 		b := &bench{T: t, options: o, size: o.sizes(), out: out, hasPeer: true}
 		b.check(flag.Set("test.benchtime", b.size.benchtime))
-		if o.group == linkedGroup {
-			b.measureLinked()
+		if measure, ok := linkedGroups()[o.group]; ok {
+			measure(b)
 			return
 		}
 		i := slices.Index(groupNames(), o.group)
