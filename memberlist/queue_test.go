@@ -67,3 +67,18 @@ func TestPruneDropsWhatWasSentMost(t *testing.T) {
 		t.Errorf("%d messages are left", q.NumQueued())
 	}
 }
+
+func TestABroadcastThatFitsNoPacketStaysQueuedAndHoldsUpNoOther(t *testing.T) {
+	const packet = 100
+	q := TransmitLimitedQueue{NumNodes: func() int { return 9 }, RetransmitMult: 2}
+	q.QueueBroadcast(letter{text: strings.Repeat("x", packet+1)})
+	q.QueueBroadcast(letter{text: "y"})
+
+	var sent string
+	for range 10 {
+		sent += string(slices.Concat(q.GetBroadcasts(0, packet)...))
+	}
+	if sent != "yy" || q.NumQueued() != 1 {
+		t.Errorf("%q was sent, and %d broadcasts are queued", sent, q.NumQueued())
+	}
+}
