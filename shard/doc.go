@@ -1,7 +1,7 @@
 // Package shard spreads keys over the members of a cluster, and runs a function for each key on one of them at a time. A key is
 // whatever needs a single owner: a queue, a tenant, a partition of the data.
 //
-//	group, err := shard.Join(node, lease.New(node), shard.Config{})
+//	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "queues"})
 //	if err != nil {
 //		return err
 //	}

@@ -66,7 +66,8 @@ func (m *monitor) run() {
 		if longest.Overdue && g.pace.Due("waiting") {
 			message := "nekton: shard keys do not run"
 			if longest.Cause == report.ListsDiffer {
-				message = "nekton: shard members have different key lists; the number of keys cannot change in a rollout if data is hashed onto them"
+				message = "nekton: shard members have different key lists; the number of keys cannot change in a rollout if data is hashed " +
+					"onto them, and each application needs its own shard.Config.Name"
 			}
 			g.log.Warn(message, "cause", longest.Cause, "member", longest.Member, "waiting", longest.String())
 		}

@@ -182,7 +182,10 @@ func TestAStalledRolloutOfAListIsReported(t *testing.T) {
 		w.expectNoAlarm()
 		time.Sleep(40 * time.Second)
 		w.expectFindings("g has another key list: it differs from that of f, and its length is 1")
-		w.expectLog("node=g", "different key lists", "cannot change in a rollout")
+		w.expectLog("node=g", "different key lists", "cannot change in a rollout", "its own shard.Config.Name")
+		if findings := fmt.Sprint(w.survey("").Findings(nil)); !strings.Contains(findings, "its own shard.Config.Name") {
+			w.t.Errorf("no finding suggests that two applications may share the group: %s", findings)
+		}
 		w.expectOverdue()
 		all := w.keys[1:60]
 		missing := slices.IndexFunc(all, func(key string) bool { return w.group("g").Placement().owner(key).Name == "g" })

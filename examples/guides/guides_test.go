@@ -22,6 +22,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
 	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/shard"
 )
 
 // host returns the configuration of a node that joins through host a.
@@ -67,6 +68,49 @@ func TestEachQueueIsConsumedOnce(t *testing.T) {
 			})
 		}
 		time.Sleep(15 * time.Second)
+		if got := int(consumers.Load()); got != len(queues) {
+			t.Errorf("%d consumers for %d queues", got, len(queues))
+		}
+	})
+}
+
+func TestAnotherApplicationOnTheSameVotersTakesNoQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, nekton.Start, "a", "b", "c")
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		for _, voter := range c.Running() {
+			running.Go(func() { _ = shard.Vote(ctx, voter, lease.New(voter)) })
+		}
+		c.Start("ours")
+		c.Start("other")
+		ours, other := c.Running()["ours"], c.Running()["other"]
+
+		group, err := shard.Join(other, lease.New(other), shard.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		running.Go(func() {
+			defer group.Close()
+			_ = group.Run(ctx, []string{"tenant"}, func(ctx context.Context, _ string, _ int64) error {
+				<-ctx.Done()
+				return nil
+			})
+		})
+
+		var consumers atomic.Int32
+		queues := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+		running.Go(func() {
+			_ = consumeQueues(ctx, ours, queues, func(ctx context.Context, _ string, _ int64) error {
+				consumers.Add(1)
+				defer consumers.Add(-1)
+				<-ctx.Done()
+				return nil
+			})
+		})
+		time.Sleep(30 * time.Second)
 		if got := int(consumers.Load()); got != len(queues) {
 			t.Errorf("%d consumers for %d queues", got, len(queues))
 		}

@@ -10,7 +10,7 @@ import (
 
 // consumeQueues consumes each queue on one member at a time. When ctx ends, it hands this member's queues over to the others.
 func consumeQueues(ctx context.Context, node *nekton.Node, queues []string, consume func(context.Context, string, int64) error) error {
-	group, err := shard.Join(node, lease.New(node), shard.Config{})
+	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "queues"})
 	if err != nil {
 		return err
 	}
