@@ -203,6 +203,49 @@ func TestSevenVotersAreASampleOfTheOthers(t *testing.T) {
 	}
 }
 
+// Ten rounds pass between two turns of a voter.
+func TestAVotersAnswerCountsUntilItsNextTurn(t *testing.T) {
+	n, requests := omittedNode(t, 70)
+	voter := requests.Dials[0].Name
+	n.showList(n.alive(voter), requests.Dials[0], names(0, 71)...)
+	n.run(6 * time.Second)
+	n.ackTo(voter) // Without any ping, the node would become unreachable.
+	n.run(5999 * ms)
+	testkit.Expect(t, "the voter lists the node until its next answer is overdue", n.IsListedBy(voter), true)
+	n.run(ms)
+	testkit.Expect(t, "the voter lists the node after that", n.IsListedBy(voter), false)
+}
+
+func TestAMemberStaysInDoubtWhenAnotherListArrives(t *testing.T) {
+	n := newNode(t, 20, withVoters("n1"))
+	n.firewalled = true
+	omit := func(sender string, members ...string) {
+		n.showList(n.alive(sender), n.PushPull(addrOf(sender)), members...)
+	}
+	omit("n1", "n1")
+	n.run(time.Second)
+	omit("n2", "n2", "n4")
+	testkit.Expect(t, "a member of the second list lists the node", n.IsListedBy("n4"), false)
+	omit("n3", "n3")
+	testkit.Expect(t, "that member lists the node after a third list", n.IsListedBy("n4"), false)
+}
+
+// A node of the group gives up quorum when the first voters have dropped it. It regains quorum if the other voters then answer that they
+// still list it, but not again with each round of requests.
+func TestQuorumDoesNotFlapBehindAFirewall(t *testing.T) {
+	testkit.SkipIfShort(t)
+	t.Parallel()
+	for seed := range scale(1, 12) {
+		g := votingGroup(t, 31, seed)
+		returns := g.countQuorumChanges(sim.MajorityGained)
+		g.do("block entry from n0..n15 to n16..n30")
+		g.wait(time.Duration(scale(25, 60)) * time.Second)
+		for name, count := range returns {
+			expectAtMost(t, fmt.Sprintf("returns of quorum at %s with seed %d", name, seed), count, 2)
+		}
+	}
+}
+
 func TestAConfigWithVotersEncodesAsJSON(t *testing.T) {
 	if _, err := json.Marshal(swim.Config{IsVoter: func(string) bool { return true }}); err != nil {
 		t.Error(err)
