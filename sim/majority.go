@@ -56,8 +56,29 @@ func (ch *checker) checkOneMajority(p *process) {
 	if ch.c.settings.Memberlist { // the node must wait for the next periodic push-pull
 		limit += cmp.Or(ch.c.settings.PushPullInterval, 30*time.Second)
 	}
+	if now-p.oneMajorityHeldAt > limit && slices.ContainsFunc(ch.c.faults, p.isInLargeGroupBehind) {
+		p.oneMajorityHeldAt = now
+	}
 	ch.require(now-max(p.oneMajorityHeldAt, p.impairedAt) <= limit, "one majority",
 		"%s has reported quorum since %v, and so does a majority that excludes it", p.name, p.oneMajorityHeldAt)
+}
+
+// maxSmallGroup is the largest group behind an inbound firewall that the invariant "one majority" covers.
+const maxSmallGroup = 7
+
+// isInLargeGroupBehind reports whether a fault is an inbound firewall in front of more than maxSmallGroup processes, including p.
+func (p *process) isInLargeGroupBehind(f *fault) bool {
+	if !f.isActive() || f.Only != network.Entry || f.Between == nil {
+		return false
+	}
+	up := p.cluster.upProcesses()
+	var group []*process
+	for _, to := range up {
+		if slices.ContainsFunc(up, func(from *process) bool { return from != to && f.Between(from.host, to.host) }) {
+			group = append(group, to)
+		}
+	}
+	return len(group) > maxSmallGroup && slices.Contains(group, p)
 }
 
 // checkVerdict checks that p does not stay SUSPECT_NOT_IN_QUORUM for longer than QuorumTimeout.

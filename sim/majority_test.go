@@ -9,8 +9,24 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/sim"
 )
+
+// The workers mostly push-pull with each other, so some learn only after more than ten periods that the voters have dropped them.
+func TestALargeGroupBehindAFirewallViolatesNoInvariant(t *testing.T) {
+	testkit.SkipIfShort(t)
+	c := sim.New(sim.LAN())
+	err := c.Play(`voters a,b,c
+		start a,b,c,n0..n15
+		wait 15s
+		block entry from a,b,c to n0..n15
+		expect n0..n15 out of majority within 40s
+		expect a,b,c in majority`, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 func TestInMajorityTurnsFalseLongBeforeTheLegacyStatus(t *testing.T) {
 	c := sim.New(sim.LAN())
