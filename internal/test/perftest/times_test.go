@@ -2,7 +2,6 @@ package perftest
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 )
@@ -21,36 +20,52 @@ func TestDetectionAndQuorumLossTimes(t *testing.T) {
 			return c.deaths[len(c.deaths)-1].at - began
 		}
 	}
-	partition := func(c *cluster, minority []int) time.Duration {
-		c.mustAllBeInQuorum()
-		c.split(minority, slices.DeleteFunc(numbers(0, len(c.nodes)), func(i int) bool { return slices.Contains(minority, i) }))
-		return c.until(time.Minute, "the minority has lost quorum", func() bool { return !slices.ContainsFunc(minority, c.inQuorum) })
-	}
-	columns := []struct {
+	detections := []struct {
 		name    string
 		bound   time.Duration
 		measure func(c *cluster, victim int) time.Duration
 	}{
 		{"process crash", 200 * time.Millisecond, detect((*cluster).kill)},
 		{"host failure", 15 * time.Second, detect((*cluster).powerOff)},
-		{"one node isolated", 15 * time.Second, func(c *cluster, victim int) time.Duration { return partition(c, []int{victim}) }},
-		{"largest minority", 20 * time.Second, func(c *cluster, _ int) time.Duration { return partition(c, numbers(0, (len(c.nodes)-1)/2)) }},
 	}
 	for _, size := range []int{3, 5, 10, 64, 100} {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			row := fmt.Sprintf("| %d |", size)
-			for _, column := range columns {
-				var took []time.Duration
+			addCell := func(name string, took []time.Duration, bound time.Duration) {
+				row += fmt.Sprintf(" %.2f s (%.2f s) |", median(took).Seconds(), slowest(took).Seconds())
+				if slowest(took) > bound {
+					t.Errorf("%d members, %s: the slowest run took %v, want at most %v", size, name, slowest(took), bound)
+				}
+			}
+			repeat := func(play func(c *cluster, victim int)) {
 				for seed := range 21 {
 					c := start(t, size, setting{seed: seed, voters: true})
 					c.run(20*time.Second + time.Duration(seed*137)*time.Millisecond)
-					took = append(took, column.measure(c, seed%size))
-				}
-				row += fmt.Sprintf(" %.2f s (%.2f s) |", median(took).Seconds(), slowest(took).Seconds())
-				if slowest(took) > column.bound {
-					t.Errorf("%d members, %s: the slowest run took %v, want at most %v", size, column.name, slowest(took), column.bound)
+					play(c, seed%size)
 				}
 			}
+
+			for _, column := range detections {
+				var took []time.Duration
+				repeat(func(c *cluster, victim int) { took = append(took, column.measure(c, victim)) })
+				addCell(column.name, took, column.bound)
+			}
+
+			largest := (size - 1) / 2
+			var worstOverlaps []time.Duration
+			for _, cutOff := range []int{1, min(3, largest), largest} {
+				var took, overlaps []time.Duration
+				repeat(func(c *cluster, victim int) {
+					p := c.partition(following(victim, cutOff, size), numbers(0, size), time.Second)
+					took = append(took, p.lost)
+					overlaps = append(overlaps, p.overlap)
+				})
+				addCell(fmt.Sprint(cutOff, " cut off"), took, 15*time.Second)
+				if worstOverlaps == nil || median(overlaps) > median(worstOverlaps) {
+					worstOverlaps = overlaps
+				}
+			}
+			addCell("overlap", worstOverlaps, maxOverlapPeriods*time.Second)
 			t.Log(row)
 		})
 	}

@@ -1,0 +1,60 @@
+package swim
+
+import (
+	"time"
+
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+// Extension: minorities. A few members that are cut off together respond to each other, so none of them stays isolated. With one probe per
+// period they would find the voters only by chance, and keep quorum long after the other side has declared them dead. So a node probes the
+// voters as soon as it may be on the smaller side of a partition:
+//
+//   - when an isolation ends, since the member that has responded may be cut off too;
+//   - when a scheduled probe fails and at most one of its relays acks, since that relay has prevented the isolation.
+//
+// The health score stretches these probes like any other, so a node on a bad link accuses voters no sooner than other members.
+type minority struct {
+	lastAck, previousAck time.Duration // when the last two probes were acked
+	probedAt             time.Duration // when the voters were last probed
+}
+
+// maxVoterProbes limits the probes that start at once, because all members may be voters. It is a majority of up to 127 voters.
+const maxVoterProbes = 64
+
+func (m *minority) noteAck(now time.Duration) {
+	m.previousAck = m.lastAck
+	m.lastAck = now
+}
+
+// suggestsMinority reports whether a failed probe is a reason to probe the voters. The health score shows that a nack is missing, but that
+// is common under packet loss. The relays then still ack their own probes, which are retried.
+func (c *Core) suggestsMinority(v *probe.Verdict) bool {
+	if v.Why != probe.Scheduled || c.IsIsolated() {
+		return false
+	}
+	return c.probes.Health() > 0 && c.minority.previousAck < v.Start
+}
+
+// probeVoters probes the alive voters, or a random sample of them. Like relays, they have no relays of their own probed.
+func (c *Core) probeVoters(now time.Duration) {
+	var voters []member.Member
+	for m := range c.view.All() {
+		if m.State == member.Alive && m.Name != c.cfg.Self.Name && c.isVoter(m.Name) {
+			voters = append(voters, m)
+		}
+	}
+	c.cfg.Rand.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+
+	for _, m := range voters[:min(len(voters), maxVoterProbes)] {
+		c.minority.probedAt = now
+		c.probeFor(now, m, probe.RelayCheck)
+	}
+}
+
+// isVoterProbe reports whether probeVoters has started a probe. Its failure begins no isolation: a member had just responded, and if that
+// member responded again, the suspicions of the voters would be withdrawn.
+func (c *Core) isVoterProbe(v *probe.Verdict) bool {
+	return v.Why == probe.RelayCheck && v.Start == c.minority.probedAt
+}

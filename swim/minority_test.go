@@ -1,0 +1,80 @@
+package swim_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
+	"github.com/nekton-go/nekton/swim/probe"
+)
+
+func withVoters(voters ...string) option {
+	return func(cfg *swim.Config) { cfg.IsVoter = func(name string) bool { return slices.Contains(voters, name) } }
+}
+
+// cutOffWith silences all peers but some companions.
+func (n *node) cutOffWith(companions ...string) {
+	n.silent = slices.DeleteFunc(names(1, n.View().Len()-1), func(name string) bool { return slices.Contains(companions, name) })
+}
+
+// Each peer is the companion once, so it ends the isolation in most runs, and prevents it as a relay in the others.
+func TestANodeThatIsCutOffWithACompanionSoonSuspectsTheVoters(t *testing.T) {
+	voters := names(1, 3)
+	for _, companion := range names(4, 30) {
+		n := newNode(t, 30, withVoters(voters...))
+		n.run(10 * time.Second) // Every peer has been probed by now, so no probe has to allow for an unknown distance.
+		n.cutOffWith(companion)
+		n.runUntil("a probe fails", func() bool { return n.Health() > 0 })
+
+		n.run(2 * time.Second)
+		for _, voter := range voters {
+			testkit.Expect(t, fmt.Sprintf("the state of %s, with the companion %s", voter, companion), n.View().Get(voter).State, member.Suspect)
+		}
+	}
+}
+
+func TestANewlyIsolatedNodeMissesNoCompanionAmong100Members(t *testing.T) {
+	n := newNode(t, 99)
+	testkit.Expect(t, "pinged members", len(strings.Split(n.isolate().receivers(probe.Ping), ", ")), 99)
+}
+
+func TestAtMost64VotersAreProbedAtOnce(t *testing.T) {
+	n := newNode(t, 100, withVoters(names(1, 100)...))
+	n.isolate()
+	n.admit(n.alive("n1"))
+	expectAtMost(t, "pings, with one to the target of the failed probe", len(n.take().packets(probe.Ping)), 64+1)
+}
+
+func TestAFailedHostLeadsToNoProbeOfTheVoters(t *testing.T) {
+	for _, losesNacks := range []bool{false, true} {
+		pings := func(options ...option) int {
+			n := newNode(t, 30, options...)
+			n.losesNacks = losesNacks
+			return len(n.lose("n30", member.Dead).packets(probe.Ping))
+		}
+		testkit.Expect(t, fmt.Sprint("pings with voters, if nacks are lost: ", losesNacks), pings(withVoters(names(1, 30)...)), pings())
+	}
+}
+
+func TestACompanionsPingGivesNoSuspectItsVoteBack(t *testing.T) {
+	n := newNode(t, 9, withVoters("n1"), func(cfg *swim.Config) { cfg.ForgivenPause = time.Minute })
+	n.firewalled = true
+	n.cutOffWith("n9")
+	n.runUntil("the node is unreachable", n.IsUnlisted)
+	n.expectState("n1", member.Suspect)
+
+	n.run(ms)
+	n.ackTo("n9")
+	testkit.Expect(t, "the companion lists the node", n.IsListedBy("n9"), true)
+	testkit.Expect(t, "the suspect lists the node", n.IsListedBy("n1"), false)
+
+	refutation := n.alive("n1")
+	refutation.Stamp.Incarnation++
+	n.admit(refutation)
+	testkit.Expect(t, "the suspect lists the node after it has refuted", n.IsListedBy("n1"), true)
+}
