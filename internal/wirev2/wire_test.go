@@ -5,16 +5,21 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"io"
+	"net"
 	"net/netip"
+	"os"
 	"reflect"
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/swim/repair"
+	"github.com/nekton-go/nekton/transport"
 )
 
 var (
@@ -100,23 +105,58 @@ func TestACountThatIsALieTakesNoMemory(t *testing.T) {
 	}
 }
 
-// The bytes of docs/internals/wire-v2.md.
-func TestVectors(t *testing.T) {
+// documented returns the bytes of the first example after a text in docs/internals/wire-v2.md. Two spaces separate the bytes of each line
+// from their annotation.
+func documented(t *testing.T, after string) []byte {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/internals/wire-v2.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := regexp.MustCompile(regexp.QuoteMeta(after) + "[^`]*```([^`]+)```").FindSubmatch(page)
+	if block == nil {
+		t.Fatalf("the page has no example after %q", after)
+	}
+	digits := regexp.MustCompile(`  .*|\s`).ReplaceAll(block[1], nil)
+	b, err := hex.AppendDecode(nil, digits)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestTheSpecificationsExamplesAreWhatTheEncoderWrites(t *testing.T) {
 	w := New("reef")
 	ping := swim.Packet{From: "eel", Print: 0x1122334455667788, Probe: probe.Message{Kind: probe.Ping, Seq: 7, Name: "crab"}}
 	ack := swim.Packet{From: "crab", Print: 0x1122334455667788, Probe: probe.Message{Kind: probe.Ack, Seq: 7, Payload: []byte{0}}}
-	for _, c := range []struct {
-		packet swim.Packet
-		want   string
-	}{
-		{ping, "ce dce8b42b 1122334455667788 03 65656c 01 00000007 04 63726162 00 00"},
-		{ack, "ce dce8b42b 1122334455667788 04 63726162 03 00000007 01 00"},
+	eel := member.Claim{Name: "eel", Addr: here, State: member.Alive, Stamp: member.Stamp{Life: member.Life{Boot: 300}, Incarnation: 1}}
+	open := swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: eel}, Join: true}
+
+	for after, got := range map[string][]byte{
+		"has nothing to gossip:":  w.AppendPacket(nil, &ping),
+		"feature, and responds:":  w.AppendPacket(nil, &ack),
+		"with this opening frame": framed(t, w.AppendFrame(nil, &open)),
 	} {
-		want, _ := hex.DecodeString(strings.ReplaceAll(c.want, " ", ""))
-		if got := w.AppendPacket(nil, &c.packet); !bytes.Equal(got, want) {
-			t.Errorf("got  %x\nwant %x", got, want)
+		if want := documented(t, after); !bytes.Equal(got, want) {
+			t.Errorf("after %q:\nthe encoder writes %x\nthe page has       %x", after, got, want)
 		}
 	}
+}
+
+// framed returns a frame as it travels on a connection without encryption.
+func framed(t *testing.T, frame []byte) []byte {
+	t.Helper()
+	ours, theirs := net.Pipe()
+	sent := make(chan error)
+	go func() {
+		err := seal.V2(nil).Stream(new(seal.Buffers), ours, transport.Limits{}, true).Write(frame)
+		sent <- errors.Join(err, ours.Close())
+	}()
+	b, err := io.ReadAll(theirs)
+	if err := errors.Join(err, <-sent); err != nil {
+		t.Fatal(err)
+	}
+	return b
 }
 
 // No bytes make the parsers panic, and what they accept has the same meaning when it is written
