@@ -13,7 +13,9 @@
 //
 //	player.go     runs a scenario incrementally
 //	moment.go     records the events of a run
+//	timers.go     records the suspicion timers
 //	simulator.go  requests and responses
 //	source.go     links from protocol steps to the source code
+//	variants/     the scenarios of those lessons that need another one under the papers' rules
 //	page/         the web page; the cluster visualization is in internal/lab/drawing
 package lab

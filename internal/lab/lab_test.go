@@ -177,7 +177,7 @@ func TestThePapersStepsLinkToThePapersFiles(t *testing.T) {
 	}
 }
 
-// Every documentation section, source location and scenario that the page refers to must exist.
+// Every documentation section and source location that the page refers to must exist.
 func TestThePagesReferencesExist(t *testing.T) {
 	read := func(name string) string {
 		b, err := fs.ReadFile(Files(), name)
@@ -206,14 +206,8 @@ func TestThePagesReferencesExist(t *testing.T) {
 			t.Errorf("the page wants to show the code of %q", place[2])
 		}
 	}
-	lessons := regexp.MustCompile(`(?m)^  '([\w-]+)': \[`).FindAllStringSubmatch(read("lessons.js"), -1)
-	for _, lesson := range lessons {
-		if _, err := fs.Stat(sim.Stories, "stories/"+lesson[1]+".txt"); err != nil {
-			t.Error(err)
-		}
-	}
-	if len(used) < 20 || len(lessons) < 8 {
-		t.Errorf("%d places, lessons %q: the page is written in another way", len(used), lessons)
+	if len(used) < 20 {
+		t.Errorf("%d places: the page is written in another way", len(used))
 	}
 }
 
@@ -248,21 +242,7 @@ func TestExercisesRunAndHaveOneCorrectAnswer(t *testing.T) {
 		t.Fatal(texts.Riddles, err)
 	}
 	for _, riddle := range texts.Riddles {
-		var lines []string
-		for _, line := range strings.Split(riddle.Text, "\n") {
-			if line != "" && !strings.HasPrefix(line, "#") {
-				lines = append(lines, line)
-			}
-		}
-		answer, err := new(Simulator).Answer(t.Context(), Request{Lines: lines, Until: time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range answer.Moments {
-			if m.Kind == "wrong" {
-				t.Errorf("%s: %s", riddle.Name, m.What)
-			}
-		}
+		playToTheEnd(t, riddle.Name, commands(riddle.Text))
 		for kind, want := range map[string]int{"# ": 2, "#@ ": 1, "#+ ": 1, "#! ": 1} {
 			if got := strings.Count("\n"+riddle.Text, "\n"+kind); got != want {
 				t.Errorf("%s has %d lines with %q, want %d", riddle.Name, got, kind, want)

@@ -11,7 +11,8 @@ import (
 // A Moment is one recorded event of a run. Its Kind determines which other fields are set:
 //
 //	packet, stream  From sends a UDP packet or a TCP frame to To
-//	belief          By now sees member Of in State; From is the node that reported it as suspect or dead, if any
+//	belief          By now sees member Of in State instead of Was; From is the node that reported it as suspect or dead, if any
+//	timer           By's timer for the suspect Of now Ends then, with Count confirmations; that of From, if any, Took this much off it
 //	value           By has version Count of the metadata Key of member Of
 //	event           any other event at By
 //	node            the state of process By has changed
@@ -27,10 +28,12 @@ type Moment struct {
 	By    string `json:"by,omitempty"`
 	Of    string `json:"of,omitempty"`
 	State string `json:"state,omitempty"`
+	Was   string `json:"was,omitempty"`
 	Key   string `json:"key,omitempty"`
 	What  string `json:"what,omitempty"` // a description, as in a simulator trace
 
 	Took time.Duration `json:"took,omitempty"`
+	Ends time.Duration `json:"ends,omitempty"` // zero if the timer has stopped
 	Fate string        `json:"fate,omitempty"` // lost, refused, or empty if the message is delivered
 
 	New    bool   `json:"new,omitempty"` // the process has just started, so its member list is empty
@@ -74,6 +77,10 @@ func (p *Player) watch() {
 		case sim.Joined, sim.Suspected, sim.Refuted, sim.Failed, sim.Departure, sim.Explained:
 			held, _ := p.cluster.Node(by).Member(e.Name)
 			m.Kind, m.State, m.From = "belief", held.State.String(), e.By
+			m.Was, p.beliefs[by][e.Name] = p.beliefs[by][e.Name], m.State
+			if e.Kind == sim.Suspected {
+				p.watchTimer(by, e.Name)
+			}
 			if e.Kind == sim.Joined { // a join includes the member's metadata
 				p.recordValues(by, e.Name)
 			}
@@ -81,6 +88,7 @@ func (p *Player) watch() {
 			m.Of = ""
 		}
 		p.record(m)
+		p.recordTimers(by)
 	})
 }
 
@@ -104,6 +112,10 @@ func (p *Player) recordCondition(name string) {
 	}
 	p.conditions[name] = now
 	m := Moment{Kind: "node", By: name, Runs: now.Runs, State: now.Ended, New: !known || was.Started != now.Started}
+	if m.New {
+		p.beliefs[name] = map[string]string{}
+		delete(p.timers.running, name)
+	}
 	switch {
 	case now.Paused:
 		m.State = "paused"

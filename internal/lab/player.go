@@ -19,6 +19,8 @@ type Player struct {
 	began      time.Duration // when the previous command completed
 	moments    []Moment      // events recorded since the last response
 	conditions map[string]sim.Condition
+	beliefs    map[string]map[string]string // the recorded state of each member, by node
+	timers     timers
 	keys       []string // metadata keys published so far
 	voters     bool     // the scenario has configured voters
 	broken     bool     // an invariant violation has already been reported
@@ -26,7 +28,10 @@ type Player struct {
 }
 
 func newPlayer() *Player {
-	p := &Player{cluster: sim.New(sim.LAN()), conditions: map[string]sim.Condition{}, moments: []Moment{}}
+	p := &Player{
+		cluster: sim.New(sim.LAN()), moments: []Moment{},
+		conditions: map[string]sim.Condition{}, beliefs: map[string]map[string]string{}, timers: newTimers(sim.LAN()),
+	}
 	p.watch()
 	p.record(Moment{Kind: "line"})
 	return p
@@ -113,6 +118,9 @@ func (p *Player) runCommand(ctx context.Context, line string, until time.Duratio
 		return true, err
 	}
 	err = p.cluster.Do("%s", line)
+	if err == nil && verb(line) == "set" {
+		p.timers.set(a.Key, a.Value)
+	}
 	p.recordConditions()
 	return true, err
 }
@@ -160,13 +168,10 @@ func (p *Player) advance(ctx context.Context, until time.Duration) error {
 		if err := p.cluster.RunContext(ctx, min(until-now, slice-now%slice)); err != nil {
 			return err
 		}
-		if p.cluster.Now()%slice == 0 {
-			if p.sent > perSlice {
-				p.record(Moment{Kind: "more", Count: p.sent - perSlice})
-			}
-			p.sent = 0
-		}
 		p.recordConditions()
+		if p.cluster.Now()%slice == 0 {
+			p.endSlice()
+		}
 		var law *sim.Violation
 		if errors.As(p.cluster.Err(), &law) && !p.broken {
 			p.broken = true
@@ -174,6 +179,17 @@ func (p *Player) advance(ctx context.Context, until time.Duration) error {
 		}
 	}
 	return nil
+}
+
+// endSlice records what no event reports: the omitted messages of a time slice, and the timers that confirmations have changed in it.
+func (p *Player) endSlice() {
+	if p.sent > perSlice {
+		p.record(Moment{Kind: "more", Count: p.sent - perSlice})
+	}
+	p.sent = 0
+	for _, name := range p.cluster.Names() {
+		p.recordTimers(name)
+	}
 }
 
 func (p *Player) recordConditions() {

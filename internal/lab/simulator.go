@@ -110,14 +110,15 @@ func (s Story) tooLarge() bool {
 // Texts is the static content that the page loads at startup.
 type Texts struct {
 	Stories  []Story           `json:"stories"`
+	Variants []Story           `json:"variants"` // what a lesson plays under the papers' rules, if its scenario does not suit them
 	Riddles  []Story           `json:"riddles"`  // exercises, in the format described in page/riddles.js
 	Language string            `json:"language"` // the command reference
 	Source   map[string]string `json:"source"`   // the source location of each protocol step
 	Release  string            `json:"release"`  // the Git tag or branch that those locations refer to
 }
 
-//go:embed riddles/*.txt
-var riddles embed.FS
+//go:embed riddles/*.txt variants/*.txt
+var scenarios embed.FS
 
 // Texts returns the built-in scenarios, the command reference, the exercises and the source locations.
 func (*Simulator) Texts() (t Texts, err error) {
@@ -126,7 +127,10 @@ func (*Simulator) Texts() (t Texts, err error) {
 		return t, err
 	}
 	t.Stories = slices.DeleteFunc(t.Stories, Story.tooLarge)
-	t.Riddles, err = read(riddles, "riddles")
+	if t.Variants, err = read(scenarios, "variants"); err != nil {
+		return t, err
+	}
+	t.Riddles, err = read(scenarios, "riddles")
 	return t, err
 }
 

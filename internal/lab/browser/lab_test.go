@@ -46,6 +46,9 @@ func TestLab(t *testing.T) {
 		{"fault injection, from files", files.URL + "/", breaksACluster},
 		{"a lesson", url, learnsHowASuspectClearsItself},
 		{"one fault under three rule sets", url, comparesRules},
+		{"the chosen rules in the next lesson", url, keepsTheRules},
+		{"a suspicion timer", url, watchesConfirmations},
+		{"every step of every lesson", url, readsEveryStep},
 		{"an exercise", url, solvesARiddle},
 		{"another page", url, drawsAnyCluster},
 	} {
@@ -94,6 +97,27 @@ func (r *reader) step() {
 	const shown = `document.querySelector('#card').textContent`
 	r.do(chromedp.Evaluate[chromedp.Void](`void (window.shownBefore = `+shown+`)`), click("#next"),
 		chromedp.Poll[chromedp.Void](shown+` !== window.shownBefore`, chromedp.WithPollingTimeout(20*time.Second)))
+}
+
+// stepUntil steps until the title of the card contains text.
+func (r *reader) stepUntil(text string) {
+	r.Helper()
+	for range 60 {
+		r.step()
+		title, err := chromedp.Run(r.page, chromedp.Evaluate[string](`document.querySelector('#card h2').textContent`))
+		if err != nil || strings.Contains(title, text) {
+			break
+		}
+	}
+	r.sees("#card h2", text)
+}
+
+// choose selects a rule set.
+func (r *reader) choose(rules string) {
+	r.Helper()
+	r.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(
+		`Object.assign(document.querySelector('#rules'), {value: %q}).dispatchEvent(new Event('change'))`, rules)),
+		chromedp.Poll[chromedp.Void](`document.body.dataset.ready === 'yes'`))
 }
 
 func click(part string) chromedp.Action[chromedp.Void] { return chromedp.Click(chromedp.CSS(part)) }
@@ -153,7 +177,7 @@ func learnsHowASuspectClearsItself(r *reader) {
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
 	r.sees("#card h2", "the answer")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
-	r.sees("#card h2", "A slow member")
+	r.sees("#card h2", "Host failure")
 	r.do(show(r.url, "crash"))
 	r.sees("#card h2", "Process crash")
 	r.do(chromedp.KeyEvent(kb.ArrowRight))
@@ -167,36 +191,89 @@ func learnsHowASuspectClearsItself(r *reader) {
 
 // The selector replays a run at the same time under other rules, and restarts a lesson.
 func comparesRules(r *reader) {
-	choose := func(rules string) {
-		r.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(
-			`Object.assign(document.querySelector('#rules'), {value: %q}).dispatchEvent(new Event('change'))`, rules)),
-			chromedp.Poll[chromedp.Void](`document.body.dataset.ready === 'yes'`))
-	}
 	r.do(screen{}.use(), show(r.url, "start+n0..n7;wait+10s;kill+n3@10.5"))
 	r.sees("[data-name=n3]", "dead according to 7 of 7")
-	choose("swim")
+	r.choose("swim")
 	r.sees("#lines", "set Rules swim")
 	r.sees("#clock", "10.500 s")
 	r.sees("[data-name=n3]", "killed: alive according to all peers")
-	choose("nekton")
+	r.choose("nekton")
 	r.sees("[data-name=n3]", "dead according to 7 of 7")
 
 	r.do(show(r.url, "slow-member"))
 	r.sees("#card h2", "A slow member")
-	choose("swim")
+	r.choose("swim")
 	r.sees("#card h2", "A slow member")
-	for range 30 { // until a has declared a healthy member dead
-		r.step()
-		title, err := chromedp.Run(r.page, chromedp.Evaluate[string](`document.querySelector('#card h2').textContent`))
-		if err != nil || strings.HasPrefix(title, "a declares") {
-			break
-		}
-	}
-	r.sees("#card h2", "a declares")
+	r.stepUntil("a declares")
 	r.sees("#card", "SWIM's timeout is fixed")
 
 	r.do(show(r.url, "set+Rules+lifeguard;start+a,b,c@1"))
 	r.sees("#rules option:checked", "Lifeguard")
+}
+
+// A lesson ends with the answer for the chosen rules, which also apply to the next lesson and to a link.
+func keepsTheRules(r *reader) {
+	r.do(screen{phone: true}.use(), show(r.url, "lost-packet"))
+	r.choose("swim")
+	r.stepUntil("a pings b")
+	r.sees("#card", "This packet is lost.")
+	r.stepUntil("the answer")
+	r.sees("#card", "starts an indirect probe")
+
+	r.step()
+	r.sees("#card h2", "Piggybacking")
+	r.sees("#rules option:checked", "SWIM")
+	r.do(chromedp.Poll[chromedp.Void](`location.hash === '#piggyback/swim' && document.body.dataset.ready === 'yes'`))
+	r.stepUntil("f receives the metadata of a, piggybacked")
+	r.sees("[data-name=f]", "updated")
+}
+
+// Each confirmation shortens the timer that is drawn, and the timer is gone when the suspect is dead.
+func watchesConfirmations(r *reader) {
+	const timers = "#ring canvas[role=img]"
+	r.do(screen{}.use(), show(r.url, "host-failure/lifeguard"))
+	r.stepUntil("c suspects d")
+	r.sees(timers, "at c for d: 24.0 s")
+	r.stepUntil("c counts e's confirmation")
+	r.sees(timers, "at c for d: 13.5 s")
+	r.stepUntil("c counts a's confirmation")
+	r.sees(timers, "at c for d: 6.2 s")
+	r.do(click("#back"))
+	r.sees(timers, "at c for d: 12.2 s")
+	r.stepUntil("the answer")
+	r.sees(timers, "none")
+}
+
+// In each lesson and under each rule set, no step's text contradicts the events that it stands for.
+func readsEveryStep(r *reader) {
+	r.do(show(r.url, "probe"))
+	faults, err := chromedp.Run(r.page, chromedp.Evaluate[string](`(async () => {
+		const modules = ['simulator', 'playback', 'story', 'lessons', 'explain', 'causes'].map(name => import('/' + name + '.js'))
+		const {texts, play, Playback, read, teach, under, explain, context} = Object.assign({}, ...await Promise.all(modules))
+		const {stories, variants} = await texts(), faults = []
+		const lessons = stories.map(s => teach(read(s.name, s.text), variants)).filter(story => story.lesson)
+		for (const lesson of lessons) for (const rules of ['swim', 'lifeguard', 'nekton']) {
+			const playback = new Playback(play)
+			playback.load(under(lesson, rules))
+			await playback.skip()
+			while (await playback.forward() && !playback.over) {
+				const step = playback.focus, [first] = step
+				if (first.kind === 'line') continue
+				const {title, text} = explain(step, context(playback.record, first), rules), words = title + '. ' + text
+				const isWrong = /undefined|NaN|Scenario error/.test(words) ||
+					first.fate && /knows that|shows|succeeded/.test(text) ||
+					/ declares? /.test(title) && step.some(m => m.from !== m.by || m.was !== 'suspect') ||
+					/ adds? .* list$/.test(title) && step.some(m => m.was) ||
+					/ alive again/.test(title) && step.some(m => m.was !== 'suspect')
+				if (isWrong) faults.push(lesson.name + ' under ' + rules + ': ' + words)
+			}
+			if (!playback.over) faults.push(lesson.name + ' under ' + rules + ' has no end')
+		}
+		return lessons.length ? faults.join('\n') : 'there are no lessons'
+	})()`, chromedp.EvalAwaitPromise))
+	if err != nil || faults != "" {
+		r.Errorf("%s\n%v", faults, err)
+	}
 }
 
 // The visualization depends only on the data structure that package drawing documents, so other pages can reuse it.

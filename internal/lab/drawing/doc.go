@@ -18,6 +18,7 @@
 //
 //	states.js     the states, each with a word, a mark and a colour
 //	ring.js       the nodes as buttons on a ring (node.js); it also animates messages in flight (moving.js)
+//	timers.js     the suspicion timers around the nodes of the ring
 //	beliefs.js    the membership matrix: each node's view (row) of each member (column)
 //	names.js      makes names fit where there is little room
 //	happened.js   a list of events, the latest first

@@ -1,6 +1,7 @@
 import {Node} from './node.js'
 import {Moving} from './moving.js'
 import {shorten} from './names.js'
+import {Timers} from './timers.js'
 
 // A Ring shows the nodes of a cluster as buttons, and the messages in flight between them.
 //
@@ -10,6 +11,7 @@ export class Ring {
   constructor(element, {onPick, onPickMoving = () => {}}) {
     this.element = element
     this.onPick = onPick
+    this.timers = new Timers(element.appendChild(document.createElement('canvas')))
     this.moving = new Moving(element.appendChild(document.createElement('canvas')))
     this.nodes = new Map()
     element.addEventListener('click', e => {
@@ -19,8 +21,9 @@ export class Ring {
   }
 
   // draw shows a cluster and its messages in transit: {from, to, share, shape, words, fails}. share is the progress from 0 to 1, and shape
-  // is ask, answer, help, news or stream. A message that fails stops halfway, and is marked with a cross.
-  draw(cluster, moving = [], selected = '') {
+  // is ask, answer, help, news or stream. A message that fails stops halfway, and is marked with a cross. timers.js has the form of
+  // timers.
+  draw(cluster, moving = [], selected = '', timers = []) {
     const key = [cluster.version, selected, this.element.clientWidth, this.element.clientHeight].join()
     if (key !== this.key) {
       this.key = key
@@ -30,6 +33,7 @@ export class Ring {
       })
       this.element.classList.toggle('calm', this.element.getElementsByClassName('doubted').length <= 12)
     }
+    this.timers.draw(timers, this.at, this.size)
     this.moving.draw(moving, this.at, this.size)
   }
 

@@ -42,7 +42,7 @@ export class Card {
   story(story) {
     if (story.answers) return this.write({title: story.title, text: story.about}, buttons(story.answers, () => this.solved()))
     this.write({title: story.title, text: story.about})
-    if (story.known) this.link('Scenario file', `sim/stories/${story.name}.txt`)
+    if (story.known) this.link('Scenario file', story.file || `sim/stories/${story.name}.txt`)
   }
 
   solved() {

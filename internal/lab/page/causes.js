@@ -42,15 +42,30 @@ export function cuts(m, text, names) {
   return all.length > 60 ? [] : all // more would hide the nodes
 }
 
-// context returns the facts needed to explain m. For a packet, these are the packet that triggered it and the number of unanswered pings to
-// the same node. For a suspicion, it is whether the suspect's host refused a connection.
+// context returns the facts needed to explain m:
+//
+//   because      the message that triggered it
+//   unanswered   for a message, the number of unanswered pings to the same node
+//   asked        for a message, whether a ping-req goes to the same node at the same time
+//   unlisted     for a message, whether its sender does not list the receiver as live
+//   refused      for a suspicion, whether the suspect's host refused a connection
+//   accusation   for a refutation, the state in which a peer last held the member
 export function context(record, m) {
-  if (!sends(m)) return {refused: m.kind === 'belief' && attempts(record, m).some(p => p.fate === 'refused')}
+  if (m.kind === 'belief') {
+    const accuses = b => b.kind === 'belief' && b.of === m.by && /suspect|dead/.test(b.state)
+    return {
+      because: cause(record, m), refused: attempts(record, m).some(p => p.fate === 'refused'),
+      accusation: m.by === m.of ? record.latest(accuses, m.index)?.state : undefined,
+    }
+  }
+  if (!sends(m)) return {because: cause(record, m)}
+  const held = record.latest(b => b.kind === 'belief' && b.by === m.from && b.of === m.to, m.index)
   const near = record.moments.slice(Math.max(0, m.index - 8), m.index + 8).filter(p => p.at === m.at && p.from === m.from && p.to === m.to)
   return {
     because: cause(record, {...m, by: m.from}),
     unanswered: attempts(record, {...m, by: m.from, of: m.to}).filter(p => p.what.startsWith('ping')).length,
     asked: near.some(p => sends(p) && p.what.startsWith('ping-req')),
+    unlisted: !/alive|suspect/.test(held?.state),
   }
 }
 
@@ -61,7 +76,7 @@ export function evidence(record, m) {
   const tell = p => news.unshift({p, what: p.what.split(', ').find(accuses) || p.what})
   if (m.kind === 'belief' && m.state === 'alive' && m.by === m.of) {
     const told = record.latest(p => sends(p) && p.to === m.by && !p.fate && p.what.includes(`${m.by} suspect`), m.index)
-    if (told) tell(told)
+    if (told && context(record, m).accusation === 'suspect') tell(told)
     return news
   }
   if (m.kind !== 'belief' || m.state !== 'suspect') return []

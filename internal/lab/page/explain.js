@@ -1,12 +1,12 @@
-import {sends} from './record.js'
-import {answer, beliefs, events, lines, messages, sections} from './sentences.js'
+import {hearsay, sends} from './record.js'
+import {answer, beliefs, confirmation, events, lines, messages, sections} from './sentences.js'
 
 // explain returns {title, text, section: [words, anchor], code} for the events of one step. context describes the preceding events (see
 // causes.js), and rules is the protocol variant of the run.
 export function explain(steps, context = {}, rules = 'nekton') {
   const several = key => list(steps.map(m => m[key]).filter((name, i, all) => name && all.indexOf(name) === i))
   const [first] = steps, m = {...first, rules, to: several('to'), by: several('by'), of: several('of')}
-  const e = sends(m) ? message(m, context) : m.kind === 'belief' ? belief({...m, ...context}, first) : event(m)
+  const e = sends(m) ? message(m, context) : m.kind === 'belief' ? belief({...m, ...context}, first) : event({...m, ...context}, first)
   return {...e, section: sections[e.section]}
 }
 
@@ -31,12 +31,12 @@ function message(m, context) {
 }
 
 function belief(m, first) {
-  const from = first.from === first.by ? m.by : m.from
-  return beliefs[m.state]({...m, from}, m.by === first.by ? 's' : '', m.of === first.of ? 'is' : 'are')
+  return beliefs[m.state]({...m, isHearsay: hearsay(first)}, m.by === first.by ? 's' : '', m.of === first.of ? 'is' : 'are')
 }
 
-function event(m) {
+function event(m, first) {
   if (m.kind === 'wrong') return {title: 'Scenario error', text: m.what}
+  if (m.kind === 'timer') return confirmation(m, m.by === first.by ? 's' : '')
   if (m.kind === 'more') {
     return {title: `${m.count} more packets`, text: 'The lab shows only the first 300 packets of every 10 ms.'}
   }

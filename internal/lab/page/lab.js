@@ -1,20 +1,23 @@
 import {states} from './drawing/states.js'
 import {texts, play} from './simulator.js'
 import {Playback} from './playback.js'
-import {read, toLink, fromLink, rulesOf, withRules} from './story.js'
+import {read, toLink, fromLink, nameUnder, rulesOf, withRules} from './story.js'
 import {Card} from './card.js'
 import {Screen} from './screen.js'
 import {Walk} from './walk.js'
 import {actions, troubles} from './actions.js'
-import {teach, groups, free, yours} from './lessons.js'
+import {teach, under, groups, free, yours} from './lessons.js'
 import {riddle} from './riddles.js'
 
 // The entry point: this file creates the page's components and attaches the event handlers.
 
 const $ = selector => document.querySelector(selector)
 const known = await texts()
-const all = [...known.stories.map(s => teach({...read(s.name, s.text), known: true})), ...known.riddles.map(riddle)]
+const all = [...known.stories.map(s => teach({...read(s.name, s.text), known: true}, known.variants)), ...known.riddles.map(riddle)]
 const stories = new Map(all.map(story => [story.name, story]))
+for (const lesson of all.filter(story => story.lesson)) {
+  for (const rules of ['swim', 'lifeguard']) stories.set(nameUnder(lesson.name, rules), under(lesson, rules))
+}
 
 const playback = new Playback(play)
 const card = new Card($('#card'), known, playback, {onNext: goOn, onSolved: () => screen.changed()})
@@ -37,6 +40,7 @@ function frame(t) {
 }
 
 let opened // a promise that resolves when the current scenario has loaded
+let lessonRules = 'nekton' // the rules that the user has chosen last, which the next lesson keeps
 
 // open loads a scenario, and seeks to the time `now` if it is given.
 async function open({story, now}) {
@@ -49,6 +53,7 @@ async function open({story, now}) {
   setPace(story.next ? 0 : 1)
   $('#stories').value = story.name
   $('#rules').value = rulesOf(story)
+  if (story.lesson) lessonRules = rulesOf(story)
   $('#problem').textContent = ''
   card.story(story)
   if (now || story.moment) await playback.goTo(now || story.moment)
@@ -58,9 +63,11 @@ async function open({story, now}) {
   if (!story.name && !now) walk.toggle()
 }
 
-// goOn opens the named scenario, or the sandbox if the name is empty.
+// goOn opens the named scenario, or the sandbox if the name is empty. Lessons and the sandbox keep the chosen rules. The expectations of the
+// other scenarios are written for nekton's.
 function goOn(name) {
-  const hash = name ? `#${name}` : '#start+n0..n7'
+  const sandbox = withRules(free(8, ''), lessonRules)
+  const hash = toLink(name ? stories.get(nameUnder(name, lessonRules)) || stories.get(name) : sandbox)
   if (location.hash === hash) follow()
   else location.hash = hash
 }
@@ -87,7 +94,9 @@ async function change(line) {
 
 // replayUnder reruns the scenario with another protocol variant. A lesson restarts, and any other run keeps its playback time.
 function replayUnder(rules) {
-  const story = withRules(playback.story, rules), original = stories.get(story.name)
+  lessonRules = rules
+  const {name, known, lesson} = playback.story, original = stories.get(name)
+  const story = lesson && known ? stories.get(nameUnder(name, rules)) : withRules(playback.story, rules)
   const texts = ({lines}) => lines.map(l => l.text).join()
   $('#line').reset()
   opened = open({story: original && texts(original) === texts(story) ? original : story, now: story.next ? 0 : playback.now})
@@ -185,5 +194,6 @@ for (const state of ['alive', 'suspect', 'dead', 'left']) {
   part.append(mark, ` ${states[state].word}`)
   $('#key').append(part)
 }
+$('#key').insertAdjacentHTML('beforeend', '<em><b>◠</b> time left for a suspect</em>')
 follow()
 requestAnimationFrame(frame)

@@ -1,4 +1,4 @@
-import {Record, sends} from './record.js'
+import {Record, hearsay, sends} from './record.js'
 import {expand, until} from './story.js'
 
 const second = 1e9
@@ -130,9 +130,11 @@ export class Playback {
 
   // isStep reports whether stepping stops at event m.
   isStep(m) {
-    const {lines, known} = this.story, line = lines[m.count || 0]
+    const {lines, known, lesson} = this.story, line = lines[m.count || 0]
     if (m.kind === 'line') return line?.hidden ? false : line ? !/^(tell|wait|expect|set|seed) /.test(line.text) : known
     if (m.kind === 'wrong') return true
+    if (m.kind === 'timer') return !!(m.took && lesson?.timers)
+    if (m.kind === 'packet' && this.told === 'story' && lesson?.packets && !lesson.packets(m)) return false
     const told = levels.indexOf(this.told === 'story' ? this.tells(m) : this.told)
     return told >= ({packet: 2, more: 2, stream: 3}[m.kind] || (m.kind === 'belief' || m.kind === 'event' ? 1 : 4))
   }
@@ -206,13 +208,12 @@ export class Playback {
   }
 }
 
-// together reports whether two events belong to one step: a node sends the same message to several peers, or the same state change occurs
-// at several nodes or for several members.
+// together reports whether two events belong to one step: a node sends the same message to several peers, several nodes count the same
+// confirmation, or the same state change occurs at several nodes or for several members.
 function together(a, b) {
   if (sends(a)) return a.at === b.at && a.from === b.from && a.what === b.what && a.kind === b.kind && a.fate === b.fate
+  if (a.kind === 'timer') return b.kind === 'timer' && a.at === b.at && a.of === b.of && a.count === b.count && a.from === b.from
   return a.kind === 'belief' && b.kind === 'belief' && a.of !== a.by && b.of !== b.by && a.state === b.state && a.was === b.was &&
     hearsay(a) === hearsay(b) && Math.abs(a.at - b.at) < together.within && (a.of === b.of || a.by === b.by)
 }
 together.within = 1e7
-
-const hearsay = m => m.state === 'suspect' && m.from !== m.by

@@ -48,7 +48,7 @@ export class Record {
   node(name) {
     let node = this.byName.get(name)
     if (!node) {
-      node = {name, runs: false, note: '', holds: {}, values: {}, reads: {}}
+      node = {name, runs: false, note: '', holds: {}, timers: {}, values: {}, reads: {}}
       this.byName.set(name, node)
       this.cluster.nodes.push(node)
     }
@@ -57,9 +57,11 @@ export class Record {
 
   apply(m) {
     if (m.kind === 'belief') {
-      const by = this.node(m.by)
-      m.was = by.holds[m.of]
-      by.holds[m.of] = m.state
+      this.node(m.by).holds[m.of] = m.state
+    } else if (m.kind === 'timer') {
+      const {timers} = this.node(m.by)
+      m.was = timers[m.of]
+      timers[m.of] = m.ends && {ends: m.ends, since: m.was?.since || m.at, latest: Math.max(m.ends, m.was?.latest || 0)}
     } else if (m.kind === 'value') {
       const by = this.node(m.by), reads = by.reads[m.of] ||= {}
       m.was = reads[m.key]
@@ -70,7 +72,7 @@ export class Record {
       const node = this.node(m.by)
       m.was = {...node}
       Object.assign(node, {runs: !!m.runs, note: note(m), quorum: m.quorum})
-      if (m.new) Object.assign(node, {holds: {}, values: {}, reads: {}})
+      if (m.new) Object.assign(node, {holds: {}, timers: {}, values: {}, reads: {}})
     } else return
     this.cluster.version++
   }
@@ -80,6 +82,8 @@ export class Record {
       const {holds} = this.node(m.by)
       if (m.was) holds[m.of] = m.was
       else delete holds[m.of]
+    } else if (m.kind === 'timer') {
+      this.node(m.by).timers[m.of] = m.was
     } else if (m.kind === 'value') {
       this.node(m.by).reads[m.of][m.key] = m.was
     } else if (m.kind === 'node') {
@@ -115,6 +119,9 @@ export class Record {
 
 // sends reports whether an event is a UDP or TCP message.
 export const sends = m => m.kind === 'packet' || m.kind === 'stream'
+
+// hearsay reports whether a node has received an accusation instead of making it. Its own dead update can come back to it too.
+export const hearsay = m => /suspect|dead/.test(m.state) && m.from !== m.by || m.state === 'dead' && m.was !== 'suspect'
 
 const notes = {kill: 'killed', poweroff: 'powered off', leave: 'left'}
 

@@ -33,7 +33,7 @@ export class Screen {
 
   draw(t, {playing, pace, shown}) {
     const {record, focus, story} = this.playback, cluster = this.visible()
-    this.ring.draw(cluster, this.moving(t, pace, shown), this.selected)
+    this.ring.draw(cluster, this.moving(t, pace, shown), this.selected, this.timers())
     const key = [cluster.version, record.next, this.selected, focus[0]?.index, story.lines.length, innerWidth, this.dark.matches].join()
     if (key !== this.key && (t - this.drawn > 100 || !playing || focus.length)) {
       this.key = key
@@ -59,11 +59,27 @@ export class Screen {
     return all.map(({m, share}) => ({from: m.from, to: m.to, share, shape: shape(m), words: m.what, fails: !!m.fate, m}))
   }
 
-  // visible returns the cluster state to display. An unsolved exercise hides process states, which would reveal the answer.
+  // timers returns the suspicion timer that ends first at each running node.
+  timers() {
+    const {cluster, now} = this.playback.record
+    return cluster.nodes.filter(node => node.runs).flatMap(node => {
+      const running = Object.entries(node.timers).filter(([, timer]) => timer).sort(([, a], [, b]) => a.ends - b.ends)
+      return running.slice(0, 1).map(([suspect, {since, ends, latest}]) => {
+        const left = Math.max(0, ends - now), whole = latest - since
+        return {node: node.name, words: `${suspect}: ${(left / 1e9).toFixed(1)} s`, left: left / whole, cut: (latest - ends) / whole}
+      })
+    })
+  }
+
+  // visible returns the cluster state to display. An unsolved exercise hides process states, which would reveal the answer. A lesson that
+  // follows an update marks the nodes that have it.
   visible() {
     const {record: {cluster}, story} = this.playback
-    if (!story.lines.some(line => line.hidden)) return cluster
-    return {...cluster, nodes: cluster.nodes.map(node => ({...node, note: ''}))}
+    const noted = note => ({...cluster, nodes: cluster.nodes.map(node => ({...node, note: note(node)}))})
+    if (story.lines.some(line => line.hidden)) return noted(() => '')
+    if (!story.lesson?.follows) return cluster
+    const [owner, key] = story.lesson.follows
+    return noted(node => node.note || (node.reads[owner]?.[key] ? 'updated' : ''))
   }
 
   drawRest(cluster) {
@@ -80,7 +96,7 @@ export class Screen {
     const {record, focus, story} = this.playback, entries = []
     for (let i = focus.length ? focus.at(-1).index + 1 : record.next; (i = this.playback.before(i)) >= 0 && entries.length < 80;) {
       const m = record.moments[i]
-      entries.push({key: i, time: (m.at / 1e9).toFixed(3), text: short(m, story.lines), kind: m.kind, m})
+      entries.push({key: i, time: (m.at / 1e9).toFixed(3), text: short(m, story.lines, record), kind: m.kind, m})
     }
     this.happened.draw(entries, focus[0]?.index)
   }

@@ -18,8 +18,10 @@ export const prose = text => text.split(/\n\s*\n/).map(paragraph => paragraph.re
 
 const say = (section, code, title, text = '') => ({section, code, title, text: prose(text)})
 
-// under selects the text for a protocol variant, and falls back to the text for SWIM.
-const under = (rules, texts) => texts[rules] ?? texts.swim
+// textFor selects the text for a rule set, and falls back to the text for SWIM.
+export const textFor = (rules, texts) => texts[rules] ?? texts.swim
+
+const seconds = ns => `${(ns / 1e9).toFixed(1)} s`
 
 // messages holds the explanations of UDP and TCP messages. Each pattern matches one comma-separated part of a trace description.
 export const messages = [
@@ -32,10 +34,12 @@ export const messages = [
   [/^ping$/, ({from, to}) => say('probe', 'probe', `${from} pings ${to}`, `
     This is a direct probe: ${from} sends a ping over UDP and waits for an ack. Each member probes one other member per protocol period,
     one second by default, so the load per member does not grow with the cluster.`)],
-  [/^ack$/, ({from, to}) => say('probe', 'answer', `${from} sends an ack to ${to}`, `
-    An ack is the response to a ping. ${to} now knows that ${from} is alive.`)],
-  [/^nack$/, ({from, to}) => say('probe', 'answer', `${from} sends a nack to ${to}`, `
-    ${from} could not reach the target of the ping-req either. The nack shows ${to} that its own network works.`)],
+  [/^ack$/, ({from, to, fate}) => say('probe', 'answer', `${from} sends an ack to ${to}`, `
+    An ack is the response to a ping.
+    ${fate ? `To ${to}, that is the same as if its ping had been lost.` : `When ${to} reads it, it knows that ${from} is alive.`}`)],
+  [/^nack$/, ({from, to, fate}) => say('probe', 'answer', `${from} sends a nack to ${to}`, `
+    ${from} could not reach the target of the ping-req either.
+    ${fate ? `Without the nack, ${to} has to doubt its own health.` : `The nack shows ${to} that its own network works.`}`)],
   [/^(\S+) suspect \((\d+)\)/, ({from, to}, other, n) => other === to
     ? say('suspicion', 'apply', `${from} tells ${to} that it is suspect`, `
       A suspect must learn of the suspicion in order to refute it. The suspicion names incarnation ${n}, and ${to} can refute it with a
@@ -50,7 +54,7 @@ export const messages = [
       Membership updates are piggybacked on pings and acks, or sent in gossip packets. Each receiver forwards them, so they reach all
       members within a few hops.`)],
   [/^(\S+) dead \((\d+)\)/, ({from, to, rules}, other) => say('suspicion', 'apply', `${from} tells ${to} that ${other} is dead`,
-    under(rules, {
+    textFor(rules, {
       swim: `${other} did not refute in time. This is SWIM's confirm message, which a receiver accepts at once.`,
       nekton: `${other} did not refute in time. A receiver does not take this on trust: it waits for its own suspicion timeout, or for a
         tenth of a period if its own connection to ${other} was refused.`,
@@ -82,11 +86,19 @@ export const messages = [
 ]
 
 // answer explains pings and acks whose purpose depends on earlier messages. See context in causes.js.
-export function answer({from, to, what, rules}, {because, unanswered, asked}) {
+export function answer({from, to, what, fate, rules}, {because, unanswered, asked, unlisted}) {
   const reason = because?.what || '', other = because?.from
+  if (what.startsWith(`ack, ${to} left`)) {
+    return say('leaving', 'leave', `${from} acknowledges that ${to} is leaving`, `${to} waits for three such acks before it exits.`)
+  }
   if (what === 'ack' && reason.startsWith('ack') && other !== to) {
-    return say('probe', 'answer', `${from} relays the ack from ${other} to ${to}`, `
-      The indirect probe succeeded. ${to} knows that ${other} is alive, although its direct probe failed.`)
+    return say('probe', 'answer', `${from} relays the ack from ${other} to ${to}`, fate
+      ? `${other} has responded, but ${to} does not learn of that through ${from}.`
+      : `When ${to} reads it, it knows that ${other} is alive, although its direct probe failed.`)
+  }
+  if (/^ping(,|$)/.test(what) && unlisted && !reason.startsWith('ping-req')) {
+    return say('member', 'met', `${from} pings ${to}, which it does not list`, `
+      This ping is not the probe of a protocol period. A node pings a new or returning member, and lists it only after the ack.`)
   }
   if (what !== 'ping') return
   if (reason.startsWith('ping-req')) {
@@ -107,22 +119,27 @@ export function answer({from, to, what, rules}, {because, unanswered, asked}) {
 // beliefs holds the explanations of member state changes. `by` and `of` can list several nodes, so the caller passes the matching verb
 // forms: `s` is "s" or "", and `is` is "is" or "are".
 export const beliefs = {
-  alive({by, of, was}, s) {
+  alive({by, of, was, accusation = 'suspect'}, s) {
     if (by === of) {
-      return say('suspicion', 'apply', `${by} refutes the suspicion`, `
-        ${by} has learned that it is suspect. Every update about a member carries that member's incarnation number, shown in parentheses.
-        Only ${by} may increment its number. It does so and announces that it is alive. The higher incarnation overrides the suspicion.`)
+      return say('suspicion', 'apply', `${by} refutes ${accusation === 'dead' ? 'its death' : 'the suspicion'}`, `
+        ${by} has learned that another member holds it as ${accusation}. Every update about a member carries that member's incarnation
+        number, shown in parentheses. Only ${by} may increment its number. It does so and announces that it is alive. The higher
+        incarnation overrides the accusation.`)
     }
-    return was === 'suspect'
-      ? say('suspicion', 'apply', `${by} mark${s} ${of} alive again`, `
+    if (was === 'suspect') {
+      return say('suspicion', 'apply', `${by} mark${s} ${of} alive again`, `
         An alive message with a higher incarnation has refuted the suspicion.`)
-      : say('member', 'met', `${by} add${s} ${of} to the member list`, `
-        A member is added only after it has responded, so a stray or forged update cannot create one.`)
+    }
+    return say('member', 'met', `${by} add${s} ${of} to the member list${was ? ' again' : ''}`, was
+      ? `In the SWIM paper, death is final. Here a member returns when it responds again, whether or not it has restarted.`
+      : `A member is added only after it has responded, so a stray or forged update cannot create one.`)
   },
-  suspect({by, of, from, refused, rules}, s, is) {
-    if (from !== by) {
-      return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} suspect`, `
-        The suspicion comes from ${from}. Each member gossips it further, so that it also reaches the suspect, which can then refute.`)
+  suspect({by, of, from, isHearsay, refused, because, rules}, s, is) {
+    if (isHearsay) {
+      return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} suspect`, because?.what.startsWith('push-pull')
+        ? `The accusation came in a push-pull with ${because.from}. Even a dead entry there only starts a suspicion, because it may be the
+          view from the other side of a partition.`
+        : `The suspicion comes from ${from}. Each member gossips it further, so that it also reaches the suspect, which can then refute.`)
     }
     return refused && rules === 'nekton'
       ? say('crash', 'suspicion', `${by} suspect${s} ${of}`, `
@@ -130,20 +147,51 @@ export const beliefs = {
         has probably crashed, and has only a tenth of a period to show that it is alive. A refusal alone may come from a firewall, so
         without the FIN the suspicion timeout applies.`)
       : say('suspicion', 'suspicion', `${by} suspect${s} ${of}`, `
-        ${of} did not respond to direct or indirect probes. It may have failed, but it may also be slow or temporarily unreachable. A
-        suspect therefore remains a member, and can refute the suspicion until it times out.`)
+        No ack from ${of} was read in time, direct or indirect. That may mean a failure, but also a slow process at either end, or a fault
+        of the network. A suspect therefore remains a member, and can refute the suspicion until it times out.`)
   },
-  dead: ({by, of, rules}, s) => say('suspicion', 'expire', `${by} declare${s} ${of} dead`, `
-    A suspect that does not refute in time is declared dead, which the API calls Failed. ${under(rules, {
-      swim: `SWIM's timeout is fixed, even if no other member confirms the suspicion.`,
-      lifeguard: `Lifeguard's timeout starts at six times that of SWIM, and shrinks as more members confirm the suspicion.`,
-      nekton: `The timeout shrinks as more members confirm the suspicion. After a process crash, which closes idle connections and refuses
-        new ones, it is only a tenth of a period.`,
-    })}`),
+  dead({by, of, from, isHearsay, rules}, s, is) {
+    if (isHearsay) {
+      return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} dead`, `
+        The update began at ${from}, where the suspicion timed out. ${textFor(rules, {
+          swim: `This is SWIM's confirm message. A receiver accepts it at once, whatever its own timer says.`,
+          nekton: `Under nekton's rules, a receiver verifies it first.`,
+        })}`)
+    }
+    return say('suspicion', 'expire', `${by} declare${s} ${of} dead`, `
+      A suspect is declared dead if no refutation is read in time. The API calls that state Failed. ${textFor(rules, {
+        swim: `SWIM's timeout is fixed, even if no other member confirms the suspicion.`,
+        lifeguard: `Lifeguard's timeout starts at six times that of SWIM, and shrinks as more members confirm the suspicion. A late
+          confirmation can end it at once.`,
+        nekton: `The timeout shrinks as more members confirm the suspicion. After a process crash, which closes idle connections and refuses
+          new ones, it is only a tenth of a period.`,
+      })}`)
+  },
   left: ({by, of}, s) => by === of
     ? say('leaving', 'leave', `${by} starts a graceful leave`, 'It sends a leave message to several members, and waits for their acks.')
     : say('leaving', 'leave', `${by} learn${s} that ${of} left`, `${of} left gracefully, so no suspicion is needed.`),
   unknown: ({by, of}) => say('member', 'apply', `${by} does not know ${of}`),
+}
+
+// confirmation explains a confirmation that has shortened the suspicion timers of the nodes `by`.
+export const confirmation = ({by, of, from, count, took, ends, at}, s) => say('suspicion', 'suspicion',
+  by === from ? `${from} confirms the suspicion of ${of}` : `${by} count${s} ${from}'s confirmation`, `
+  ${from}'s own probe of ${of} has failed too, which makes confirmation ${count}. Several accusers are unlikely to be wrong, so the time
+  that ${of} has left shrinks by ${seconds(took)}, to ${seconds(ends - at)}. The dashed arc is the time that confirmations have taken off.`)
+
+// metadata explains how a change of metadata begins, or how it has reached a node.
+function metadata({by, of, because}) {
+  if (by === of) {
+    return say('news', 'round', `${by} updates its metadata`, `
+      Each member can publish metadata as key-value pairs. ${by} queues the change, which spreads like a membership update.`)
+  }
+  const [carrier] = because?.what.split(', ') || [], title = `${by} receives the metadata of ${of}`
+  if (because?.kind !== 'packet') return say('tables', 'push-pull', title, 'Metadata also travels in a push-pull, and with a new member.')
+  return /^(ping|n?ack)/.test(carrier)
+    ? say('news', 'piggyback', `${title}, piggybacked`, `
+      ${because.from} has added the update to its ${carrier.split(' ')[0]}, which it would have sent anyway. ${by} passes it on too.`)
+    : say('news', 'round', `${title} in a gossip round`, `
+      ${because.from} has sent a packet just for its queued updates. ${by} passes the update on too.`)
 }
 
 // events holds the explanations of all other node events.
@@ -167,8 +215,7 @@ export const events = [
   [/STATUS_DOWN/, ({by}) => say('member', 'apply', `${by} has legacy status DOWN`)],
   [/^leave acknowledged/, ({by}) => say('leaving', 'leave', `${by} has completed its leave`, `
     Enough members have acknowledged the leave message, so the process can exit.`)],
-  [/metadata updated/, ({by, of}) => say('news', 'round', `${by} ${by === of ? 'updates its metadata' : `receives metadata from ${of}`}`, `
-    Each member can publish metadata as key-value pairs, which spread to all other members.`)],
+  [/metadata updated/, metadata],
   [/^exits/, ({by}) => say('member', 'apply', `${by} exits`, `
     A newer process has the same name. When both respond, the newer one keeps the name and the older one is evicted.`)],
 ]

@@ -59,10 +59,14 @@ export function until(lines, record, now) {
 // span formats nanoseconds as a duration for a simulator command.
 export const span = ns => `${(ns / 1e9).toFixed(9).replace(/\.?0+$/, '')}s`
 
+// nameUnder returns the name of a lesson in a link, such as probe/swim.
+export const nameUnder = (name, rules) => rules === 'nekton' ? name : `${name}/${rules}`
+
 // toLink returns a URL fragment that reproduces a run. It contains the scenario's name or its commands, and the playback time.
 export function toLink({known, name, lines}, now) {
   const readable = {'%20': '+', '%2C': ',', '%3B': ';'}
-  const text = known ? name : encodeURIComponent(lines.map(l => l.text).join(';')).replace(/%(20|2C|3B)/g, code => readable[code])
+  const commands = encodeURIComponent(lines.map(l => l.text).join(';')).replace(/%(20|2C|3B)/g, code => readable[code])
+  const text = known ? nameUnder(name, rulesOf({lines})) : commands
   return `#${text}${now ? `@${(now / 1e9).toFixed(3)}` : ''}`
 }
 

@@ -1,3 +1,4 @@
+import {context} from './causes.js'
 import {explain} from './explain.js'
 
 // Shapes and short labels for events, used by the visualization and the event list.
@@ -17,8 +18,8 @@ const statuses = {
   NODE_STATUS_DOWN: 'down',
 }
 
-// short returns a one-line label for the event list. lines are the scenario's commands.
-export function short(m, lines) {
+// short returns a one-line label for the event list. lines are the scenario's commands, and record has its events.
+export function short(m, lines, record) {
   switch (m.kind) {
     case 'line': return `▸ ${lines[m.count || 0]?.text || 'end of the scenario'}`
     case 'packet':
@@ -26,6 +27,7 @@ export function short(m, lines) {
     case 'more': return `… and ${m.count} more packets`
     case 'wrong': return m.what
   }
-  if (m.kind === 'belief') return explain([m]).title
+  const isRefutation = m.by === m.of // no other title depends on earlier events, which are expensive to search
+  if (m.kind === 'belief' || m.kind === 'timer') return explain([m], isRefutation ? context(record, m) : {}).title
   return `${m.by}: ${m.what.replace(/NODE_STATUS_\w+/, status => statuses[status] || status)}`
 }
