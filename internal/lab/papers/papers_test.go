@@ -55,6 +55,28 @@ func TestTheQuickSampleIsDeterministicAndUpdatesThePage(t *testing.T) {
 	}
 }
 
+// Any change of the protocol can move the figures, and with them the conclusions that the page draws.
+func TestThePageHasTheResultsOfTheCurrentCode(t *testing.T) {
+	if os.Getenv("NEKTON_LONG") == "" {
+		t.Skip("the experiments take minutes; set NEKTON_LONG=1")
+	}
+	page, err := os.ReadFile("../../../docs/internals/papers.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range experiments() {
+		t.Run(e.name, func(t *testing.T) {
+			r, err := e.run(false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !strings.Contains(string(page), r.block(e.name)) {
+				t.Errorf("papers.md is out of date. Run make papers, and check the page's conclusions against these tables:\n%s", r)
+			}
+		})
+	}
+}
+
 func TestBadArgumentsAreErrors(t *testing.T) {
 	if err := run(io.Discard, "raft", true, ""); err == nil || !strings.Contains(err.Error(), "unknown experiment") {
 		t.Errorf("-only raft: %v", err)

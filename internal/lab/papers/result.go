@@ -24,6 +24,17 @@ func (r result) String() string {
 	return strings.Join(parts, "\n")
 }
 
+// markers returns the lines of papers.md between which the tables of an experiment stand.
+func markers(name string) (begin, end string) {
+	return fmt.Sprintf("<!-- make papers: %s -->\n", name), "<!-- end -->\n"
+}
+
+// block returns the tables with their markers.
+func (r result) block(name string) string {
+	begin, end := markers(name)
+	return begin + r.String() + "\n" + end
+}
+
 // publish replaces the tables between the experiment's two markers in papers.md, and draws its figure beside that page.
 func (r result) publish(dir, name string) error {
 	file := filepath.Join(dir, "papers.md")
@@ -31,13 +42,13 @@ func (r result) publish(dir, name string) error {
 	if err != nil {
 		return err
 	}
-	begin, end := fmt.Sprintf("<!-- make papers: %s -->\n", name), "<!-- end -->\n"
+	begin, end := markers(name)
 	above, rest, _ := strings.Cut(string(page), begin)
 	_, below, found := strings.Cut(rest, end)
 	if !found {
 		return fmt.Errorf("%s has no line %q followed by %q", file, begin, end)
 	}
-	if err := os.WriteFile(file, []byte(above+begin+r.String()+"\n"+end+below), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(above+r.block(name)+below), 0o644); err != nil {
 		return err
 	}
 	return drawFigure(filepath.Join(dir, "papers-"+name+".png"), r.figure)
