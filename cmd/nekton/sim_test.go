@@ -123,6 +123,7 @@ func TestSimNamesTheLineOfACommandBelowATrace(t *testing.T) {
 		{"expect a hold b dead", "line 5: expect a hold b dead", exitFailed},
 		{"expect a hold b", `line 5: sim: "expect a hold b"`, exitFailed},
 		{"expct a hold b dead", "warning: line 5 is in a trace", exitOK},
+		{"\u200bexpect a hold b dead", "warning: line 5 is in a trace", exitOK},
 	} {
 		for _, flags := range [][]string{nil, {"-random", "2"}, {"-set", "Keys=on", "-seed", "7", "-packets"}} {
 			story := "start a,b\nwait 1s\n----\n    0.002  b: a alive\n" + test.command
