@@ -119,6 +119,18 @@ func TestMetadataVersionsAreRecordedPerNode(t *testing.T) {
 	}
 }
 
+func TestTheNodesOfASettledClusterListEachOther(t *testing.T) {
+	listed := map[string]bool{}
+	for _, m := range playToTheEnd(t, "settle", []string{"settle a,b,c"}) {
+		if m.Kind == "belief" && m.State == "alive" {
+			listed[m.By+" lists "+m.Of] = true
+		}
+	}
+	if len(listed) != 6 {
+		t.Errorf("got %v, want each of three nodes to list the other two", listed)
+	}
+}
+
 func TestCommandErrorsAreReported(t *testing.T) {
 	for line, want := range map[string]string{
 		"kil a":                       `unknown command "kil"`,

@@ -92,6 +92,18 @@ func (p *Player) watch() {
 	})
 }
 
+// recordSettled records the lists with which the nodes of a settled cluster start, because no event reports those.
+func (p *Player) recordSettled() {
+	for _, by := range p.cluster.Names() {
+		for m := range p.cluster.Node(by).Members() {
+			if m.Name != by {
+				p.beliefs[by][m.Name] = m.State.String()
+				p.record(Moment{Kind: "belief", By: by, Of: m.Name, State: m.State.String()})
+			}
+		}
+	}
+}
+
 // recordValues records which versions of a member's metadata a node has.
 func (p *Player) recordValues(by, of string) {
 	for _, key := range p.keys {

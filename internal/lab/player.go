@@ -118,11 +118,17 @@ func (p *Player) runCommand(ctx context.Context, line string, until time.Duratio
 		return true, err
 	}
 	err = p.cluster.Do("%s", line)
-	if err == nil && verb(line) == "set" {
-		p.timers.set(a.Key, a.Value)
-	}
 	p.recordConditions()
-	return true, err
+	if err != nil {
+		return true, err
+	}
+	switch verb(line) {
+	case "set":
+		p.timers.set(a.Key, a.Value)
+	case "settle":
+		p.recordSettled()
+	}
+	return true, nil
 }
 
 // expect advances time until an expectation is met. It polls at the same times as package sim, so that the run does not depend on how it is

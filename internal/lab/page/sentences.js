@@ -136,7 +136,7 @@ export const beliefs = {
   },
   suspect({by, of, from, isHearsay, refused, because, rules}, s, is) {
     if (isHearsay) {
-      return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} suspect`, because?.what.startsWith('push-pull')
+      return say('suspicion', 'apply', `${by} learn${s} that ${of} ${is} suspect`, because?.what?.startsWith('push-pull')
         ? `The accusation came in a push-pull with ${because.from}. Even a dead entry there only starts a suspicion, because it may be the
           view from the other side of a partition.`
         : `The suspicion comes from ${from}. Each member gossips it further, so that it also reaches the suspect, which can then refute.`)
@@ -185,7 +185,7 @@ function metadata({by, of, because}) {
     return say('news', 'round', `${by} updates its metadata`, `
       Each member can publish metadata as key-value pairs. ${by} queues the change, which spreads like a membership update.`)
   }
-  const [carrier] = because?.what.split(', ') || [], title = `${by} receives the metadata of ${of}`
+  const [carrier] = because?.what?.split(', ') || [], title = `${by} receives the metadata of ${of}`
   if (because?.kind !== 'packet') return say('tables', 'push-pull', title, 'Metadata also travels in a push-pull, and with a new member.')
   return /^(ping|n?ack)/.test(carrier)
     ? say('news', 'piggyback', `${title}, piggybacked`, `
