@@ -216,18 +216,17 @@ func TestAVotersAnswerCountsUntilItsNextTurn(t *testing.T) {
 	testkit.Expect(t, "the voter lists the node after that", n.IsListedBy(voter), false)
 }
 
-func TestAMemberStaysInDoubtWhenAnotherListArrives(t *testing.T) {
-	n := newNode(t, 20, withVoters("n1"))
+func TestAVoterThatOnlyAFurtherListSpeaksForCountsUntilItIsAsked(t *testing.T) {
+	n := newNode(t, 20, withVoters(names(1, 20)...))
 	n.firewalled = true
-	omit := func(sender string, members ...string) {
-		n.showList(n.alive(sender), n.PushPull(addrOf(sender)), members...)
-	}
-	omit("n1", "n1")
-	n.run(time.Second)
-	omit("n2", "n2", "n4")
-	testkit.Expect(t, "a member of the second list lists the node", n.IsListedBy("n4"), false)
-	omit("n3", "n3")
-	testkit.Expect(t, "that member lists the node after a third list", n.IsListedBy("n4"), false)
+	n.showList(n.alive("n1"), n.PushPull(addrOf("n1")), names(1, 8)...)
+	n.showList(n.alive("n1"), n.run(time.Second).dial(swim.FrameOpen, "n1"), names(1, 8)...)
+	n.run(2 * time.Second)
+
+	n.showList(n.alive("n2"), n.PushPull(addrOf("n2")), "n2", "n20")
+	testkit.Expect(t, "the voter lists the node before it is asked", n.IsListedBy("n20"), true)
+	n.run(4 * time.Second)
+	testkit.Expect(t, "the voter lists the node when its answer is overdue", n.IsListedBy("n20"), false)
 }
 
 // A node of the group gives up quorum when the first voters have dropped it. It regains quorum if the other voters then answer that they
