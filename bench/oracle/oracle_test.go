@@ -78,7 +78,11 @@ func mean(figures []float64) float64 {
 
 // measure runs all experiments on one subject.
 func measure(t *testing.T, on subject, size int) sample {
-	const spreadRuns, lossRuns = 21, 6
+	const lossRuns = 6
+	spreadRuns := 21
+	if size < 64 {
+		spreadRuns = 81 // An update takes only a hop or two, so the phase of a single round decides its time.
+	}
 	s := sample{}
 	for seed := range spreadRuns {
 		on(t, size, seed, func(c cluster) { s.measureSpread(c, size, seed) })
