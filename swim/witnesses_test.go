@@ -227,6 +227,8 @@ func TestAVoterThatOnlyAFurtherListSpeaksForCountsUntilItIsAsked(t *testing.T) {
 	testkit.Expect(t, "the voter lists the node before it is asked", n.IsListedBy("n20"), true)
 	n.run(4 * time.Second)
 	testkit.Expect(t, "the voter lists the node when its answer is overdue", n.IsListedBy("n20"), false)
+	n.showList(n.alive("n3"), n.PushPull(addrOf("n3")), "n3")
+	testkit.Expect(t, "the voter lists the node after a list without that voter", n.IsListedBy("n20"), false)
 }
 
 // A node of the group gives up quorum when the first voters have dropped it. It regains quorum if the other voters then answer that they
