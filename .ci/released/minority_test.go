@@ -4,14 +4,26 @@ package released
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	today "github.com/nekton-go/nekton"
 )
 
-// Only the two members that are cut off run today's code.
 func TestASmallMinorityLosesQuorumInTimeAmongReleasedNodes(t *testing.T) {
+	var overlaps []time.Duration
+	for range 5 {
+		overlaps = append(overlaps, cutOffAmongReleasedNodes(t))
+	}
+	slices.Sort(overlaps)
+	if median, longest := overlaps[2], overlaps[4]; median > 3*time.Second || longest > 8*time.Second {
+		t.Errorf("the times with quorum after two voters have declared a node failed are %v", overlaps)
+	}
+}
+
+// cutOffAmongReleasedNodes returns the longer overlap of two members that are cut off. Only those two run today's code.
+func cutOffAmongReleasedNodes(t *testing.T) (overlap time.Duration) {
 	play(t, func(c *cluster) {
 		c.faulty = true
 		voters, minority := []string{"n0", "n1", "n2"}, []string{"a", "b"}
@@ -28,12 +40,32 @@ func TestASmallMinorityLosesQuorumInTimeAmongReleasedNodes(t *testing.T) {
 		}
 
 		c.network.Split(minority, majority)
-		time.Sleep(10 * time.Second) // That is the suspicion timeout of 5.5 s, and less than five periods.
-		for range 100 {
-			if a.InMajority() || b.InMajority() {
-				c.Fatal("the minority has quorum")
+		const step = 100 * time.Millisecond
+		overlaps := map[string]time.Duration{}
+		hasLost := map[string]bool{}
+		for range 200 {
+			time.Sleep(step)
+			for _, name := range minority {
+				switch {
+				case !c.nodes[name].InMajority():
+					hasLost[name] = true
+				case hasLost[name]:
+					c.Fatalf("%s has regained quorum", name)
+				case !c.nodes["n0"].lists(name) && !c.nodes["n1"].lists(name):
+					overlaps[name] += step
+				}
 			}
-			time.Sleep(100 * time.Millisecond)
 		}
+		overlap = max(overlaps["a"], overlaps["b"])
 	})
+	return overlap
+}
+
+func (m *member) lists(name string) bool {
+	for _, listed := range m.view().Members {
+		if listed.Name == name {
+			return true
+		}
+	}
+	return false
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// The bounds of docs/reference/guarantees.md on the overlap in a clean partition.
+// The bounds on the overlap in a clean partition. The maximum is below that of docs/reference/guarantees.md, which allows for rare runs.
 const (
 	medianOverlapPeriods = 3
 	maxOverlapPeriods    = 5
