@@ -29,7 +29,13 @@ func (c *Core) handlePingFrame(now time.Duration, ping *Frame) Frame {
 		return Frame{}
 	}
 	c.noteReached(now, ping.From.Name)
-	return c.ackFrame(ping)
+
+	// As over UDP, a prober that is listed as dead is told so. Behind a firewall it receives no other acks.
+	ack := c.ackFrame(ping)
+	if m := c.view.Get(ping.From.Name); m.State == member.Dead && !c.isWithheldDeath(&m) {
+		ack.Rows = []repair.Row{{Claim: m.Claim}}
+	}
+	return ack
 }
 
 func (c *Core) ackFrame(ping *Frame) Frame {
@@ -39,6 +45,7 @@ func (c *Core) ackFrame(ping *Frame) Frame {
 func (c *Core) handleAckFrame(now time.Duration, dial *Dial, f *Frame) {
 	c.mergeFrame(now, dial, f, probe.Admit)
 	c.handleOutcome(now, c.probes.Acked(now, f.Seq))
+	c.checkDeclaredDead(f) // reach.go
 	if c.cfg.WholeTables { // the frame has no fingerprint, and the member may not list this node
 		c.repairs.CompareFingerprints(now, dial.To, c.view.Fingerprint(), 0)
 	} else if c.receivesNoUDP(now) {
