@@ -16,15 +16,20 @@ import (
 //
 // The health score stretches these probes like any other, so a node on a bad link accuses voters no sooner than other members.
 type minority struct {
-	lastAck, previousAck time.Duration // when the last two probes were acked
-	probedAt             time.Duration // when the voters were last probed
+	lastAcker   string        // the member that has last acked a probe
+	lastAck     time.Duration // when it did
+	previousAck time.Duration // when any other member last did
+	probedAt    time.Duration // when the voters were last probed
 }
 
 // maxVoterProbes limits the probes that start at once, because all members may be voters. It is a majority of up to 127 voters.
 const maxVoterProbes = 64
 
-func (m *minority) noteAck(now time.Duration) {
-	m.previousAck = m.lastAck
+func (m *minority) noteAck(now time.Duration, by string) {
+	if by != m.lastAcker {
+		m.lastAcker = by
+		m.previousAck = m.lastAck
+	}
 	m.lastAck = now
 }
 

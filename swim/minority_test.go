@@ -38,6 +38,21 @@ func TestANodeThatIsCutOffWithACompanionSoonSuspectsTheVoters(t *testing.T) {
 	}
 }
 
+// The application keeps pinging the companion, so the node is never isolated, and gets many acks during each failing probe.
+func TestManyAcksOfOneCompanionDoNotHideAPartition(t *testing.T) {
+	voters := names(1, 3)
+	n := newNode(t, 30, withVoters(voters...))
+	n.run(10 * time.Second)
+	n.cutOffWith("n30")
+	for range 40 {
+		n.Ping(n.now, probe.Peer{Name: "n30", Addr: addrOf("n30")})
+		n.run(100 * ms)
+	}
+	for _, voter := range voters {
+		n.expectState(voter, member.Suspect)
+	}
+}
+
 func TestANewlyIsolatedNodeMissesNoCompanionAmong100Members(t *testing.T) {
 	n := newNode(t, 99)
 	testkit.Expect(t, "pinged members", len(strings.Split(n.isolate().receivers(probe.Ping), ", ")), 99)
