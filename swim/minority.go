@@ -33,10 +33,10 @@ func (m *minority) noteAck(now time.Duration, by string) {
 	m.lastAck = now
 }
 
-// suggestsMinority reports whether a failed probe is a reason to probe the voters. The health score shows that a nack is missing, but that
-// is common under packet loss. The relays then still ack their own probes, which are retried.
+// suggestsMinority reports whether a failed probe is a reason to probe the voters, unless that has happened since it began. The health
+// score shows that a nack is missing, but that is common under packet loss. The relays then still ack their own probes, which are retried.
 func (c *Core) suggestsMinority(v *probe.Verdict) bool {
-	if v.Why != probe.Scheduled || c.IsIsolated() {
+	if v.Why != probe.Scheduled || c.IsIsolated() || c.minority.probedAt > v.Start {
 		return false
 	}
 	return c.probes.Health() > 0 && c.minority.previousAck < v.Start

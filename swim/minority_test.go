@@ -38,6 +38,26 @@ func TestANodeThatIsCutOffWithACompanionSoonSuspectsTheVoters(t *testing.T) {
 	}
 }
 
+// At some places of the schedule, two probes overlap. A voter that is a relay of one may be suspected later, which costs no time.
+func TestOverlappingProbesDoNotDelayTheSuspicionOfMostVoters(t *testing.T) {
+	testkit.SkipIfShort(t)
+	voters := names(1, 3)
+	for seconds := range time.Duration(30) {
+		for _, companion := range names(4, 30) {
+			n := newNode(t, 30, withVoters(voters...))
+			n.run((10 + seconds) * time.Second)
+			n.cutOffWith(companion)
+			n.runUntil("a probe fails", func() bool { return n.Health() > 0 })
+
+			n.run(2 * time.Second)
+			alive := slices.DeleteFunc(slices.Clone(voters), func(name string) bool { return n.View().Get(name).State != member.Alive })
+			if len(alive) > 1 {
+				t.Errorf("the voters %v are alive at %v, with the companion %s", alive, n.now, companion)
+			}
+		}
+	}
+}
+
 // The application keeps pinging the companion, so the node is never isolated, and gets many acks during each failing probe.
 func TestManyAcksOfOneCompanionDoNotHideAPartition(t *testing.T) {
 	voters := names(1, 3)

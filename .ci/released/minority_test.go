@@ -17,7 +17,7 @@ func TestASmallMinorityLosesQuorumInTimeAmongReleasedNodes(t *testing.T) {
 		overlaps = append(overlaps, cutOffAmongReleasedNodes(t))
 	}
 	slices.Sort(overlaps)
-	if median, longest := overlaps[2], overlaps[4]; median > 3*time.Second || longest > 8*time.Second {
+	if median, longest := overlaps[2], overlaps[4]; median > 3*time.Second || longest > 5*time.Second {
 		t.Errorf("the times with quorum after two voters have declared a node failed are %v", overlaps)
 	}
 }
