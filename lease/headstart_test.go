@@ -140,6 +140,24 @@ func TestALeaderThatStepsDownHandsOver(t *testing.T) {
 	}
 }
 
+// The standby polls after a has released the lease, and before b has. The vote of c would decide, but comes too late for the head start.
+func TestAPollThatOvertakesAReleaseCostsNoHandover(t *testing.T) {
+	const ms, ttl = time.Millisecond, 5 * time.Second
+	electIn(t, worlds.Zones().Place, "a b c", "a b c leader standby", func(e *election) {
+		e.Delay(nektontest.Link{From: "leader", To: "b"}, 10*ms, 10*ms)
+		e.Delay(nektontest.Link{From: "leader", To: "c"}, 40*ms, 40*ms)
+		e.Delay(nektontest.Link{From: "standby", To: "c"}, 200*ms, 200*ms)
+		_, release := e.take("leader", "job", ttl)
+		e.stand(ttl, "standby")
+		time.Sleep(5 * time.Second)
+
+		time.AfterFunc(5*ms, func() { _, _ = e.Running()["standby"].queues.handleWake(nekton.Message{Body: []byte("job")}) })
+		release()
+		e.stand(ttl, "leader")
+		e.await(2*time.Second, "standby")
+	})
+}
+
 func TestAHeadStartEndsIfTheWokenNodeGivesUp(t *testing.T) {
 	const ttl = 5 * time.Second
 	electIn(t, worlds.Zones().Place, "a b c", "a b c", func(e *election) {

@@ -21,7 +21,7 @@ func (c *candidate) pollAll(ctx context.Context, voters []string) error {
 }
 
 // pollOne asks a single voter, which keeps waiting cheap while the lease is held. Only a prompt refusal of a held lease ends the attempt,
-// so a failed voter delays it little.
+// so a failed voter delays it little. After a wake-up, the answer no longer matters.
 func (c *candidate) pollOne(ctx context.Context, voters []string) error {
 	leave, err := c.enter(ctx, c.waitingPolls)
 	if err != nil {
@@ -30,6 +30,7 @@ func (c *candidate) pollOne(ctx context.Context, voters []string) error {
 	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, c.voterPollTimeout())
 	defer cancel()
+	defer context.AfterFunc(c.woken, cancel)()
 	return c.poll(ctx, voters, []string{c.voterToPoll(voters)})
 }
 

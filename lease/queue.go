@@ -10,7 +10,7 @@ import (
 
 // queues has a queue for each lease that calls on this node are waiting for. It is safe for concurrent use.
 type queues struct {
-	mu      sync.Mutex // guards byLease, and calls in each queue
+	mu      sync.Mutex // guards byLease, and calls and wake in each queue
 	byLease map[string]*queue
 }
 
@@ -18,8 +18,8 @@ type queues struct {
 // than one does.
 type queue struct {
 	calls int
-	turn  semaphore     // capacity 1; held by the call whose turn it is
-	woken chan struct{} // capacity 1; wakes the call whose turn it is
+	turn  semaphore          // capacity 1; held by the call whose turn it is
+	wake  context.CancelFunc // wakes the call that has made the latest attempt
 }
 
 // A waiter is one call in a queue.
@@ -34,7 +34,7 @@ func (qs *queues) join(lease string) (w *waiter, leave func()) {
 	defer qs.mu.Unlock()
 	q := qs.byLease[lease]
 	if q == nil {
-		q = &queue{turn: make(semaphore, 1), woken: make(chan struct{}, 1)}
+		q = &queue{turn: make(semaphore, 1), wake: func() {}}
 		qs.byLease[lease] = q
 	}
 	q.calls++
@@ -58,7 +58,7 @@ func (qs *queues) handleWake(m nekton.Message) ([]byte, error) {
 	if q == nil || len(q.turn) == 0 {
 		return nil, errors.New("no candidate is waiting for the lease")
 	}
-	signal(q.woken)
+	q.wake()
 	return nil, nil
 }
 
@@ -79,10 +79,11 @@ func (w *waiter) passTurn() {
 	}
 }
 
-// woken returns the channel of the waiter's wake-ups. It is nil unless it is the waiter's turn.
-func (w *waiter) woken() <-chan struct{} {
-	if !w.hasTurn {
-		return nil
-	}
-	return w.queue.woken
+// expectWake returns a context that the next wake-up ends. A waiter calls it in its turn, before each attempt.
+func (qs *queues) expectWake(w *waiter) context.Context {
+	woken, wake := context.WithCancel(context.Background())
+	qs.mu.Lock()
+	defer qs.mu.Unlock()
+	w.queue.wake = wake
+	return woken
 }
