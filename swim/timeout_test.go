@@ -2,6 +2,7 @@ package swim_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
@@ -42,7 +43,9 @@ func TestHighLatencyCostsNoExtraPackets(t *testing.T) {
 				expectAtMost(t, "connection rate in the second minute", perMemberAndSecond(g.Traffic.Streams-before.Streams), 0.04)
 
 				g.do("poweroff n1", "expect agreed within 14s")
-				g.do("heal", "wait 30s", "poweroff n2", "expect agreed within 9s")
+				g.do("heal")
+				g.wait(time.Duration(2*size) * time.Second) // Each member measures every other twice.
+				g.do("poweroff n2", "expect agreed within 9s")
 				g.expectNoFalsePositive()
 			})
 		}
