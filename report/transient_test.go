@@ -75,6 +75,28 @@ func TestAFailingMemberIsNoJoinerWithAWrongAddress(t *testing.T) {
 	}
 }
 
+// The new node a does not reach x. If most nodes do, x has joined, and the fault is on the path.
+func TestAMemberThatMostNodesListIsNoJoinerWithAWrongAddress(t *testing.T) {
+	alive := func(names ...string) (members []report.Member) {
+		for _, name := range names {
+			members = append(members, report.Member{Name: name, State: report.Alive})
+		}
+		return members
+	}
+	lacking := report.Answer{Name: "c", Joined: true, Alive: 3, Members: alive("a", "b", "c")}
+	summary := report.Answer{Name: "c", Joined: true, Alive: 4, Members: alive("c"), Summary: true}
+	for want, third := range map[string]report.Answer{"wrong advertise address": lacking, "path blocked": summary} {
+		c := report.Cluster{Nodes: []report.Reply{
+			{Answer: report.Answer{Name: "b", Joined: true, Alive: 4, Members: alive("a", "b", "c", "x")}},
+			{Answer: report.Answer{Name: "a", Joined: true, Alive: 3, Members: alive("a", "b", "c"), Unmet: []report.Unmet{{Name: "x"}}}},
+			{Answer: third},
+		}}
+		if found := c.Findings(nil); len(found) != 1 || found[0].Kind != want {
+			t.Errorf("got %+v, want %q", found, want)
+		}
+	}
+}
+
 // The member d is so short of CPU that it never answers. Its socket is full, so it acks no ping, but it still serves a connection at times.
 func TestTestsThatHangBlameTheProcessUnlessTheirLinksAreSilent(t *testing.T) {
 	for silence, want := range map[time.Duration]string{3 * time.Second: "process unresponsive", time.Minute: "connections stall"} {
