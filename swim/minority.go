@@ -22,8 +22,17 @@ type minority struct {
 	probedAt    time.Duration // when the voters were last probed
 }
 
-// maxVoterProbes limits the probes that start at once, because all members may be voters. It is a majority of up to 127 voters.
-const maxVoterProbes = 64
+const (
+	// maxVoterProbes limits the probes that start at once, because all members may be voters. It is a majority of up to 127 voters.
+	maxVoterProbes = 64
+
+	// sharedVoterProbes is the limit for a node that has heard from more than a few members. It covers the usual three voters.
+	sharedVoterProbes = 3
+
+	// maxCompanions is the most members that count as a few in a large cluster. Under heavy packet loss, a node hears from 10 to 20 during
+	// one failing probe.
+	maxCompanions = 8
+)
 
 func (m *minority) noteAck(now time.Duration, by string) {
 	if by != m.lastAcker {
@@ -42,20 +51,38 @@ func (c *Core) suggestsMinority(v *probe.Verdict) bool {
 	return c.probes.Health() > 0 && c.minority.previousAck < v.Start
 }
 
-// probeVoters probes the alive voters, or a random sample of them. Like relays, they have no relays of their own probed.
-func (c *Core) probeVoters(now time.Duration) {
+// probeVoters probes the alive voters, or a random sample of them. Like relays, they have no relays of their own probed. The node may have
+// been cut off since the given time.
+func (c *Core) probeVoters(now, since time.Duration) {
 	var voters []member.Member
+	heard := 0
 	for m := range c.view.All() {
-		if m.State == member.Alive && m.Name != c.cfg.Self.Name && c.isVoter(m.Name) {
+		if m.Name == c.cfg.Self.Name {
+			continue
+		}
+		if m.Heard > since {
+			heard++
+		}
+		if m.State == member.Alive && c.isVoter(m.Name) {
 			voters = append(voters, m)
 		}
 	}
 	c.cfg.Rand.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 
-	for _, m := range voters[:min(len(voters), maxVoterProbes)] {
+	for _, m := range voters[:min(len(voters), c.voterProbes(heard))] {
 		c.minority.probedAt = now
 		c.probeFor(now, m, probe.RelayCheck)
 	}
+}
+
+// voterProbes returns how many voters a node probes that has heard from some members. If those are more than a few, either the network is
+// congested, and many probes would make that worse, or the group is so large that its members receive each other's gossip, and can share
+// the probes. That takes about an eighth of the cluster.
+func (c *Core) voterProbes(heard int) int {
+	if heard > min(maxCompanions, c.view.Others()/8) {
+		return sharedVoterProbes
+	}
+	return maxVoterProbes
 }
 
 // isVoterProbe reports whether probeVoters has started a probe. Its failure begins no isolation: a member had just responded, and if that

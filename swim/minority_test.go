@@ -85,6 +85,26 @@ func TestAtMost64VotersAreProbedAtOnce(t *testing.T) {
 	expectAtMost(t, "pings, with one to the target of the failed probe", len(n.take().packets(probe.Ping)), 64+1)
 }
 
+func TestANodeThatHearsFromMoreThanAFewMembersProbesThreeVoters(t *testing.T) {
+	pings := func(peers, heard int) int {
+		n := newNode(t, peers, withVoters(names(1, peers)...))
+		n.isolate()
+		n.run(ms)
+		for _, name := range names(1, heard) {
+			n.deliver(name, swim.Packet{})
+		}
+		n.take()
+		n.admit(n.alive("n1"))
+		return len(n.take().packets(probe.Ping))
+	}
+	for peers, few := range map[int]int{24: 3, 100: 8} {
+		if got := pings(peers, few); got < peers/2 {
+			t.Errorf("a node that has heard from %d of %d members pings only %d", few, peers, got)
+		}
+		expectAtMost(t, "pings, with one to the target of the failed probe", pings(peers, few+1), 3+1)
+	}
+}
+
 func TestAFailedHostLeadsToNoProbeOfTheVoters(t *testing.T) {
 	for _, losesNacks := range []bool{false, true} {
 		pings := func(options ...option) int {

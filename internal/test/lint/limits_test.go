@@ -140,7 +140,11 @@ var statedLimits = map[string][]string{
 		"repaired for {broadcast.retentionTime} s | {nekton.MaxBroadcast} KiB |",
 		"a message of up to {nekton.MaxBroadcast} KiB",
 	},
-	"docs/migrating.md":            {"{nekton.MaxValue} MiB per value"},
+	"docs/migrating.md": {"{nekton.MaxValue} MiB per value"},
+	"docs/protocol.md": {
+		"probes up to {swim.maxVoterProbes} voters",
+		"or from more than {swim.maxCompanions}, probes only {swim.sharedVoterProbes} voters",
+	},
 	"docs/reference/guarantees.md": {"less than {requests.maxBacklog} MiB behind"},
 	"docs/reference/security.md": {
 		"Beyond {seal.maxSenders} senders",

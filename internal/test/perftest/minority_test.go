@@ -8,6 +8,7 @@ import (
 
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/sim"
+	"github.com/nekton-go/nekton/transport/network"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -106,6 +107,41 @@ func TestAMinorityOfAnySizeLosesQuorumInTime(t *testing.T) {
 					}
 				})
 			}
+		}
+	}
+}
+
+// Another application's burst drops half of all packets for ten seconds. The network also drops what the cluster sends beyond a capacity,
+// so needless probes cause further loss, and the congestion can outlast the burst.
+func TestProbesOfTheVotersDoNotProlongCongestion(t *testing.T) {
+	testkit.SkipIfShort(t)
+	t.Parallel()
+	const (
+		size     = 30
+		capacity = 50 * size // packets per second
+		burst    = 10 * time.Second
+		step     = 250 * time.Millisecond
+	)
+	for seed := range seeds(2, 20) {
+		c := prepare(t, size, setting{seed: seed, pace: sim.LAN().GossipIntervals})
+		c.do("voters n0..n%d", size-1)
+		c.join()
+		c.run(15 * time.Second)
+
+		var rate float64
+		for elapsed := time.Duration(0); elapsed < 2*burst; elapsed += step {
+			delivered := min(1, capacity/rate)
+			if elapsed < burst {
+				delivered /= 2
+			}
+			sent := c.sim.Traffic.Packets
+			mend := c.sim.Break(network.Fault{Lose: 1 - delivered})
+			c.run(step)
+			mend()
+			rate = float64(c.sim.Traffic.Packets-sent) / step.Seconds()
+		}
+		if rate > capacity/10 || c.falseDeaths() > 0 {
+			t.Errorf("seed %d: the cluster still sends %.0f packets per second, and has had %d false failures", seed, rate, c.falseDeaths())
 		}
 	}
 }
