@@ -32,7 +32,7 @@ func (c *Core) handlePingFrame(now time.Duration, ping *Frame) Frame {
 
 	// As over UDP, a prober that is listed as dead is told so. Behind a firewall it receives no other acks.
 	ack := c.ackFrame(ping)
-	if m := c.view.Get(ping.From.Name); m.State == member.Dead && !c.isWithheldDeath(&m) {
+	if m := c.view.Get(ping.From.Name); c.cfg.Rules == Nekton && m.State == member.Dead && !c.isWithheldDeath(&m) {
 		ack.Rows = []repair.Row{{Claim: m.Claim}}
 	}
 	return ack
