@@ -75,9 +75,9 @@ func (c *Core) probeVoters(now, since time.Duration) {
 	}
 }
 
-// voterProbes returns how many voters a node probes that has heard from some members. If those are more than a few, either the network is
-// congested, and many probes would make that worse, or the group is so large that its members receive each other's gossip, and can share
-// the probes. That takes about an eighth of the cluster.
+// voterProbes returns how many voters to probe, given the number of members that this node has heard from. A high number has two possible
+// causes. The network may be congested, and many probes would make that worse. Or the minority is large, so that its members can share the
+// probes: they receive each other's gossip once they are about an eighth of the cluster.
 func (c *Core) voterProbes(heard int) int {
 	if heard > min(maxCompanions, c.view.Others()/8) {
 		return sharedVoterProbes
