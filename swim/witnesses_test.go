@@ -203,17 +203,34 @@ func TestSevenVotersAreASampleOfTheOthers(t *testing.T) {
 	}
 }
 
-// Ten rounds pass between two turns of a voter.
-func TestAVotersAnswerCountsUntilItsNextTurn(t *testing.T) {
+// Ten rounds pass between two turns of a voter. The other voters omit the node, so their answers do not speak for this one.
+func TestAnAnswerCountsForThreePeriodsAmongManyVoters(t *testing.T) {
 	n, requests := omittedNode(t, 70)
 	voter := requests.Dials[0].Name
 	n.showList(n.alive(voter), requests.Dials[0], names(0, 71)...)
-	n.run(6 * time.Second)
-	n.ackTo(voter) // Without any ping, the node would become unreachable.
-	n.run(5999 * ms)
-	testkit.Expect(t, "the voter lists the node until its next answer is overdue", n.IsListedBy(voter), true)
+	for _, dial := range requests.Dials[1:] {
+		n.showList(n.alive(dial.Name), dial, names(1, 71)...)
+	}
+	n.run(2999 * ms)
+	testkit.Expect(t, "the voter lists the node within three periods", n.IsListedBy(voter), true)
 	n.run(ms)
 	testkit.Expect(t, "the voter lists the node after that", n.IsListedBy(voter), false)
+}
+
+// The first voter that omits the node becomes the excluder, which is asked in each period besides seven others.
+func TestAVoterThatOmitsTheNodeYieldsItsTurnForSixPeriods(t *testing.T) {
+	for voters, want := range map[int]int{8: 1, 9: 6} {
+		n, requests := omittedNode(t, voters)
+		for _, dial := range requests.Dials[:2] {
+			n.showList(n.alive(dial.Name), dial, names(1, voters+1)...)
+		}
+		omitter := requests.Dials[1].Name
+		periods := 1
+		for !slices.ContainsFunc(n.run(time.Second).Dials, func(d swim.Dial) bool { return d.Name == omitter }) && periods < 10 {
+			periods++
+		}
+		testkit.Expect(t, fmt.Sprint("periods until the next request among ", voters, " voters"), periods, want)
+	}
 }
 
 func TestAVoterThatOnlyAFurtherListSpeaksForCountsUntilItIsAsked(t *testing.T) {
