@@ -120,7 +120,7 @@ func (b *bench) askRows() {
 	client, err := rpc.Dial("tcp", listener.Addr().String())
 	b.check(err)
 	defer client.Close()
-	var took, mean, cpu [2][]float64
+	var mean, p99, cpu [2][]float64
 	for range b.size.runs { // in turns, so that both meet the same load of the machine
 		var trips [2]roundTrips
 		b.check(trips[0].measure(b.size.calls, func() error { return client.Call("Echo.Echo", body, new([]byte)) }))
@@ -128,15 +128,15 @@ func (b *bench) askRows() {
 			return trips[1].measure(b.size.calls, func() error { _, err := n.Ask(ctx, "node-0", "echo", body); return err })
 		}))
 		for i, r := range trips {
-			took[i] = append(took[i], r.took...)
 			mean[i] = append(mean[i], r.mean)
+			p99[i] = append(p99[i], percentilesOf(r.took)[1])
 			cpu[i] = append(cpu[i], r.cpu)
 		}
 	}
 	const what = "`Ask` of 100 B, against net/rpc: "
 	// The p50 of the calls varies by half between runs, so it would pick a winner by chance.
 	b.times(what+"mean round trip", func(i int) []float64 { return mean[i] })
-	b.figure(what+"round trip, p99", duration, func(i int) float64 { return percentilesOf(took[i])[1] })
+	b.times(what+"round trip, p99", func(i int) []float64 { return p99[i] })
 	b.times(what+"CPU time of both ends", func(i int) []float64 { return cpu[i] })
 }
 

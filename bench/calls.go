@@ -31,6 +31,22 @@ func timeCalls(batches int, functions ...func(key string)) [][]float64 {
 	return took
 }
 
+// compareCalls returns the p50 and the p99 of the peer's call and of nekton's. Each is the median of several runs, because a single run
+// on a shared host can reverse their order.
+func (b *bench) compareCalls(batches int, theirs, ours func(key string)) (medians [2][2]float64) {
+	var p50, p99 [2][]float64
+	for range b.size.runs {
+		for i, took := range timeCalls(batches, theirs, ours) {
+			p := percentilesOf(took)
+			p50[i], p99[i] = append(p50[i], p[0]), append(p99[i], p[1])
+		}
+	}
+	for i := range medians {
+		medians[i] = [2]float64{median(p50[i]), median(p99[i])}
+	}
+	return medians
+}
+
 // callRows measures the calls that an application makes for each request.
 func (b *bench) callRows() {
 	amidMany(b.size.table/10, func(n *nekton.Node) {
@@ -39,13 +55,13 @@ func (b *bench) callRows() {
 			names = append(names, m.Name)
 		}
 		theirs := rendezvous.New(names, xxhash.Sum64String)
-		took := timeCalls(b.size.calls, func(key string) { theirs.Lookup(key) }, func(key string) { n.Owners(key, 1) })
-		b.percentiles("Owner of a key among {table/10} members, against go-rendezvous", func(i int) []float64 { return took[i] })
+		took := b.compareCalls(b.size.calls, func(key string) { theirs.Lookup(key) }, func(key string) { n.Owners(key, 1) })
+		b.percentilePairs("Owner of a key among {table/10} members, against go-rendezvous", took)
 
 		m, _, stop := newMute(len(names) - 1)
 		defer stop()
-		listed := timeCalls(b.size.calls/100, func(string) { m.list.Members() }, func(string) { n.Members() })
-		b.percentiles("`Members` among {table/10}", func(i int) []float64 { return listed[i] })
+		listed := b.compareCalls(b.size.calls/100, func(string) { m.list.Members() }, func(string) { n.Members() })
+		b.percentilePairs("`Members` among {table/10}", listed)
 
 		b.loopRow(m.list, n)
 
@@ -69,7 +85,7 @@ func (b *bench) callRows() {
 // loopRow measures a loop that reads the name of each member.
 func (b *bench) loopRow(theirs *memberlist.Memberlist, ours *nekton.Node) {
 	length := 0
-	took := timeCalls(b.size.calls/10, func(string) {
+	took := b.compareCalls(b.size.calls/10, func(string) {
 		for _, m := range theirs.Members() {
 			length += len(m.Name)
 		}
@@ -78,7 +94,7 @@ func (b *bench) loopRow(theirs *memberlist.Memberlist, ours *nekton.Node) {
 			length += len(m.Name)
 		}
 	})
-	b.times("`EachMember` among {table/10}, against a loop over `Members`, p50", func(i int) []float64 { return took[i] })
+	b.figure("`EachMember` among {table/10}, against a loop over `Members`, p50", duration, func(i int) float64 { return took[i][0] })
 }
 
 func (b *bench) dropInMembersRows() {
@@ -87,8 +103,8 @@ func (b *bench) dropInMembersRows() {
 	defer stop()
 	ours := b.dropInAmid(others)
 	calls := []func(string){func(string) { theirs.list.Members() }, func(string) { ours.Members() }}
-	took := timeCalls(b.size.calls/10, calls...)
-	b.times("The drop-in's `Members` among {table/10}, p50", func(i int) []float64 { return took[i] })
+	took := b.compareCalls(b.size.calls/10, calls[0], calls[1])
+	b.figure("The drop-in's `Members` among {table/10}, p50", duration, func(i int) float64 { return took[i][0] })
 	b.figure("The drop-in's `Members` among {table/10}: allocations", plain, func(i int) float64 {
 		return testing.AllocsPerRun(1000, func() { calls[i]("") })
 	})
