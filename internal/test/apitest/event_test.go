@@ -90,6 +90,54 @@ func TestASlowEventLoopBlocksNothing(t *testing.T) {
 	})
 }
 
+// The body of a loop can see a member in Members before the loop has yielded its Joined event. If the member went without any event then,
+// a loop that waits for its departure would wait forever.
+func TestALoopReportsEveryMemberThatItStartsWith(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*cluster)
+		want   string
+	}{
+		"crash": {func(c *cluster) { c.nodes[3].Kill() }, "n1 joined, n2 joined, n3 joined, n3 gone: failed"},
+		"leave": {func(c *cluster) { _ = c.nodes[3].Close() }, "n1 joined, n2 joined, n3 joined, n3 gone: left"},
+		"all others go, so the backlog is pruned": {func(c *cluster) {
+			for _, n := range c.nodes[1:] {
+				n.Kill()
+			}
+		}, "n1 joined, n1 gone: failed, n2 joined, n2 gone: failed, n3 joined, n3 gone: failed"},
+		"restart": {func(c *cluster) {
+			_ = c.nodes[3].Close()
+			c.start(func(config *nekton.Config) { config.Name = "n3" })
+		}, "n1 joined, n2 joined, n3 joined, n3 gone: left, n3 joined"},
+		"a later member comes and goes": {func(c *cluster) {
+			n := c.start(nil)
+			time.Sleep(time.Second)
+			_ = n.Close()
+		}, "n1 joined, n2 joined, n3 joined"},
+	} {
+		virtual(t, 4, nil, func(c *cluster) {
+			ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
+			defer cancel()
+			var got []string
+			var last nekton.Event
+			for e := range c.nodes[0].Events(ctx) {
+				if e.Member.Name == "n0" {
+					time.Sleep(time.Second)
+					test.change(c)
+					time.Sleep(time.Minute)
+					continue
+				}
+				if e.Member.Name == last.Member.Name && e.Time.Before(last.Time) {
+					c.Errorf("%s: %q has an earlier time than %q", name, e, last)
+				}
+				got, last = append(got, e.String()), e
+			}
+			if strings.Join(got, ", ") != test.want {
+				c.Errorf("%s: got %q, want %s", name, got, test.want)
+			}
+		})
+	}
+}
+
 // The counters of members agree with the list, whatever has happened: a cut, crashes, and a quick restart.
 func TestCountersAgreeWithTheList(t *testing.T) {
 	virtual(t, 5, nil, func(c *cluster) {
