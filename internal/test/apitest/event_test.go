@@ -118,7 +118,7 @@ func TestALoopReportsEveryMemberThatItStartsWith(t *testing.T) {
 			ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
 			defer cancel()
 			var got []string
-			var last nekton.Event
+			began, seen := time.Now(), map[string]bool{}
 			for e := range c.nodes[0].Events(ctx) {
 				if e.Member.Name == "n0" {
 					time.Sleep(time.Second)
@@ -126,10 +126,11 @@ func TestALoopReportsEveryMemberThatItStartsWith(t *testing.T) {
 					time.Sleep(time.Minute)
 					continue
 				}
-				if e.Member.Name == last.Member.Name && e.Time.Before(last.Time) {
-					c.Errorf("%s: %q has an earlier time than %q", name, e, last)
+				if !seen[e.Member.Name] && !e.Time.Equal(began) {
+					c.Errorf("%s: the time of %q is %v after the start of the loop", name, e, e.Time.Sub(began))
 				}
-				got, last = append(got, e.String()), e
+				seen[e.Member.Name] = true
+				got = append(got, e.String())
 			}
 			if strings.Join(got, ", ") != test.want {
 				c.Errorf("%s: got %q, want %s", name, got, test.want)
