@@ -258,62 +258,6 @@ func TestSendersShareTheCapacity(t *testing.T) {
 	}
 }
 
-// A released member joins and leaves while messages are under way, and being repaired.
-func TestSwitchingToRumorsAndBackNeitherRepeatsNorReorders(t *testing.T) {
-	c := newCluster(t, 6)
-	sender := c.nodes[0]
-	c.loss, c.size = 0.2, 20
-	for i := range 3 {
-		c.sendAtRate(sender, 20, time.Second)
-		first, old := sender.sent, c.start(fmt.Sprint("old", i))
-		old.released = true
-		c.sendAtRate(sender, 20, time.Second)
-		last := sender.sent
-		c.after(3*time.Second, func() {
-			if got := slices.DeleteFunc(old.got["n0"], func(i int) bool { return i < first || i >= last }); len(got) != last-first {
-				t.Errorf("the released member has got %v of %d to %d", got, first, last-1)
-			}
-			old.down = true
-		})
-		c.sendAtRate(sender, 20, 3*time.Second)
-	}
-	c.sendAtRate(sender, 20, time.Second)
-	c.run(5 * time.Second)
-	c.expectAll(sender)
-}
-
-// A member that does not know yet that the sender has sequences delivers its rumors. The sequence then continues after them.
-func TestASequenceTakesOverFromRumors(t *testing.T) {
-	c := newCluster(t, 3)
-	sender, n := c.nodes[0], c.nodes[1]
-	n.released = true
-	c.sendAtRate(sender, 10, time.Second)
-	n.released = false
-	c.sendAtRate(sender, 10, time.Second)
-	c.run(time.Second)
-	c.expectAll(sender)
-}
-
-// Rumors reach a member with sequences through released ones, although it cannot reach the sender.
-func TestRumorsFillASequence(t *testing.T) {
-	c := newCluster(t, 3)
-	sender, n := c.nodes[0], c.nodes[1]
-	c.nodes[2].released = true
-	c.blocked = func(from, to *testNode) bool { return from == sender && to == n || from == n && to == sender }
-	c.sendAtRate(sender, 10, time.Second)
-	c.run(time.Second)
-	c.expectAll(sender)
-}
-
-// For minutes there are more rumors than gossip can repeat. Old copies are dropped before members forget their numbers.
-func TestAFloodRepeatsNoRumor(t *testing.T) {
-	c := newCluster(t, 2)
-	c.nodes[1].released = true
-	c.sendAtRate(c.nodes[0], 10, 100*time.Second)
-	c.run(3 * time.Minute)
-	c.expectAll(c.nodes[0])
-}
-
 func TestALeavingSenderIsFlushedOnlyWhenAMemberHasAll(t *testing.T) {
 	c := newCluster(t, 8)
 	sender := c.nodes[0]
@@ -349,7 +293,7 @@ func FuzzPieces(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		c := newCluster(t, 0)
 		// An input costs the rounds and the requests until its gaps expire, and a request over TCP has thousands of numbers.
-		c.round, c.noCalls = 20*c.round, len(first)%16 != 0
+		c.round, c.noTCP = 20*c.round, len(first)%16 != 0
 		sender, n, _ := c.start("n0"), c.start("n1"), c.start("n2")
 		c.send(sender, 10)
 		c.run(2 * time.Second)

@@ -370,20 +370,3 @@ func TestALeaverWithoutUDPHandsOverWithinASecond(t *testing.T) {
 	c.run(time.Second)
 	c.expectAll(sender)
 }
-
-// A member delivers rumors until it knows that the sender has sequences. It cannot deliver what it has missed before the last of them.
-func TestASequenceCountsWhatRumorsHaveMissed(t *testing.T) {
-	c := newCluster(t, 2)
-	sender, n := c.nodes[0], c.nodes[1]
-	n.released = true
-	for _, c.loss = range []float64{0, 1, 0} {
-		c.send(sender, 10)
-		c.run(4 * time.Second)
-	}
-	n.released = false
-	c.send(sender, 10)
-	c.run(2 * time.Second)
-	if got := fmt.Sprint(n.got["n0"]); got != "[0 2 3]" || n.skipped != 1 {
-		t.Errorf("it has delivered %s, and counted %d as skipped", got, n.skipped)
-	}
-}

@@ -32,7 +32,7 @@ const (
 
 // IsFlushed reports whether no message depends on this node any more.
 func (b *Broadcaster) IsFlushed() bool {
-	return len(b.rumors.own) == 0 && b.sender.isAcked() && len(b.handover.received) == 0
+	return b.sender.isAcked() && len(b.handover.received) == 0
 }
 
 func (o *sender) isAcked() bool { return o.sequence == nil || o.sequence.acked >= o.last }
@@ -62,7 +62,7 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		return h.pollAt
 	}
 	if pollsOwn {
-		polled := b.poll(now, view, b.cfg.HasSequences, [][]byte{o.sequence.headPiece(kindPoll)})
+		polled := b.poll(now, view, [][]byte{o.sequence.headPiece(kindPoll)})
 		if !polled {
 			o.sequence.acked = o.last
 		}
@@ -72,7 +72,7 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 		polls = append(polls, (&piece{kind: kindPoll, sequence: s.id, seq: s.doneAtLeave}).encode())
 	}
 	if len(polls) > 0 {
-		polled := b.poll(now, view, b.cfg.TakesCalls, polls) // release 0.3 takes the poller for the sequence's sender
+		polled := b.poll(now, view, polls)
 		if !polled {
 			h.received = nil
 		}
@@ -81,11 +81,11 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 	return h.pollAt
 }
 
-// poll sends polls to the random members of one round. It returns false if no live member is eligible.
-func (b *Broadcaster) poll(now time.Duration, view member.View, isEligible func(name string) bool, polls [][]byte) (polled bool) {
+// poll sends polls to the random members of one round. It returns false if no other member is alive.
+func (b *Broadcaster) poll(now time.Duration, view member.View, polls [][]byte) (polled bool) {
 	rounds := b.handover.rounds
 	count := min(multicast.FanOut<<min(rounds, udpRounds), maxPolled)
-	peers := view.Pick(b.rng, count, func(m member.Member) bool { return m.State == member.Alive && isEligible(m.Name) })
+	peers := view.Pick(b.rng, count, isAlive)
 	for i, m := range peers {
 		for _, p := range polls {
 			b.post(m, p)

@@ -34,7 +34,7 @@ type piece struct {
 	expired  bool     // see floor
 }
 
-const sequenceKind = entries.ItemSequence // releases 0.1 and 0.2 skip a piece that begins with this byte
+const sequenceKind = entries.ItemSequence
 
 const (
 	kindData byte = iota
@@ -52,8 +52,11 @@ const (
 	// maxNumber limits a seq, an age and a clock, so that no sum overflows.
 	maxNumber = 1 << 48
 
+	// A piece of the largest size has textOverhead bytes besides its sender's name and its text. Receivers drop a longer text.
+	textOverhead = 10
+
 	// unusedHeader is the number of header bytes that the core reserves in each packet and that a packet without a probe does not need. It
-	// covers the additional fields of a data piece, so a data piece can carry as much text as a rumor.
+	// covers the fields of a data piece beyond textOverhead.
 	unusedHeader = 32
 )
 

@@ -40,7 +40,7 @@ func (b *Broadcaster) mayCall(now time.Duration, to member.Member) bool {
 	if c := r.callTo(&to); c != nil {
 		return c.state != nil && len(c.state) < maxCallState
 	}
-	return len(r.calls) < maxCalls && b.cfg.TakesCalls(to.Name)
+	return len(r.calls) < maxCalls
 }
 
 func (r *repair) callTo(m *member.Member) *call {

@@ -34,8 +34,8 @@ type sender struct {
 	shareAt time.Duration
 }
 
-// enqueue adds a message to this node's sequence, and returns its number.
-func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) (seq uint64) {
+// enqueue adds a message to this node's sequence.
+func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byte) {
 	o := &b.sender
 	if id := sequenceID(self); o.sequence == nil || o.sequence.id != id { // this node has a new instance ID
 		o.sequence = &sequence{id: id, sender: self.Name, isOwn: true}
@@ -44,7 +44,6 @@ func (b *Broadcaster) enqueue(now time.Duration, self *member.Member, text []byt
 	}
 	o.last++
 	o.queue = append(o.queue, b.newEntry(o.sequence, o.last, text, sendTime{now, b.clock.read(now)}))
-	return o.last
 }
 
 // charge counts a message of any sender against the rate. Every member receives every message, so all agree on the load.
@@ -104,9 +103,7 @@ func (b *Broadcaster) relay(view member.View, p piece) multicast.Relay {
 		b.post(to, p.encode())
 	}
 	isSlow := func(m member.Member) bool { return b.cfg.RoundTrip(m.Name) > b.cfg.Protocol.ProbeTimeout }
-	return multicast.Relay{View: view, Place: view.Self().Place, FanOut: multicast.FanOut, CanRelay: b.canRelay, IsSlow: isSlow, Send: send}
+	return multicast.Relay{View: view, Place: view.Self().Place, FanOut: multicast.FanOut, CanRelay: isAlive, IsSlow: isSlow, Send: send}
 }
 
-func (b *Broadcaster) canRelay(m member.Member) bool {
-	return m.State == member.Alive && b.cfg.HasSequences(m.Name)
-}
+func isAlive(m member.Member) bool { return m.State == member.Alive }

@@ -311,7 +311,8 @@ func TestNamesInMessagesArePrintable(t *testing.T) {
 		_, _ = conn.Write(append(binary.BigEndian.AppendUint32([]byte{0xc6}, uint32(len(b))), b...))
 		_, _ = io.Copy(io.Discard, conn)
 		conn.Close()
-		piece := append(binary.BigEndian.AppendUint64([]byte{1}, 1), byte(len(name)))
+		piece := append(binary.BigEndian.AppendUint64([]byte{3, 0}, 7), 1, 0, 0) // the first message of a sequence
+		piece = append(binary.BigEndian.AppendUint64(piece, 0), byte(len(name)))
 		piece = append(append(piece, name...), "\x05topicbody"...)
 		send(wirev2.New("").AppendPacket(nil, &swim.Packet{From: "zz", For: swim.Mark("n0", n0.Stamp.Life), Pieces: [][]byte{piece}}), n0.Addr)
 		time.Sleep(10 * time.Second)
