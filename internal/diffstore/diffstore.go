@@ -8,13 +8,13 @@ import (
 	"github.com/nekton-go/nekton/types"
 )
 
-// A Level says which differences a process reads. Each level includes the lower ones.
+// A Level says which differences a delta may have. Each level includes the lower ones.
 type Level uint8
 
-// These are the levels, with the releases that have them.
+// These are the levels.
 const (
-	None    Level = iota // up to 0.8
-	MidSize              // 0.9: values of 1,400 bytes to 64 KiB
+	None    Level = iota // whole values
+	MidSize              // values of 1,400 bytes to 64 KiB, as in the exported methods of package store
 	AnySize
 )
 

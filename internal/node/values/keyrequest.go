@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/diffstore"
 	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/node/entries"
 	"github.com/nekton-go/nekton/store"
@@ -132,7 +131,7 @@ func (r *Replicator) sendKeyRequest(to member.Member, req *keyRequest) {
 	if r.diffs.failed[string(req.owner)] {
 		held = 0 // the response would have the same differences otherwise
 	}
-	if r.readsKeyRequests(to) {
+	if r.isLivePeer(to) {
 		piece := fields.Append(fields.Append([]byte{entries.ItemKeyRequest}, req.owner), req.key)
 		r.post(to, binary.AppendUvarint(piece, held))
 	}
@@ -143,7 +142,7 @@ func (r *Replicator) ReceiveKeyRequest(view member.View, from string, piece []by
 	in := fields.Reader{B: piece[1:]}
 	owner, key, held := types.NodeId(in.Text()), types.StoreKey(in.Text()), in.Number()
 	sender := view.Get(from)
-	if in.Bad || !r.keyRequests.mayRespond || !r.readsKeyRequests(sender) {
+	if in.Bad || !r.keyRequests.mayRespond || !r.isLivePeer(sender) {
 		return
 	}
 	r.keyRequests.mayRespond = false
@@ -162,9 +161,7 @@ func (r *Replicator) ReceiveKeyResponse(now time.Duration, view member.View, fro
 	return r.flush()
 }
 
-func (r *Replicator) readsKeyRequests(m member.Member) bool {
-	return m.State.Live() && m.Name != r.self && r.diffs.readers.DiffLevel(m.Name, swim.Mark(m.Name, m.Stamp.Life)) == diffstore.AnySize
-}
+func (r *Replicator) isLivePeer(m member.Member) bool { return m.State.Live() && m.Name != r.self }
 
 // post queues a packet to a member's listed address. It names this node, which its address would not identify behind a NAT.
 func (r *Replicator) post(to member.Member, piece []byte) {

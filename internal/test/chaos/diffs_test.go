@@ -13,7 +13,7 @@ import (
 // highest.
 func (p *planner) editSteadily(at time.Duration) time.Duration {
 	writers := p.shuffled()[:1+p.rand.IntN(len(p.machines))]
-	rate, size := pick(p, 2, 10, 50), pick(p, 50, 400, 1200, 1340, 4000, 65_480, 200_000) // two sizes cross the limits of release 0.9
+	rate, size := pick(p, 2, 10, 50), pick(p, 50, 400, 1200, 1340, 4000, 65_480, 200_000)
 	lasts := p.between(100*time.Second, 200*time.Second) / time.Duration(rate)
 	if size > 4000 {
 		lasts /= 10 // this saves CPU time
