@@ -3,8 +3,6 @@ package hints
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,12 +12,10 @@ import (
 
 // An Announcer logs, counts and publishes the leases that its node holds. It is safe for concurrent use.
 type Announcer struct {
-	node  Node
-	pace  logs.Pace
-	first chan struct{} // signaled when the node acquires a lease and held none; capacity 1
+	node Node
+	pace logs.Pace
 
-	publishing sync.Mutex // guards isMixed, and orders changes of the metadata; taken before the engine's lock and mu
-	isMixed    bool       // there was an older member at the latest check
+	publishing sync.Mutex // orders changes of the metadata; taken before the engine's lock and mu
 
 	mu             sync.Mutex       // guards what follows
 	tokens         map[string]int64 // by lease
@@ -32,14 +28,11 @@ type Node struct {
 	Context context.Context // ends when the node is closed
 	Log     *slog.Logger
 	Changes *logs.Summarizer
-
-	// OlderMember returns a live member that may show announcements to its application. Nothing is announced while there is one.
-	OlderMember func() (name string, found bool)
 }
 
 // NewAnnouncer returns the Announcer of a node that holds no lease.
 func NewAnnouncer(node Node) *Announcer {
-	return &Announcer{node: node, first: make(chan struct{}, 1), tokens: map[string]int64{}}
+	return &Announcer{node: node, tokens: map[string]int64{}}
 }
 
 // Announce notes that the node has acquired a lease. The caller calls end exactly once, with nil after a release or with the reason for
@@ -61,48 +54,14 @@ func (a *Announcer) Announce(lease string, token int64) (end func(lost error)) {
 	}
 }
 
-// checkInterval is how often a holder looks for an older member.
-const checkInterval = time.Second
-
-// Maintain withdraws the announcements when an older member has joined, and restores them when the last one is gone. It sleeps while the
-// node holds no lease, and returns when the node is closed.
-func (a *Announcer) Maintain() {
-	for {
-		var check <-chan time.Time
-		if held, _, _ := a.Counts(); held > 0 {
-			check = time.After(checkInterval)
-		}
-		select {
-		case <-check:
-			a.publish()
-		case <-a.first:
-		case <-a.node.Context.Done():
-			return
-		}
-	}
-}
-
-// publish brings the announcements of some leases up to date, and those of all others if an older member has come or gone.
-func (a *Announcer) publish(leases ...string) {
+// publish brings the announcement of a lease up to date.
+func (a *Announcer) publish(lease string) {
 	a.publishing.Lock()
 	defer a.publishing.Unlock()
-	older, isMixed := a.node.OlderMember()
-	if a.node.Context.Err() != nil { // a closed node knows no member's features
-		return
-	}
-	if isMixed != a.isMixed {
-		a.isMixed = isMixed
-		leases = append(leases, a.heldLeases()...)
-		if isMixed && a.pace.Due("withholding") {
-			a.node.Log.Info("nekton: withholding lease hints until a member confirms support", "member", older)
-		}
-	}
-	for _, lease := range leases {
-		err := a.publishLocked(lease)
-		hasFailed := err != nil && a.node.Context.Err() == nil
-		if hasFailed && a.pace.Due("failed") {
-			a.node.Log.Warn("nekton: cannot announce a lease, so no node shows its holder", "lease", lease, "error", err)
-		}
+	err := a.publishLocked(lease)
+	hasFailed := err != nil && a.node.Context.Err() == nil
+	if hasFailed && a.pace.Due("failed") {
+		a.node.Log.Warn("nekton: cannot announce a lease, so no node shows its holder", "lease", lease, "error", err)
 	}
 }
 
@@ -112,7 +71,7 @@ func (a *Announcer) publishLocked(lease string) error {
 	token, isHeld := a.tokens[lease]
 	a.mu.Unlock()
 	key := string(keyOf(lease))
-	if !isHeld || a.isMixed {
+	if !isHeld {
 		return attach.Delete(a.node.Point, key)
 	}
 	return attach.Set(a.node.Point, key, announcement{lease, token})
@@ -121,12 +80,6 @@ func (a *Announcer) publishLocked(lease string) error {
 func (a *Announcer) begin(lease string, token int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.tokens) == 0 {
-		select {
-		case a.first <- struct{}{}:
-		default:
-		}
-	}
 	a.tokens[lease] = max(a.tokens[lease], token)
 	a.acquired++
 }
@@ -140,12 +93,6 @@ func (a *Announcer) end(lease string, token int64, isLost bool) {
 	if isLost {
 		a.lost++
 	}
-}
-
-func (a *Announcer) heldLeases() []string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.Collect(maps.Keys(a.tokens))
 }
 
 // Counts returns how many leases the node holds, and how many it has acquired and lost since its start.
