@@ -44,10 +44,9 @@ func (v *Voting) StableFor(now time.Duration) time.Duration {
 	return max(0, now-max(v.stableSince, v.losersStopAt))
 }
 
-// CheckConflict judges the other lists. detects reports whether a member is known to detect conflicts. CheckConflict reports whether there
-// is a conflict, and when to call it again.
-func (v *Voting) CheckConflict(now time.Duration, view member.View, detects func(name string) bool) (conflict bool, next time.Duration) {
-	rival, losing := v.judgeLists(view, detects)
+// CheckConflict judges the other lists. It reports whether there is a conflict, and when to call it again.
+func (v *Voting) CheckConflict(now time.Duration, view member.View) (conflict bool, next time.Duration) {
+	rival, losing := v.judgeLists(view)
 	switch {
 	case rival != nil && v.rival == nil:
 		v.rivalSince = now
@@ -68,15 +67,14 @@ func (v *Voting) CheckConflict(now time.Duration, view member.View, detects func
 }
 
 // judgeLists sorts the other lists that have a quorum into rivals, of which it returns the longest, and losers (K1).
-func (v *Voting) judgeLists(view member.View, detects func(name string) bool) (rival []string, losing []uint64) {
+func (v *Voting) judgeLists(view member.View) (rival []string, losing []uint64) {
 	if len(v.list) == 0 || len(v.lists) == 0 {
 		return nil, nil
 	}
-	mayGoOn := func(name string) bool { return name != v.self && view.Get(name).State.Live() && !detects(name) }
 	for _, hash := range slices.Sorted(maps.Keys(v.lists)) {
 		switch list := v.lists[hash]; {
 		case hash == v.version.Hash || !v.hasQuorum(view, hash, list):
-		case len(list) < len(v.list) && !slices.ContainsFunc(list, mayGoOn) && v.hasQuorum(view, v.version.Hash, v.list):
+		case len(list) < len(v.list) && v.hasQuorum(view, v.version.Hash, v.list):
 			losing = append(losing, hash)
 		case len(list) > len(rival):
 			rival = list

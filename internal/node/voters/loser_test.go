@@ -9,8 +9,6 @@ import (
 	"github.com/nekton-go/nekton/swim/member"
 )
 
-func allDetect(string) bool { return true }
-
 // withLists returns a cluster of a, b, … that have fetched each other's lists. A list is written as "abc"; "-" is a member that is down.
 func withLists(t *testing.T, lists string) cluster {
 	byName := map[string][]string{}
@@ -25,23 +23,19 @@ func withLists(t *testing.T, lists string) cluster {
 }
 
 func TestWhichSideOfAConflictStops(t *testing.T) {
-	for _, test := range []struct{ name, lists, old, want string }{
-		{"the shorter list", "abc abc abc d", "", "d"},
-		{"with its non-voters", "abc abc abc d d", "", "de"},
-		{"the old list of a rollout", "abc abc abcde abcde abcde", "", "ab"},
-		{"all but the longest of three lists", "abc abc abc de de f", "", "def"},
-		{"both, if they are equally long", "ab ab cd cd", "", "abcd"},
-		{"all, if the two longest are", "ab ab cd cd e", "", "abcde"},
-		{"both, if a voter of the shorter one may go on", "abc abc abc de de", "e", "abcde"},
-		{"the shorter list, if that voter is down", "abcg abcg abcg def def -", "f", "de"},
-		{"the shorter list, if only a non-voter may go on", "abc abc abc d d", "e", "de"},
-		{"the longer list, if it has no quorum", "abc - - d", "", "a"},
+	for _, test := range []struct{ name, lists, want string }{
+		{"the shorter list", "abc abc abc d", "d"},
+		{"with its non-voters", "abc abc abc d d", "de"},
+		{"the old list of a rollout", "abc abc abcde abcde abcde", "ab"},
+		{"all but the longest of three lists", "abc abc abc de de f", "def"},
+		{"both, if they are equally long", "ab ab cd cd", "abcd"},
+		{"all, if the two longest are", "ab ab cd cd e", "abcde"},
+		{"the longer list, if it has no quorum", "abc - - d", "a"},
 	} {
 		var stopped []string
 		for name, n := range withLists(t, test.lists) {
-			detects := func(name string) bool { return name != test.old }
-			n.CheckConflict(0, n.view, detects)
-			if conflict, _ := n.CheckConflict(settleTime, n.view, detects); conflict {
+			n.CheckConflict(0, n.view)
+			if conflict, _ := n.CheckConflict(settleTime, n.view); conflict {
 				stopped = append(stopped, name)
 			}
 		}
@@ -75,18 +69,18 @@ func TestWhenALoserThatReturnsStartsAnotherQuietPeriod(t *testing.T) {
 		}, true},
 		{"it has restarted, and our list had no quorum", time.Second, func(a, d *testNode, now time.Duration) {
 			b := a.view.Get("b")
-			a.Learn(now, &b, true, &Version{2, 1})
-			a.CheckConflict(now, a.view, allDetect)
-			a.Learn(now, &b, true, &Version{3, a.version.Hash})
+			a.Learn(now, &b, &Version{2, 1})
+			a.CheckConflict(now, a.view)
+			a.Learn(now, &b, &Version{3, a.version.Hash})
 			restart(a, d, now)
 		}, true},
 	} {
 		c := withLists(t, "abc abc - d")
 		a, now := c["a"], time.Minute+test.after
-		a.CheckConflict(0, a.view, allDetect)
+		a.CheckConflict(0, a.view)
 		a.learn(time.Minute, c["d"])
 		test.returns(a, c["d"], now)
-		a.CheckConflict(now, a.view, allDetect)
+		a.CheckConflict(now, a.view)
 		if stable := a.StableFor(now + noticeTime + settleTime); (stable == 0) != test.want {
 			t.Errorf("%s: stable for %v", test.name, stable)
 		}

@@ -9,7 +9,7 @@ type Settled struct{ peers map[string]peer }
 func Settle(members []member.Claim) Settled {
 	peers := map[string]peer{}
 	for _, m := range members {
-		peers[m.Name] = peer{life: m.Stamp.Life, differsSince: member.Never, supports: true, asked: true}
+		peers[m.Name] = peer{life: m.Stamp.Life, differsSince: member.Never, asked: true}
 	}
 	return Settled{peers}
 }
