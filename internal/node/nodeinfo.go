@@ -35,7 +35,7 @@ type target struct {
 	zone     string
 }
 
-// isForwarded reports whether a nodeInfo has come with a relay's ack. Released relays announce only some of their features there.
+// isForwarded reports whether a nodeInfo has come with a relay's ack.
 func (info *nodeInfo) isForwarded() bool {
 	return !info.isFull && (len(info.addrs) > 0 || info.target.name != "")
 }

@@ -147,7 +147,7 @@ func (r *Replicator) checkEcho(view member.View, from string, piece []byte) {
 }
 
 // continueHandover handles the ack of a ping that has carried final metadata. Metadata that the peer does not ask for counts as handed
-// over, even if the reason is that the peer's release accepts no metadata of a member that has left.
+// over.
 func (r *Replicator) continueHandover(view member.View, ack *swim.Frame) {
 	h := &r.handover
 	peer := view.Get(ack.From.Name)
