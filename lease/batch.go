@@ -37,7 +37,7 @@ func renewalOf(r request) renewal {
 
 // request returns the renewal as a request of its own.
 func (r renewal) request(voters []string) request {
-	return request{Lease: r.Lease, Exact: r.Exact, To: r.To, Term: r.Term, Number: r.Number, Voters: voters, Renewal: true, Wakes: true}
+	return request{Lease: r.Lease, Exact: r.Exact, To: r.To, Term: r.Term, Number: r.Number, Voters: voters, Renewal: true}
 }
 
 // A result is a voter's answer to one renewal of a batch.

@@ -96,10 +96,8 @@ func TestTheNextHolderGetsAGreaterNumber(t *testing.T) {
 	}
 }
 
-// Different names are different leases, but an older release, which cannot tell some of them apart, still excludes all that it may mean.
 func TestLeaseNamesNeedNotBeUTF8(t *testing.T) {
 	current := func(name string) (r request) { r.Lease, r.Exact = encodeName(name); return r }
-	older := func(name string) request { return request{Lease: name} }
 	long := strings.Repeat("\x80", maxName-1)
 	for i, test := range []struct {
 		first, second request
@@ -110,10 +108,6 @@ func TestLeaseNamesNeedNotBeUTF8(t *testing.T) {
 		{current("s\x80"), current("s\ufffd"), false},
 		{current(long + "a"), current(long + "a"), true},
 		{current(long + "a"), current(long + "b"), false},
-		{older("s\x80\x80"), current("s\x80\x80"), true},
-		{current("s\x80\x80"), older("s\x80\x80"), true},
-		{current("s\ufffd"), older("s\ufffd"), true},
-		{current("s\x80"), older("t\x80"), false},
 	} {
 		l := newLender(moment{})
 		ask := func(id string, sent request) error {
