@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton/internal/attach"
 )
 
-// batchTopic is the topic of batches. Batches go only to a voter that has set [response.Batches].
+// batchTopic is the topic of batches.
 const batchTopic = "nekton/lease/renew"
 
 // maxBatch is how many renewals a batch or a summary may have. With the longest names, a batch is half of [nekton.MaxMessage].
@@ -91,7 +91,7 @@ func (l *Leases) askBatch(ctx context.Context, voter string, voters []string, ho
 	}
 	results := make([]result, 0, len(holders))
 	sent := l.clock()
-	_, err := l.call(ctx, voter, batchTopic, encodeJSON(b), &results)
+	err := l.call(ctx, voter, batchTopic, encodeJSON(b), &results)
 	if err == nil && len(results) != len(holders) {
 		err = fmt.Errorf("voter %q has answered %d of %d renewals", voter, len(results), len(holders))
 	}

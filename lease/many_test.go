@@ -18,8 +18,7 @@ import (
 )
 
 // A node holds at least as many leases as without batched renewals.
-// Each case is about as many leases as release 0.4 held. The test uses only the API of that release.
-func TestANodeHoldsAsManyLeasesAsRelease04(t *testing.T) {
+func TestANodeHoldsManyLeases(t *testing.T) {
 	testkit.SkipIfShort(t)
 	const ms = time.Millisecond
 	for _, test := range []manyLeases{

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"strings"
 	"sync"
 	"time"
 
@@ -22,7 +23,7 @@ type unservedLeases struct {
 }
 
 func (u *unservedLeases) noteRequest(topic string, hasHandler bool) {
-	if topic != attach.LeaseTopic {
+	if !strings.HasPrefix(topic, attach.LeaseTopic) { // a holder sends only renewals, which have topics of their own
 		return
 	}
 	u.mu.Lock()
