@@ -241,7 +241,6 @@ func TestRegistry(t *testing.T) {
 	}
 }
 
-// A member of an earlier release shows only in its status that calls are stopping.
 func TestAStalledVoterRefusesOnlySessionsWithoutCalls(t *testing.T) {
 	voters := nekton.VoterList{Names: []string{"a"}}
 	for _, c := range []struct {
@@ -253,7 +252,6 @@ func TestAStalledVoterRefusesOnlySessionsWithoutCalls(t *testing.T) {
 		{"a new session", status{Term: term{Session: 7}}, false, false},
 		{"one with a tenure", status{Term: term{7, 1}}, false, true},
 		{"one whose check-in says that calls are stopping", status{Term: term{Session: 7}}, true, true},
-		{"one whose status says so", status{Term: term{Session: 7}, Busy: []uint32{1}}, false, true},
 	} {
 		v := &view{peers: map[string]peer{"d": {status: c.status}}, isStalled: true}
 		r := request{Kind: checkIn, Session: 7, Voters: voters.Names, IsBusy: c.isBusy}

@@ -63,9 +63,8 @@ func (v *view) noteBlockage(old *view) {
 
 type peer struct {
 	status
-	problem      string // the error of the member's Check, or empty
-	isSuspect    bool
-	isGraceKnown bool // an earlier or the current status has shown that the process publishes its Grace
+	problem   string // the error of the member's Check, or empty
+	isSuspect bool
 }
 
 // views yields the current view and then each later one, until ctx or the group ends. A slow loop skips some.
@@ -120,7 +119,6 @@ func (g *Group) readStatus(e nekton.Event) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	old, wasKnown := g.peers[name]
-	p.isGraceKnown = old.isGraceKnown || s.showsGrace()
 	isUnchanged := wasKnown && reflect.DeepEqual(old, p)
 	switch {
 	case ok && !isUnchanged:
