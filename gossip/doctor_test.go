@@ -3,11 +3,9 @@
 package gossip_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 
@@ -35,50 +33,34 @@ func (s *sites) doctor(from report.Source) string {
 	return text
 }
 
-// released makes some nodes answer as those of release 0.6 do.
-type released struct {
-	report.Source
-	names string
-}
-
-func (r released) Inspect(ctx context.Context, address string, q report.Question) (report.Answer, error) {
-	a, err := r.Source.Inspect(ctx, address, q)
-	if strings.Contains(r.names, a.Name) {
-		a.Provider, a.Domains, a.VotersNeeded, a.Joined = "", nil, 0, false
-	}
-	return a, err
-}
-
 func TestDoctorKnowsDomains(t *testing.T) {
 	testkit.SkipIfShort(t)
 	deactivate := func(s *sites) { s.activate("ex", fiveNodes()...) }
 	for _, c := range []struct {
-		name, released string
-		happens        func(s *sites)
-		want           []string
+		name    string
+		happens func(s *sites)
+		want    []string
 	}{
-		{"all is well", "e2 w1", func(*sites) {}, []string{"(5 of 5 voters)", "!problem", "!note"}},
-		{"opposite maps", "", func(s *sites) { s.activate("w", "w1", "w2"); s.activate("ex", "e1", "e2", "x1") },
+		{"all is well", func(*sites) {}, []string{"(5 of 5 voters)", "!problem", "!note"}},
+		{"opposite maps", func(s *sites) { s.activate("w", "w1", "w2"); s.activate("ex", "e1", "e2", "x1") },
 			[]string{"problem: Active maps differ: the active map is {w} on w1", "{e,x} on e1,e2,x1", "and w1,w2 (2 of 2", "!is inactive"}},
-		{"one map lists the inactive domain", "", func(s *sites) {
+		{"one map lists the inactive domain", func(s *sites) {
 			deactivate(s)
 			s.active["w"] = types.CLUSTER_DOMAIN_STATE_INACTIVE
 			s.must(s.nodes["e2"].UpdateClusterDomainsActiveMap(s.active))
 		}, []string{"(3 of 3 voters)", "note: Domain w is inactive", "!problem"}},
-		{"an inactive domain with released nodes", "e1 w1", deactivate, []string{"(3 of 3 voters)\n", "!problem"}},
-		{"only released nodes", "e1 e2 w1 w2 x1", deactivate, []string{"w1,w2, probably through the active map"}},
-		{"nodes wait for their domain", "", func(s *sites) { deactivate(s); s.crash("w1", "w2"); s.start("w1", "w2") },
+		{"nodes wait for their domain", func(s *sites) { deactivate(s); s.crash("w1", "w2"); s.start("w1", "w2") },
 			[]string{"without open sockets: w1,w2", "!problem"}},
-		{"a mistyped map", "", func(s *sites) { s.activate("E", fiveNodes()...) }, []string{"problem: Quorum lost", "is {E}"}},
-		{"a site is lost", "", func(s *sites) { s.crash("w1", "w2") }, []string{"One more failure", "UpdateClusterDomainsActiveMap"}},
-		{"two sites are cut off", "", func(s *sites) { s.Split([]string{"e1", "e2"}) },
+		{"a mistyped map", func(s *sites) { s.activate("E", fiveNodes()...) }, []string{"problem: Quorum lost", "is {E}"}},
+		{"a site is lost", func(s *sites) { s.crash("w1", "w2") }, []string{"One more failure", "UpdateClusterDomainsActiveMap"}},
+		{"two sites are cut off", func(s *sites) { s.Split([]string{"e1", "e2"}) },
 			[]string{"2 of 5 voters available, 3 needed", "UpdateClusterDomainsActiveMap only once"}},
-		{"another provider", "", func(s *sites) { s.crash("x1"); s.provider = types.QUORUM_PROVIDER_NOOP; s.start("x1") },
+		{"another provider", func(s *sites) { s.crash("x1"); s.provider = types.QUORUM_PROVIDER_NOOP; s.start("x1") },
 			[]string{"problem: Configuration mismatch: the quorum provider is QUORUM_PROVIDER_NOOP on x1", "!Active maps"}},
-		{"other quorum members", "", func(s *sites) { delete(s.cluster, "x1"); s.nodes["w2"].UpdateCluster(s.cluster) },
+		{"other quorum members", func(s *sites) { delete(s.cluster, "x1"); s.nodes["w2"].UpdateCluster(s.cluster) },
 			[]string{"quorum members is e1,e2,w1,w2 on w2", "call UpdateCluster ", "!assignment"}},
-		{"a node in another domain", "", func(s *sites) { s.nodes["w2"].UpdateSelfClusterDomain("e") }, []string{"e{e1,e2,w2}"}},
-		{"no votes are needed", "", func(s *sites) {
+		{"a node in another domain", func(s *sites) { s.nodes["w2"].UpdateSelfClusterDomain("e") }, []string{"e{e1,e2,w2}"}},
+		{"no votes are needed", func(s *sites) {
 			s.crash(fiveNodes()...)
 			s.provider = types.QUORUM_PROVIDER_NOOP
 			s.start("e1", "e2", "x1")
@@ -89,7 +71,7 @@ func TestDoctorKnowsDomains(t *testing.T) {
 				s.start(fiveNodes()...)
 				c.happens(s)
 				time.Sleep(3 * time.Minute)
-				s.expect(s.doctor(released{s.nodes["e1"], c.released}), c.want...)
+				s.expect(s.doctor(s.nodes["e1"]), c.want...)
 			})
 		})
 	}

@@ -101,7 +101,7 @@ func memberRows(all *report.Cluster, names []string, findings []report.Finding) 
 func (r *row) addReply(reply *report.Reply, partition *report.Finding) {
 	if reply.Err != nil {
 		r.Unreachable = r.State == report.Failed && !r.refused && errors.Is(reply.Err, report.ErrNoHost)
-		if len(r.Problems) == 0 && !errors.Is(reply.Err, report.ErrSilent) && !errors.Is(reply.Err, report.ErrWire) {
+		if len(r.Problems) == 0 && !errors.Is(reply.Err, report.ErrWire) {
 			r.addProblem(note(reply))
 		}
 		return

@@ -1,6 +1,6 @@
 package main
 
-// This file handles the nodes on memberlist's wire protocol that answer no queries: those of memberlist itself, and of older releases.
+// This file handles the nodes of memberlist itself, which answer no queries.
 
 import (
 	"context"

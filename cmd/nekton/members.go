@@ -165,7 +165,7 @@ func peerStatuses(a *report.Answer) map[string]string {
 	for _, name := range a.PeersDown {
 		statuses[name] = "DOWN"
 	}
-	for _, name := range slices.Concat(a.PeersSuspectDown, a.PeersHeardOf) { // release 0.8 reports only the latter
+	for _, name := range a.PeersSuspectDown {
 		statuses[name] = "SUSPECT_DOWN"
 	}
 	return statuses

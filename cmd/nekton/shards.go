@@ -59,7 +59,7 @@ func shards(ctx context.Context, c *command) error {
 	case *asJSON:
 		return printJSON(c.out, map[string]any{"groups": groups})
 	case len(groups) == 0:
-		fmt.Fprintln(c.out, "No member reports a shard group. Releases before 0.5 do not report theirs.")
+		fmt.Fprintln(c.out, "No member reports a shard group.")
 	case key != "":
 		for _, g := range groups {
 			fmt.Fprintf(c.out, "%s.\n", g.ExplainKey(key))

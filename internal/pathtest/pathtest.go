@@ -22,5 +22,5 @@ const (
 )
 
 // Slow is the report.Path of a test whose acks have come in a burst, or too late. One end waits to run, so the test says nothing about the
-// network. The commands of releases up to 0.14 derive no finding from it.
+// network.
 const Slow = "slow"

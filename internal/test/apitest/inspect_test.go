@@ -87,19 +87,9 @@ func mockNode(c *cluster, host string, answer func(question string) string) {
 	}()
 }
 
-// Nodes of earlier releases do not limit their answers.
-func TestAnOversizedAnswerIsRequestedAgainWithoutValues(t *testing.T) {
+func TestAnOversizedAnswerIsRejected(t *testing.T) {
 	virtual(t, 0, nil, func(c *cluster) {
-		mockNode(c, "old", func(question string) string {
-			if strings.Contains(question, "noValues") {
-				return `{"members":[{"name":"old"}]}`
-			}
-			return `{"members":[{"name":"old","values":{"list":[` + strings.Repeat("{},", 100_000) + `{}]}}]}`
-		})
 		mockNode(c, "broken", func(string) string { return `{"members":[` + strings.Repeat("0,", 100_000) + `0]}` })
-		if a, err := c.laptop().Inspect(c.Context(), "old", report.Question{}); err != nil || !a.Truncated || len(a.Members) != 1 {
-			c.Errorf("got %+v, %v", a, err)
-		}
 		if _, err := c.laptop().Inspect(c.Context(), "broken", report.Question{}); !errors.Is(err, report.ErrTooLarge) {
 			c.Errorf("got %v, want ErrTooLarge", err)
 		}
