@@ -25,7 +25,7 @@ func TestARollingUpgradeAndRollbackWhileValuesChange(t *testing.T) {
 		if node == 3 {
 			return fmt.Sprint(beat, huge)
 		}
-		return heartbeat.New(node, beat, []int{1, 5}[node%2]) // below and within the sizes whose differences 0.9 reads
+		return heartbeat.New(node, beat, []int{1, 5}[node%2])
 	}
 	play(t, func(c *cluster) {
 		const size = 6

@@ -5,7 +5,6 @@ package released
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -62,10 +61,8 @@ func TestTheBacklogOfAReleasedCallerExpires(t *testing.T) {
 	})
 }
 
-// isBusy recognizes the busy refusal at a released caller. Release 0.1 only passes on its text.
-func isBusy(err error) bool {
-	return errors.Is(err, released.ErrBusy) || strings.HasSuffix(err.Error(), "answers: too many messages are waiting")
-}
+// isBusy recognizes the busy refusal at a released caller.
+func isBusy(err error) bool { return errors.Is(err, released.ErrBusy) }
 
 func TestCloseAnswersOrRefusesTheRequestsOfAReleasedCaller(t *testing.T) {
 	play(t, func(c *cluster) {

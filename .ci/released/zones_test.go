@@ -11,7 +11,6 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Nodes before 0.5 have no zone. They skip the zones in acks, and the others stop routing by zone for as long as one is a member.
 func TestZonesOutliveAnUpgradeAndARollback(t *testing.T) {
 	play(t, func(c *cluster) {
 		c.network.Delay(nektontest.Link{}, time.Millisecond, 2*time.Millisecond)

@@ -1,4 +1,4 @@
-//go:build go1.25 && since0.3
+//go:build go1.25
 
 package released
 
@@ -16,7 +16,7 @@ import (
 	released "released.invalid/nekton"
 )
 
-// The third release added kept connections, broadcast repair, lease hints and voter conflicts. This file uses them across releases.
+// This file uses kept connections, broadcast repair, lease hints and voter conflicts across releases.
 
 // dropInDiagnosis is what doctor says of a cluster with a drop-in node of this release.
 const dropInDiagnosis = "Healthy: 4 members"
@@ -167,7 +167,7 @@ func TestEachReleaseStopsAtAVoterConflictWithTheOther(t *testing.T) {
 	})
 }
 
-// Members of 0.4 and later repair broadcasts over TCP. What passes between them must arrive, and nothing may be repeated or reordered.
+// Members repair broadcasts over TCP. What passes between them must arrive, and nothing may be repeated or reordered.
 func TestAMemberWithoutUDPDisturbsNeitherRelease(t *testing.T) {
 	bothWays(t, func(c *cluster, first, second release) {
 		c.faulty = true
@@ -186,23 +186,21 @@ func TestAMemberWithoutUDPDisturbsNeitherRelease(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * time.Second)
-		check := func(isDue func(from, to string) bool) {
+		check := func() {
 			c.Helper()
 			for from := range c.nodes {
 				for to := range c.nodes {
 					list := got.of(from, to)
-					if from != to && (len(list) > len(sent) || !slices.Equal(list, sent[:len(list)]) || isDue(from, to) && len(list) < len(sent)) {
+					if from != to && !slices.Equal(list, sent) {
 						c.Errorf("%s, of %s release, has handled from %s: %v", to, c.nodes[to].release, from, list)
 					}
 				}
 			}
 		}
-		check(func(from, to string) bool {
-			return from != "a" && to != "a" || !lacksFixes(c.nodes[from].release) && !lacksFixes(c.nodes[to].release)
-		})
-		heal() // within the retention, so members of 0.3 catch up too
+		check()
+		heal()
 		time.Sleep(time.Minute)
-		check(func(string, string) bool { return true })
+		check()
 		c.agree()
 	})
 }
@@ -215,9 +213,6 @@ func TestLeaseHintsCrossABrokenLink(t *testing.T) {
 		e.awaitLeader("a")
 		time.Sleep(10 * time.Second)
 		c.agree()
-		if lacksFixes(releases[0]) || lacksFixes(releases[1]) && lacksFixes(releases[2]) {
-			return // a node of 0.3 neither passes on features nor reads those that are passed on
-		}
 		for name, m := range c.nodes {
 			if hint := leaseHint(m.node); hint.Holder != "a" {
 				c.Errorf("%s, of %s release, has the hint %+v", name, m.release, hint)
@@ -225,6 +220,3 @@ func TestLeaseHintsCrossABrokenLink(t *testing.T) {
 		}
 	})
 }
-
-// lacksFixes says that a release repairs no broadcasts over TCP, and neither passes on features nor reads those that are passed on.
-func lacksFixes(r release) bool { return r == old && !since("0.4") }
