@@ -114,7 +114,7 @@ func costOfNekton(table int) (c cost) {
 		for b.Loop() {
 			view := opener.Core().View()
 			dial := &swim.Dial{To: address(1), First: swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: view.Self().Claim},
-				Sums: repair.Sums(view)}}
+				Sums: view.Sums()}}
 			f := dial.First
 			for i, n := range []*node.Node{answerer, opener} {
 				var read swim.Frame

@@ -14,6 +14,7 @@ import (
 	"github.com/nekton-go/nekton/internal/wirev2"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
+	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
 	"github.com/nekton-go/nekton/swim/repair"
 	"github.com/nekton-go/nekton/transport"
@@ -123,7 +124,7 @@ func (m *many) answerStream(conn net.Conn) {
 		answer := swim.Frame{Kind: swim.FrameAnswer, From: m.rows[0], Join: f.Join, Rows: m.rows}
 		switch f.Kind {
 		case swim.FrameOpen:
-			answer.Buckets = repair.Differ(make([]uint64, repair.Buckets), nil)
+			answer.Buckets = repair.Differ(make([]uint64, member.Buckets), nil)
 		case swim.FramePing:
 			answer = swim.Frame{Kind: swim.FrameAck, From: m.rows[0], Seq: f.Seq}
 		default:

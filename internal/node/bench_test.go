@@ -83,7 +83,7 @@ func BenchmarkPushPull(b *testing.B) {
 func pushPull(t testing.TB, w *wirev2.Wire, opener, answerer *node.Node) {
 	view := opener.Core().View()
 	dial := &swim.Dial{To: address(1), First: swim.Frame{Kind: swim.FrameOpen, From: repair.Row{Claim: view.Self().Claim},
-		Sums: repair.Sums(view)}}
+		Sums: view.Sums()}}
 	f := dial.First
 	for _, n := range []*node.Node{answerer, opener} {
 		var read swim.Frame

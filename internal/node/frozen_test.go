@@ -11,7 +11,6 @@ import (
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
-	"github.com/nekton-go/nekton/swim/repair"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -66,7 +65,7 @@ func TestWhatAllMembersComputeAlikeIsFrozen(t *testing.T) {
 		t.Errorf("order of the ring: %v", ring)
 	}
 	sums := map[int]uint64{}
-	for bucket, sum := range repair.Sums(view) {
+	for bucket, sum := range view.Sums() {
 		if sum != 0 {
 			sums[bucket] = sum
 		}
