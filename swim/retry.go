@@ -47,7 +47,7 @@ func (c *Core) handleAckFrame(now time.Duration, dial *Dial, f *Frame) {
 	f.Rows = f.Rows[:0]         // a refutation would only keep a node behind a firewall listed for longer at the other members
 	c.mergeFrame(now, dial, f, probe.Admit)
 	c.handleOutcome(now, c.probes.Acked(now, f.Seq))
-	if c.cfg.WholeTables { // the frame has no fingerprint, and the member may not list this node
+	if c.cfg.wholeTables { // the frame has no fingerprint, and the member may not list this node
 		c.repairs.CompareFingerprints(now, dial.To, c.view.Fingerprint(), 0)
 	} else if c.receivesNoUDP(now) {
 		c.repairs.MembersChanged() // no gossip is in flight, so churn explains no difference
