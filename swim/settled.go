@@ -9,7 +9,7 @@ import (
 // Extension: settled lists, which member/settled.go explains.
 
 // Settle is for the simulator. It makes a new core a member of a cluster that has been stable until now: see [member.Table.Settle].
-func (c *Core) Settle(now time.Duration, with *member.Table) {
+func (c Extended) Settle(now time.Duration, with *member.Table) {
 	c.noteInput(now)
 	c.members.Settle(with)
 	c.noteResponse(now)

@@ -16,7 +16,7 @@ func TestTheCoreIsReadOnlyFromAbove(t *testing.T) {
 		for i := range of.NumMethod() {
 			m := of.Method(i)
 			for j := range m.Type.NumOut() {
-				if out := m.Type.Out(j); out == core || out == repairs.Type.Out(0) {
+				if out := m.Type.Out(j); out == core || out == reflect.TypeFor[swim.Extended]() || out == repairs.Type.Out(0) {
 					t.Errorf("%v.%s returns %v", of, m.Name, out)
 				}
 			}
