@@ -124,7 +124,7 @@ func (m *many) answerStream(conn net.Conn) {
 		answer := swim.Frame{Kind: swim.FrameAnswer, From: m.rows[0], Join: f.Join, Rows: m.rows}
 		switch f.Kind {
 		case swim.FrameOpen:
-			answer.Buckets = repair.Differ(make([]uint64, member.Buckets), nil)
+			answer.Buckets = repair.DifferingBuckets(make([]uint64, member.Buckets), nil)
 		case swim.FramePing:
 			answer = swim.Frame{Kind: swim.FrameAck, From: m.rows[0], Seq: f.Seq}
 		default:

@@ -66,7 +66,7 @@ func (t *timers) timerOf(node sim.Node, condition sim.Condition, m member.Member
 		if other.State.Live() {
 			live++
 		}
-		if other.State == member.Alive && other.Came < m.Heard {
+		if other.State == member.Alive && other.Added < m.Heard {
 			witnesses++
 		}
 	}

@@ -22,7 +22,7 @@ func TestPartialRingsFollowTheList(t *testing.T) {
 
 		came := now - time.Duration(rng.IntN(50))*time.Second
 		before := v.Before(came)
-		want := slices.DeleteFunc(slices.Clone(tab.ring), func(m *entry) bool { return m.Came > came && m != tab.self })
+		want := slices.DeleteFunc(slices.Clone(tab.ring), func(m *entry) bool { return m.Added > came && m != tab.self })
 		n := len(want)
 		position := slices.Index(want, tab.self)
 		if got := before.Live(); got != n || v.HasNewcomers(came) != (got < v.Live()) {

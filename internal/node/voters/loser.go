@@ -119,7 +119,7 @@ func (v *Voting) findOutranked(now time.Duration, view member.View, losing []uin
 // mayHaveFollowed reports whether a member was live during the Change that gave this node its list, and has announced no list since.
 // A Change calls all live members, but their announcements do not cross a broken link. So the list that this node knows is out of date.
 func (v *Voting) mayHaveFollowed(m *member.Member) bool {
-	return max(m.Came, v.peerOf(m).announcedAt) < v.followedAt
+	return max(m.Added, v.peerOf(m).announcedAt) < v.followedAt
 }
 
 func (v *Voting) setOutranked(names []string) {
