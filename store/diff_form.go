@@ -1,61 +1,55 @@
 package store
 
-import "github.com/nekton-go/nekton/internal/diffstore"
+import "github.com/nekton-go/nekton/types"
 
 // This file decides whether an entry is sent as steps or whole.
 
-// At the level MidSize, which the exported methods have, only values of these sizes in bytes have differences. A smaller value may fit a
-// packet, and then has to arrive without TCP even if its base was lost.
-const (
-	minMidSize = 1400
-	maxMidSize = 64 << 10
-)
+// A value of at least minLargeValue bytes fits no packet.
+const minLargeValue = 1400
 
-// At that level, gossip carries steps of at most 1/midSizeShare of the size of their value.
-const midSizeShare = 8
-
-// levelFor returns the level that a reader needs for the difference between two values.
-func levelFor(base, value []byte) diffstore.Level {
-	if min(len(base), len(value)) >= minMidSize && max(len(base), len(value)) <= maxMidSize {
-		return diffstore.MidSize
-	}
-	return diffstore.AnySize
-}
-
-// since returns what to send of the chain's entry e, to a replica of a level that has the key's changes up to the version held.
-func (c chain) since(e *entry, held Version, level diffstore.Level) entry {
-	needed := c.steps.after(held)
-	first, _ := needed.cut()
-	switch {
-	case len(needed) == 0 || first.base > held || level == diffstore.None:
-		return *e
-	case first.version > c.lastAnySize:
-		return entry{key: e.key, version: stepsVersion, value: needed}
-	case level == diffstore.AnySize:
-		return entry{key: e.key, version: stepsVersion, value: append([]byte{diffstore.AnySizeMark}, needed...)}
-	}
-	return *e
-}
-
-// asRepair returns the form of entries for a replica that has sent its digest.
-func (cs *chains) asRepair(level diffstore.Level) form {
-	return func(r *record, e *entry, complete Version) entry { return cs.of(r, e).since(e, complete, level) }
-}
-
-// asNews returns the form of entries for gossip, whose receivers probably hold what was gossiped before.
-func (cs *chains) asNews(level diffstore.Level, room, longest int) form {
-	return func(r *record, e *entry, _ Version) entry {
-		c := cs.of(r, e)
-		short := c.since(e, c.gossiped, level)
-		mayFitPacket := len(e.value) < minMidSize
+// AppendNewsDiffs is [Store.AppendNews] for a receiver that calls [Store.MergeDiffs].
+func (s *Store) AppendNewsDiffs(b []byte, id types.NodeId, copies, room int) []byte {
+	return s.appendNews(b, id, copies, room, func(r *record, e *entry, _ Version) entry {
+		c := s.chains.of(r, e)
+		short := c.since(e, c.gossiped) // the receivers probably hold what was gossiped before
+		isLarge := len(e.value) >= minLargeValue
 		switch {
-		case mayFitPacket && c.isBaseUnsent && r.headLen()+e.wireLen() <= room:
+		case !isLarge && c.isBaseUnsent && r.headLen()+e.wireLen() <= room:
 			return *e // each receiver would have to ask for the base
-		case !mayFitPacket && len(short.value) > longest:
-			return *e
-		case level == diffstore.MidSize && len(short.value) > len(e.value)/midSizeShare:
+		case isLarge && len(short.value) > s.maxNewsDiffs:
 			return *e
 		}
 		return short
+	})
+}
+
+// LimitNewsDiffs makes [Store.AppendNewsDiffs] use the differences of a value that fits no packet only if they take at most size bytes.
+// Longer ones are left to anti-entropy. There is no limit until the first call.
+func (s *Store) LimitNewsDiffs(size int) { s.maxNewsDiffs = size }
+
+// AppendDeltaDiffs is [Store.AppendDelta] for a receiver that calls [Store.MergeDiffs]. If the result leaves [Merged.More] set there, the
+// receiver needs that of AppendDelta.
+func (s *Store) AppendDeltaDiffs(b []byte, id types.NodeId, digest []byte) []byte {
+	return s.appendLacking(b, id, digest, func(r *record, e *entry, complete Version) entry {
+		return s.chains.of(r, e).since(e, complete)
+	})
+}
+
+// HasDiff reports whether the latest change of the map of id is kept as a difference.
+func (s *Store) HasDiff(id types.NodeId) bool {
+	if r := s.records[id]; r != nil {
+		for latest := range r.versions.Backward() {
+			return len(s.chains.of(r, latest).steps) > 0
+		}
 	}
+	return false
+}
+
+// since returns what to send of the chain's entry e, to a replica that has the key's changes up to the version held.
+func (c chain) since(e *entry, held Version) entry {
+	needed := c.steps.after(held)
+	if first, _ := needed.cut(); len(needed) == 0 || first.base > held {
+		return *e
+	}
+	return entry{key: e.key, version: stepsVersion, value: needed}
 }

@@ -144,20 +144,28 @@ func (c *gossipers) agreeOnHeartbeats(beat int) {
 	})
 }
 
-func TestAReleasedStoreRejectsAStrayDifferenceAndConverges(t *testing.T) {
-	owner, _ := store.New(store.Config{Self: "owner"})
-	replica, _ := releasedstore.New(releasedstore.Config{Self: "replica"})
-	for i, want := range []error{nil, releasedstore.ErrMalformed} {
-		if err := owner.Map("owner").Prepare("key", make([]byte, 4000+i))(owner, time.Now()); err != nil {
-			t.Fatal(err)
+// Each side in turn changes a value, and the other rebuilds it from a difference.
+func TestStoresOfBothReleasesReadEachOthersDifferences(t *testing.T) {
+	for _, size := range []int{4000, 60000} {
+		current, _ := store.New(store.Config{Self: "current"})
+		released, _ := releasedstore.New(releasedstore.Config{Self: "released"})
+		for change := range 2 {
+			value, budget := make([]byte, size+change), store.MaxDelta
+			errSet := current.Map("current").Prepare("key", value)(current, time.Now())
+			errReleasedSet := released.Map("released").Prepare("key", value)(released, time.Now())
+			ours := current.AppendDeltaDiffs(nil, "current", released.AppendDigest(nil, "current"))
+			theirs := released.AppendDeltaDiffs(nil, "released", current.AppendDigest(nil, "released"))
+			_, errMerge := current.MergeDiffs(theirs, true, &budget)
+			_, errReleasedMerge := released.MergeDiffs(ours, true, &budget)
+			if err := errors.Join(errSet, errReleasedSet, errMerge, errReleasedMerge); err != nil {
+				t.Fatal(err)
+			}
+
+			got, _ := current.Get("released", "key")
+			gotThere, _ := released.Get("current", "key")
+			if len(got) != len(value) || len(gotThere) != len(value) || change > 0 && len(ours)+len(theirs) > 200 {
+				t.Errorf("%d bytes: deltas of %d and %d have brought %d and %d", len(value), len(ours), len(theirs), len(gotThere), len(got))
+			}
 		}
-		digest := replica.AppendDigest(nil, "owner")
-		if _, err := replica.Merge(owner.AppendDeltaDiffs(nil, "owner", digest), true); !errors.Is(err, want) {
-			t.Errorf("change %d: the error is %v, want %v", i, err, want)
-		}
-	}
-	_, err := replica.Merge(owner.AppendDelta(nil, "owner", replica.AppendDigest(nil, "owner")), true)
-	if value, _ := replica.Get("owner", "key"); err != nil || len(value) != 4001 {
-		t.Errorf("after the repair, the value has %d bytes: %v", len(value), err)
 	}
 }

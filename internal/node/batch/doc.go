@@ -12,7 +12,6 @@
 //	repair.go    a member requests the batches that the tree does not bring
 //	serve.go     it answers such requests, also for batches that are still to come
 //	owners.go    a batch names a process by four bytes
-//	diffs.go     a change is submitted as a difference
 //	pack.go      the format of a batch's changes
 //	piece.go     the format of the packets
 //

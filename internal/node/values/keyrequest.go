@@ -35,7 +35,7 @@ type keyRequest struct {
 	owner   types.NodeId
 	life    member.Life
 	key     types.StoreKey
-	version uint64
+	version store.Version
 
 	// source is the member that has sent the change. forward says that it came by gossip, so other members rely on this node for it.
 	source  string
@@ -66,7 +66,7 @@ func (r *Replicator) requestSkipped(owner types.NodeId, delta []byte, source str
 		return
 	}
 	life, _, _ := r.store.Version(owner)
-	for key, version := range r.diffs.store.Skipped(delta) {
+	for key, version := range r.store.SkippedKeys(delta) {
 		if req := r.keyRequests.findOrAdd(owner, life, key); req != nil && version >= req.version {
 			req.version = version
 			req.source = source
@@ -114,7 +114,7 @@ func (r *Replicator) ContinueKeyRequests(
 // hasEnded reports whether the change has arrived, its process was replaced, or the last attempt has timed out.
 func (r *Replicator) hasEnded(now time.Duration, req *keyRequest) bool {
 	life, _, _ := r.store.Version(req.owner)
-	return life != req.life || r.diffs.store.Held(req.owner, req.key) >= req.version || req.attempts == req.lastAttempt && now >= req.dueAt
+	return life != req.life || r.store.KeyVersion(req.owner, req.key) >= req.version || req.attempts == req.lastAttempt && now >= req.dueAt
 }
 
 // nextPeer alternates between the source and the owner. The owner may be unreachable from here, and the source of a batch passes on
@@ -127,26 +127,26 @@ func (req *keyRequest) nextPeer() string {
 }
 
 func (r *Replicator) sendKeyRequest(to member.Member, req *keyRequest) {
-	held := r.diffs.store.Held(req.owner, req.key)
+	held := r.store.KeyVersion(req.owner, req.key)
 	if r.diffs.failed[string(req.owner)] {
 		held = 0 // the response would have the same differences otherwise
 	}
 	if r.isLivePeer(to) {
 		piece := fields.Append(fields.Append([]byte{entries.ItemKeyRequest}, req.owner), req.key)
-		r.post(to, binary.AppendUvarint(piece, held))
+		r.post(to, binary.AppendUvarint(piece, uint64(held)))
 	}
 }
 
 // ReceiveKeyRequest answers the first request of a live member's packet, if the response takes at most room bytes.
 func (r *Replicator) ReceiveKeyRequest(view member.View, from string, piece []byte, room int) {
 	in := fields.Reader{B: piece[1:]}
-	owner, key, held := types.NodeId(in.Text()), types.StoreKey(in.Text()), in.Number()
+	owner, key, held := types.NodeId(in.Text()), types.StoreKey(in.Text()), store.Version(in.Number())
 	sender := view.Get(from)
 	if in.Bad || !r.keyRequests.mayRespond || !r.isLivePeer(sender) {
 		return
 	}
 	r.keyRequests.mayRespond = false
-	if delta := r.diffs.store.KeyDelta(owner, key, held, room-1); delta != nil {
+	if delta := r.store.AppendKeyDelta(nil, owner, key, held, room-1); delta != nil {
 		r.post(sender, append([]byte{entries.ItemKeyResponse}, delta...))
 	}
 }

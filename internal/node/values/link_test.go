@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/diffstore"
 	"github.com/nekton-go/nekton/swim"
 )
 
@@ -74,7 +73,7 @@ func TestAnotherMembersValueIsPushedOnlyIfThatIsCheap(t *testing.T) {
 		a.Dialing(0, &swim.Dial{To: claimOf("c").Addr, First: swim.Frame{Kind: swim.FrameOpen}}) // This one is never answered.
 		a.open(5*time.Second, "c", c.took, c.roundTrip)
 		rest := swim.Frame{Kind: swim.FrameRest}
-		a.addDelta(5*time.Second, &rest, "b", nil, diffstore.None)
+		a.addDelta(5*time.Second, &rest, "b", nil, false)
 		if isPushed := len(rest.State) > c.size; isPushed != c.want {
 			t.Errorf("%s: the value is pushed: %v", name, isPushed)
 		}
