@@ -24,7 +24,7 @@ func (d *duplicates) credit(sent, fanout int) int {
 }
 
 // Heard counts a copy of a queued item that another member has sent.
-func (q *Queue[T]) Heard(item T) {
+func (q *Queue) Heard(item string) {
 	if e := q.entries[item]; e != nil {
 		e.duplicates.count++
 	}
@@ -36,7 +36,7 @@ const ringSettles = 5 * time.Second
 // HeardOften is Heard for items that may change at any rate, and reports whether the item has reached its limit and was dropped. The
 // factor log n of the limit makes up for random targets. While rounds follow the graph of rounds.go, one round is enough if a copy arrives
 // from each predecessor, since then nothing suggests that packets are lost. So a change costs each member the same in a group of any size.
-func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (dropped bool) {
+func (q *Queue) HeardOften(now time.Duration, item string, view member.View) (dropped bool) {
 	e := q.entries[item]
 	if e == nil {
 		return false
@@ -55,7 +55,7 @@ func (q *Queue[T]) HeardOften(now time.Duration, item T, view member.View) (drop
 
 // graphWeight returns how many transmissions a duplicate replaces among n members. Below 100 members, a weight of log n leaves a single
 // copy to send after the first round, which is cheap and worth keeping.
-func (q *Queue[T]) graphWeight(n int) int {
+func (q *Queue) graphWeight(n int) int {
 	if n < 100 {
 		return digits(n)
 	}
@@ -66,12 +66,12 @@ func (q *Queue[T]) graphWeight(n int) int {
 
 // TakeOften is Take for items that may change at any rate. An item that has been through a round is not offered again for the duration
 // wait, so that its duplicates can arrive.
-func (q *Queue[T]) TakeOften(now, wait time.Duration, n int, fits func(T) bool) {
-	q.take(n, func(e *entry[T]) bool {
+func (q *Queue) TakeOften(now, wait time.Duration, n int, fits func(string) bool) {
+	q.take(n, func(e *entry) bool {
 		d := &e.duplicates
 		// All packets of a round are filled at the same instant.
 		return e.sent >= q.fanout && now != d.sentAt && now < d.sentAt+wait
-	}, func(e *entry[T]) bool {
+	}, func(e *entry) bool {
 		added := fits(e.item)
 		if added {
 			e.duplicates.sentAt = now

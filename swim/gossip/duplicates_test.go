@@ -12,7 +12,7 @@ import (
 )
 
 func TestDuplicatesCountTowardTheLimit(t *testing.T) {
-	q := NewQueue[string](4, 1)
+	q := NewQueue(4, 1)
 	q.Add("claim", false)
 	q.Add("suspicion", true)
 	for range 9 {
@@ -44,7 +44,7 @@ func TestFrequentItemsCostTheSameInAnyGroup(t *testing.T) {
 					table.Apply(0, c, member.Own)
 				}
 			}
-			q := NewQueue[string](4, 3)
+			q := NewQueue(4, 3)
 			q.Add("change", false)
 			for range 3 {
 				take(q, tt.members, 1)
@@ -62,7 +62,7 @@ func TestFrequentItemsCostTheSameInAnyGroup(t *testing.T) {
 
 func TestASecondRoundWaitsForDuplicates(t *testing.T) {
 	const fanout, members, first, wait = 3, 100, time.Second, 200 * time.Millisecond
-	q := NewQueue[string](4, fanout)
+	q := NewQueue(4, fanout)
 	q.Add("change", false)
 	for _, round := range []struct {
 		at   time.Duration
@@ -82,5 +82,5 @@ func TestASecondRoundWaitsForDuplicates(t *testing.T) {
 }
 
 func TestACopyOfAnItemThatIsNotQueuedIsIgnored(t *testing.T) {
-	testkit.Expect(t, "dropped", NewQueue[string](4, 3).HeardOften(0, "change", listAt(0, 2).View()), false)
+	testkit.Expect(t, "dropped", NewQueue(4, 3).HeardOften(0, "change", listAt(0, 2).View()), false)
 }

@@ -10,7 +10,7 @@ import (
 
 // SWIM §4.1: the least-sent item goes first, and each item is sent λ log n times.
 func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
-	q := NewQueue[string](4, 3)
+	q := NewQueue(4, 3)
 	q.Add("old", true)
 	q.Add("new", true)
 	if got := take(q, 9, 1); !slices.Equal(got, []string{"new"}) {
@@ -29,16 +29,14 @@ func TestLeastSentGoesFirstUpToTheRetransmitLimit(t *testing.T) {
 
 func TestARemovedItemIsNotSent(t *testing.T) {
 	for name, test := range map[string]struct {
-		remove func(*Queue[string])
+		remove func(*Queue)
 		want   []string
 	}{
-		"Drop":      {func(q *Queue[string]) { q.Drop("a") }, []string{"c", "b"}},
-		"DropFunc":  {func(q *Queue[string]) { q.DropFunc(func(item string) bool { return item == "b" }) }, []string{"c", "a"}},
-		"Clear":     {(*Queue[string]).Clear, []string{"c"}},
-		"Add again": {func(q *Queue[string]) { q.Add("a", false) }, []string{"c", "a", "b"}},
+		"Drop":      {func(q *Queue) { q.Drop("a") }, []string{"c", "b"}},
+		"Add again": {func(q *Queue) { q.Add("a", false) }, []string{"c", "a", "b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			q := NewQueue[string](4, 3)
+			q := NewQueue(4, 3)
 			q.Add("a", false)
 			q.Add("b", false)
 			test.remove(q)
