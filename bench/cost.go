@@ -53,7 +53,7 @@ func claim(i int) member.Claim {
 // gossipOf is a packet with 20 claims, and a ping, so that there is an answer.
 func gossipOf(seq uint32) *swim.Packet {
 	p := pingOf(seq)
-	p.For = swim.Mark("node-0", member.Life{Boot: 1})
+	p.For = swim.InstanceHash("node-0", member.Life{Boot: 1})
 	for i := range 20 {
 		p.Claims = append(p.Claims, claim(i+1))
 	}

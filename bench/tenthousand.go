@@ -17,7 +17,7 @@ func (b *bench) tenThousandRows() {
 	scenario := strings.Replace(string(file), "n0..n9999", fmt.Sprint("n0..n", b.size.table-1), 1)
 	c := sim.New(sim.LAN())
 	report := c.Report()
-	b.check(c.PlayContext(b.Context(), scenario, io.Discard))
+	b.check(c.Play(b.Context(), scenario, io.Discard))
 	var text strings.Builder
 	report.Write(&text)
 

@@ -374,7 +374,7 @@ func TestASustainedAttackCausesNoFailuresOrMemoryGrowth(t *testing.T) {
 			do("wait 1m")
 			seen, out, since := map[string]int{}, time.Duration(0), map[string]time.Duration{}
 			c.Watch(func(by string, e Event) {
-				if e.Kind == Failed || e.Kind == CutOff || with != "lies" {
+				if e.Kind == Failed || e.Kind == Isolated || with != "lies" {
 					t.Errorf("%s, memberlist's wire %s, %v: %v", with, wire, c.Now(), e)
 				}
 				if e.Kind == NewStatus && e.Name != types.NODE_STATUS_UP.String() {

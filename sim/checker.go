@@ -86,7 +86,7 @@ func (ch *checker) checkEvent(p *process, e Event) {
 		ch.violate("rest", "%s reported %q after the cluster had converged", p.name, e)
 	}
 	switch e.Kind {
-	case CutOff:
+	case Isolated:
 		p.isolated = true
 	case Connected:
 		p.isolated = false

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"reflect"
@@ -17,7 +18,7 @@ import (
 func TestALargeGroupBehindAFirewallViolatesNoInvariant(t *testing.T) {
 	testkit.SkipIfShort(t)
 	c := sim.New(sim.LAN())
-	err := c.Play(`voters a,b,c
+	err := c.Play(context.Background(), `voters a,b,c
 		start a,b,c,n0..n15
 		wait 15s
 		block entry from a,b,c to n0..n15
@@ -31,7 +32,7 @@ func TestALargeGroupBehindAFirewallViolatesNoInvariant(t *testing.T) {
 func TestInMajorityTurnsFalseLongBeforeTheLegacyStatus(t *testing.T) {
 	c := sim.New(sim.LAN())
 	report := c.Report()
-	err := c.Play(`start a,b,c,d,e
+	err := c.Play(context.Background(), `start a,b,c,d,e
 		wait 1s
 		expect all out of majority
 		voters all
@@ -66,7 +67,7 @@ func TestEveryFieldOfTimingCanBeSet(t *testing.T) {
 	}
 	for setting, fast := range map[string]bool{"off": true, "on": false} {
 		story := fmt.Sprintf("set NoIdleStreams %s\nstart a,b,c\nwait 10s\nkill c\nexpect a,b hold c dead within 200ms", setting)
-		if err := sim.New(sim.LAN()).Play(story, io.Discard); (err == nil) != fast {
+		if err := sim.New(sim.LAN()).Play(context.Background(), story, io.Discard); (err == nil) != fast {
 			t.Errorf("NoIdleStreams %s: got %v, want detection within 200 ms = %v", setting, err, fast)
 		}
 	}

@@ -45,13 +45,13 @@ func (c *Cluster) Passages(observe func(Passage)) {
 
 // A Condition is the state of a node's most recent process.
 type Condition struct {
-	Started time.Duration
-	Runs    bool
-	Ended   string // the command that ended it: kill, poweroff or leave
-	Paused  bool
-	Leaving bool // a graceful leave is in progress
-	CutOff  bool // it is isolated: no member responds
-	Status  types.NodeStatus
+	Started  time.Duration
+	Runs     bool
+	Ended    string // the command that ended it: kill, poweroff or leave
+	Paused   bool
+	Leaving  bool // a graceful leave is in progress
+	Isolated bool // it is isolated: no member responds
+	Status   types.NodeStatus
 
 	InMajority bool // what nekton.Node.InMajority returns
 }
@@ -64,7 +64,7 @@ func (c *Cluster) Condition(name string) (now Condition, ok bool) {
 	}
 	now = Condition{
 		Started: p.started, Runs: p.runs(), Paused: p.runs() && p.pauses > 0, Leaving: p.runs() && p.leaveBegan != notYet,
-		CutOff: p.runs() && p.isolated, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
+		Isolated: p.runs() && p.isolated, Status: p.node.Status(), InMajority: p.runs() && p.inMajority,
 	}
 	if !now.Runs {
 		now.Ended = p.endedBy

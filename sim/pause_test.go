@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"io"
 	"testing"
 	"time"
@@ -10,7 +11,7 @@ import (
 func TestAStallBlocksAProcessInsideItsNextProbe(t *testing.T) {
 	for fault, begun := range map[string]int{"pause a for 5s": 0, "stall a for 5s": 1, "stall a for 5s\npause a for 1s": 0} {
 		c := New(LAN())
-		if err := c.Play("start a,b,c\nwait 20300ms", io.Discard); err != nil {
+		if err := c.Play(context.Background(), "start a,b,c\nwait 20300ms", io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		a, end := c.latest("a"), c.Now()+5*time.Second
@@ -21,7 +22,7 @@ func TestAStallBlocksAProcessInsideItsNextProbe(t *testing.T) {
 			}
 		})
 		a.sent = 0
-		if err := c.Play(fault+"\nwait 4999ms", io.Discard); err != nil {
+		if err := c.Play(context.Background(), fault+"\nwait 4999ms", io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		if a.sent != begun || len(left) != 0 {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"testing"
@@ -22,7 +23,7 @@ func seeds(t *testing.T) (from, count uint64) {
 
 func TestInvariantsHoldInRandomRuns(t *testing.T) {
 	from, count := seeds(t)
-	if seed, err := Search(from, count, func(seed uint64) error { return Random(seed).Run() }); err != nil {
+	if seed, err := Search(from, count, func(seed uint64) error { return Random(seed).Run(context.Background()) }); err != nil {
 		t.Errorf("go run ./cmd/nekton sim -seed %d: %v", seed, err)
 	}
 }
@@ -30,7 +31,7 @@ func TestInvariantsHoldInRandomRuns(t *testing.T) {
 func TestInvariantsHoldOnMemberlistsWire(t *testing.T) {
 	from, count := seeds(t)
 	wire := "set Memberlist on"
-	if seed, err := Search(from, 1+count/10, func(seed uint64) error { return Random(seed, wire).Run() }); err != nil {
+	if seed, err := Search(from, 1+count/10, func(seed uint64) error { return Random(seed, wire).Run(context.Background()) }); err != nil {
 		t.Errorf("go run ./cmd/nekton sim -set Memberlist=on -seed %d: %v", seed, err)
 	}
 }
@@ -69,7 +70,7 @@ func TestInvariantsHoldInMinimizedRuns(t *testing.T) {
 			}
 			script = append(script, action)
 		}
-		if err := script.Run(); err != nil {
+		if err := script.Run(context.Background()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -92,7 +93,7 @@ func TestSettleSaysWhatItCannotDo(t *testing.T) {
 		"set Memberlist on\nsettle a,b": "Memberlist",
 		"set ReceiveBuffer -1":          "must not be negative",
 	} {
-		if err := New(LAN()).Play(story, new(strings.Builder)); err == nil || !strings.Contains(err.Error(), want) {
+		if err := New(LAN()).Play(context.Background(), story, new(strings.Builder)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", story, err, want)
 		}
 	}
@@ -104,7 +105,7 @@ func TestAFullReceiveBufferDropsPackets(t *testing.T) {
 		s := LAN()
 		s.ReceiveBuffer = test.buffer
 		c := New(s)
-		if err := c.Play("start a\npause a for 1s", new(strings.Builder)); err != nil {
+		if err := c.Play(context.Background(), "start a\npause a for 1s", new(strings.Builder)); err != nil {
 			t.Fatal(err)
 		}
 		read := 0

@@ -67,7 +67,7 @@ func TestVacuousExpectationsFail(t *testing.T) {
 		"expect b hold d dead within 2562047h47m": "",
 	} {
 		c := New(LAN())
-		err := c.Play("start a,b,c,d\nwait 3s\nvoters all\nkill c,d\npublish a colour\npublish a table of 2147483647\n"+
+		err := c.Play(context.Background(), "start a,b,c,d\nwait 3s\nvoters all\nkill c,d\npublish a colour\npublish a table of 2147483647\n"+
 			"wait 1s\nstart a,late over 1h\n"+line, io.Discard)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", line, err, want)
@@ -81,7 +81,7 @@ func TestPartitionIsSplitOrCut(t *testing.T) {
 		var out strings.Builder
 		c := New(LAN())
 		c.Trace(&out)
-		if err := c.Play("start a,b,c,d\nwait 1s\ntell packets\n"+line+"\nwait 4s", io.Discard); err != nil {
+		if err := c.Play(context.Background(), "start a,b,c,d\nwait 1s\ntell packets\n"+line+"\nwait 4s", io.Discard); err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
 		return out.String()
@@ -104,7 +104,7 @@ func TestARunStopsWhenItsContextIsDone(t *testing.T) {
 	for _, line := range []string{"wait 2562047h", "start x0..x9999", "expect a hold b dead within 2562047h",
 		"publish all colour\nrestart all every 1us\nwait 1h"} {
 		ctx := &budget{context.Background(), 500}
-		if err := New(LAN()).PlayContext(ctx, "start a,b\nwait 1s\nlose 50%\n"+line, io.Discard); !errors.Is(err, context.DeadlineExceeded) {
+		if err := New(LAN()).Play(ctx, "start a,b\nwait 1s\nlose 50%\n"+line, io.Discard); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
@@ -116,7 +116,7 @@ func TestRunsAreDeterministic(t *testing.T) {
 		var out strings.Builder
 		c := New(LAN())
 		c.Trace(&out)
-		if err := c.Play("tell packets\n"+Random(seed).String(), &out); err != nil {
+		if err := c.Play(context.Background(), "tell packets\n"+Random(seed).String(), &out); err != nil {
 			t.Error(err)
 		}
 		return out.String()
@@ -138,7 +138,8 @@ func TestRunsAreDeterministic(t *testing.T) {
 func TestAReportCountsOnlyTheFirstObservationOfAChange(t *testing.T) {
 	c := New(LAN())
 	r := c.Report()
-	if err := c.Play("start a,b\npublish a x\nwait 5s\nsplit a from b for 1m\nwait 2m\npublish a y\nwait 5s", io.Discard); err != nil {
+	const scenario = "start a,b\npublish a x\nwait 5s\nsplit a from b for 1m\nwait 2m\npublish a y\nwait 5s"
+	if err := c.Play(context.Background(), scenario, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range r.changes {
@@ -291,7 +292,7 @@ func TestInvariantViolationsAreDetected(t *testing.T) {
 		{"values arrive", liar{value: func(*liar, []byte) []byte { return nil }}, "start a,b\npublish b colour\ncalm"},
 		{"quorum returns", liar{status: types.NODE_STATUS_NOT_IN_QUORUM}, "start a,b,c\nvoters all\ncalm"},
 		{"rest", liar{ready: func(l *liar, r Ready) Ready {
-			r.Events = append(r.Events, Event{Kind: CutOff})
+			r.Events = append(r.Events, Event{Kind: Isolated})
 			return r
 		}}, "start a,b,c\ncalm"},
 	} {
@@ -302,7 +303,7 @@ func TestInvariantViolationsAreDetected(t *testing.T) {
 				t.Fatal(err)
 			}
 			test.liar.Node, c.latest("a").node = c.latest("a").node, &test.liar
-			err := c.Play(script, io.Discard)
+			err := c.Play(context.Background(), script, io.Discard)
 			var v *Violation
 			if !errors.As(err, &v) || v.Law != test.law {
 				t.Errorf("%v", err)
@@ -324,7 +325,7 @@ func TestFailedVotersStopCountingWhenADomainPeerMoves(t *testing.T) {
 		c := New(LAN())
 		script := fmt.Sprintf("set Domains on\nstart a/n0,a/n1,b/n1..b/n4\nvoters all\nwait 5s\npoweroff b/n1..b/n4\nwait %v\nmove "+
 			"b/n1\nwait 20s", after)
-		if err := c.Play(script, io.Discard); err != nil {
+		if err := c.Play(context.Background(), script, io.Discard); err != nil {
 			t.Fatalf("it moves after %v: %v", after, err)
 		}
 		for _, observer := range []string{"a/n0", "a/n1"} {
@@ -370,7 +371,7 @@ func TestTwoVotersBehindAFirewallLoseQuorum(t *testing.T) {
 		c := New(LAN())
 		script := fmt.Sprintf("seed %d\nset Memberlist on\nset PushPullInterval 30s\nstart n0..n5\nvoters all\nwait 5s\n"+
 			"block entry from others to n4,n5 for 90s\nlose 30%% to n4,n5 for 90s\nlose 30%% from n4,n5 for 90s\nwait 85s", seed)
-		if err := c.Play(script, io.Discard); err != nil {
+		if err := c.Play(context.Background(), script, io.Discard); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
@@ -380,7 +381,7 @@ func TestTwoVotersBehindAFirewallLoseQuorum(t *testing.T) {
 func TestAPauseDuringAJoinLosesNoMetadata(t *testing.T) {
 	for ms := range 10 {
 		script := fmt.Sprintf("set Values 3000\nstart n0..n2\nwait 3s\nrestart n0\nwait %dms\npause n0 for 7s\ncalm", ms)
-		if err := New(LAN()).Play(script, io.Discard); err != nil {
+		if err := New(LAN()).Play(context.Background(), script, io.Discard); err != nil {
 			t.Errorf("after %d ms: %v", ms, err)
 		}
 	}
@@ -392,7 +393,7 @@ func TestAReconnectedNodeRefutesAtOnce(t *testing.T) {
 	for seed := range 60 {
 		script := fmt.Sprintf("seed %d\nset Values 3000\nstart n0,n1\nwait 3s\ncut n0 to n1 for 10s\nwait 7.2s\npause n0 for 800ms\n"+
 			"wait 1.8s\npause n1 for 4.6s\nwait 5s\ncalm", seed)
-		if err := New(LAN()).Play(script, io.Discard); err != nil {
+		if err := New(LAN()).Play(context.Background(), script, io.Discard); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}

@@ -21,19 +21,19 @@ var rewrite = flag.Bool("rewrite", false, "write what happened into the stories 
 
 // play runs every built-in scenario, and passes its text and its output to then.
 func play(t *testing.T, then func(t *testing.T, file, story, came string)) {
-	files, err := fs.Glob(Stories, "stories/*.txt")
+	files, err := fs.Glob(Scenarios, "stories/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no stories", err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimPrefix(file, "stories/"), func(t *testing.T) {
 			t.Parallel()
-			story, err := fs.ReadFile(Stories, file)
+			story, err := fs.ReadFile(Scenarios, file)
 			if err != nil {
 				t.Fatal(err)
 			}
 			var came strings.Builder
-			if err := New(LAN()).Play(string(story), &came); err != nil {
+			if err := New(LAN()).Play(context.Background(), string(story), &came); err != nil {
 				t.Fatalf("%v\n%s", err, &came)
 			}
 			then(t, file, string(story), came.String())
@@ -61,7 +61,7 @@ func TestStoriesMeetExpectations(t *testing.T) {
 func TestCommandsAfterATraceRunWithAnyLineEnd(t *testing.T) {
 	lines := []string{"start a,b", "expect agreed within 5s", "----", "an old trace", "", "expect a hold b dead within 1s"}
 	for _, end := range []string{"\n", "\r\n"} {
-		err := New(LAN()).Play(strings.Join(lines, end), io.Discard)
+		err := New(LAN()).Play(context.Background(), strings.Join(lines, end), io.Discard)
 		if err == nil || !strings.HasPrefix(err.Error(), "line 6") {
 			t.Errorf("with %q: got %v, want the last expectation to fail", end, err)
 		}
@@ -86,7 +86,7 @@ func TestNoCommandBelowATraceIsSkipped(t *testing.T) {
 		{"a command with wrong arguments is refused", event + "kill", `line 5: sim: "kill": missing argument`},
 		{"comments and other text do not end the trace", event + "# kill a\n#\n...\nand so on\n" + event + wrong, "line 10: " + wrong},
 	} {
-		if err := New(LAN()).Play(head+test.rest, io.Discard); err == nil || !strings.HasPrefix(err.Error(), test.want) {
+		if err := New(LAN()).Play(context.Background(), head+test.rest, io.Discard); err == nil || !strings.HasPrefix(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %s", test.name, err, test.want)
 		}
 	}
@@ -94,10 +94,10 @@ func TestNoCommandBelowATraceIsSkipped(t *testing.T) {
 
 func TestACommandThatEndsATraceIsEchoedBelowIt(t *testing.T) {
 	var first, second strings.Builder
-	if err := New(LAN()).Play("tell packets\nstart a,b\nwait 2s\n----\nkill b\nwait 1s\n----\n", &first); err != nil {
+	if err := New(LAN()).Play(context.Background(), "tell packets\nstart a,b\nwait 2s\n----\nkill b\nwait 1s\n----\n", &first); err != nil {
 		t.Fatal(err)
 	}
-	err := New(LAN()).Play(first.String(), &second)
+	err := New(LAN()).Play(context.Background(), first.String(), &second)
 	if err != nil || second.String() != first.String() || !strings.Contains(first.String(), "\nkill b\n") {
 		t.Errorf("the output\n%s\nis played as\n%s\n%v", &first, &second, err)
 	}
@@ -108,7 +108,7 @@ func TestBlankLinesCostNoMemory(t *testing.T) {
 	c := New(LAN())
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	err := c.Play(story, io.Discard)
+	err := c.Play(context.Background(), story, io.Discard)
 	runtime.ReadMemStats(&after)
 	if err == nil || !strings.HasPrefix(err.Error(), "line 262145:") {
 		t.Errorf("got %v, want the last line to fail", err)
@@ -121,7 +121,7 @@ func TestBlankLinesCostNoMemory(t *testing.T) {
 func TestBlankLinesAreEchoed(t *testing.T) {
 	for _, story := range []string{"\n", "\n\n\n", "# a\n\n\n# b\n\n", "tell nothing\n\n\n \n\n----\n\n\nstart a\n"} {
 		var out strings.Builder
-		if err := New(LAN()).Play(story, &out); err != nil || out.String() != story {
+		if err := New(LAN()).Play(context.Background(), story, &out); err != nil || out.String() != story {
 			t.Errorf("%q is echoed as %q: %v", story, out.String(), err)
 		}
 	}
@@ -130,7 +130,7 @@ func TestBlankLinesAreEchoed(t *testing.T) {
 func TestAContextEndsAScenarioOfBlankLines(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := New(LAN()).PlayContext(ctx, "\n\n", io.Discard); !errors.Is(err, context.Canceled) {
+	if err := New(LAN()).Play(ctx, "\n\n", io.Discard); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }

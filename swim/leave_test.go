@@ -208,7 +208,7 @@ func TestALeaveDoesNotWaitForMembersThatAreGone(t *testing.T) {
 func TestALeavePingsALimitedNumberOfMembers(t *testing.T) {
 	for waits, want := range map[bool]int{false: 64, true: 10} {
 		t.Run(fmt.Sprint("waits=", waits), func(t *testing.T) {
-			n := newNode(t, 100, func(cfg *swim.Config) { cfg.ByesWait = waits })
+			n := newNode(t, 100, func(cfg *swim.Config) { cfg.DelayLeaves = waits })
 			n.Leave(n.now)
 			n.expectDeparture(0, 100, false)
 			testkit.Expect(t, "pings before any ack", len(n.take().packets(probe.Ping)), want)
@@ -235,7 +235,7 @@ func TestAnIsolatedNodeStillSendsItsLeave(t *testing.T) {
 	n.Leave(n.now)
 	ping := n.take().packet(probe.Ping, "n1")
 	testkit.Expect(t, "updates", updatesIn(ping), "n0 left")
-	testkit.Expect(t, "the instance that they are for", ping.For, swim.Mark("n1", n.life))
+	testkit.Expect(t, "the instance that they are for", ping.For, swim.InstanceHash("n1", n.life))
 }
 
 func TestANodeThatHasLeftDoesNotJoinAgain(t *testing.T) {

@@ -44,11 +44,11 @@ func (m *minority) noteAck(now time.Duration, by string) {
 
 // suggestsMinority reports whether a failed probe is a reason to probe the voters, unless that has happened since it began. The health
 // score shows that a nack is missing, but that is common under packet loss. The relays then still ack their own probes, which are retried.
-func (c *Core) suggestsMinority(v *probe.Verdict) bool {
-	if v.Why != probe.Scheduled || c.IsIsolated() || c.minority.probedAt > v.Start {
+func (c *Core) suggestsMinority(result *probe.Result) bool {
+	if result.Why != probe.Scheduled || c.IsIsolated() || c.minority.probedAt > result.Start {
 		return false
 	}
-	return c.probes.Health() > 0 && c.minority.previousAck < v.Start
+	return c.probes.Health() > 0 && c.minority.previousAck < result.Start
 }
 
 // probeVoters probes the alive voters, or a random sample of them. Like relays, they have no relays of their own probed. The node may have
@@ -87,6 +87,6 @@ func (c *Core) voterProbes(heard int) int {
 
 // isVoterProbe reports whether probeVoters has started a probe. Its failure begins no isolation: a member had just responded, and if that
 // member responded again, the suspicions of the voters would be withdrawn.
-func (c *Core) isVoterProbe(v *probe.Verdict) bool {
-	return v.Why == probe.RelayCheck && v.Start == c.minority.probedAt
+func (c *Core) isVoterProbe(result *probe.Result) bool {
+	return result.Why == probe.RelayCheck && result.Start == c.minority.probedAt
 }

@@ -17,7 +17,7 @@ func TestAProbeForTheApplicationOnlyReportsItsResult(t *testing.T) {
 	for _, name := range []string{"n1", "n2"} {
 		n.Ping(n.now, probe.Peer{Name: name, Addr: addrOf(name)})
 	}
-	results := describe(n.run(500*ms).Pings, func(v probe.Verdict) string { return fmt.Sprint(v.Member.Name, " ", v.Alive) })
+	results := describe(n.run(500*ms).Pings, func(v probe.Result) string { return fmt.Sprint(v.Member.Name, " ", v.Alive) })
 	testkit.Expect(t, "targets, and whether they acked", results, "n1 true, n2 false")
 	n.expectState("n2", member.Alive)
 	testkit.Expect(t, "the health score", n.Health(), 0)

@@ -25,7 +25,8 @@ const (
 )
 
 // instancePrint returns what a process sends to an unlisted prober in place of its fingerprint, since their lists differ in any case.
-// The ack thus gets no larger. The value has the half of the hash that Mark omits, so it does not help to address gossip to the process.
+// The ack thus gets no larger. The value has the half of the hash that InstanceHash omits, so it does not help to address gossip to the
+// process.
 func instancePrint(process *member.Claim) uint64 {
 	life := process.Stamp.Life
 	return instanceTag<<32 | member.Hash(process.Name, life.Generation, life.Boot)>>32

@@ -35,7 +35,7 @@ func showLab(ctx context.Context, c *command) error {
 	case err != nil:
 		return err
 	case len(args) == 1 && !strings.Contains(args[0], " "):
-		if _, err := fs.Stat(sim.Stories, "stories/"+args[0]+".txt"); err != nil {
+		if _, err := fs.Stat(sim.Scenarios, "stories/"+args[0]+".txt"); err != nil {
 			return usageError{fmt.Errorf("unknown scenario %q; see nekton sim -list", args[0])}
 		}
 	}

@@ -16,7 +16,7 @@ var ErrNoAnswer = errors.New("no response")
 
 // Ping returns the round-trip time to the named node, at the first of some addresses that responds. It tries them all at once.
 func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort) (time.Duration, error) {
-	answers := make(chan probe.Verdict, len(addrs))
+	answers := make(chan probe.Result, len(addrs))
 	began := time.Now()
 	e.input(func(now time.Duration, n *node.Node) {
 		for _, addr := range addrs {
@@ -28,12 +28,12 @@ func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort)
 
 	for range addrs {
 		select {
-		case v := <-answers:
+		case result := <-answers:
 			switch {
-			case !v.Alive:
+			case !result.Alive:
 				continue
-			case v.Took > 0:
-				return v.Took, nil
+			case result.Took > 0:
+				return result.Took, nil
 			}
 			return max(1, time.Since(began)), nil // the ack was not for the first ping
 		case <-e.ctx.Done():
@@ -46,10 +46,10 @@ func (e *Engine) Ping(ctx context.Context, name string, addrs ...netip.AddrPort)
 }
 
 // notePingResult wakes the callers of Ping that wait for a result. It is called with the lock held.
-func (e *Engine) notePingResult(v *probe.Verdict) {
-	to := probe.Peer{Name: v.Member.Name, Addr: v.Member.Addr}
+func (e *Engine) notePingResult(result *probe.Result) {
+	to := probe.Peer{Name: result.Member.Name, Addr: result.Member.Addr}
 	for _, answer := range e.pings[to] {
-		answer <- *v
+		answer <- *result
 	}
 	delete(e.pings, to)
 }

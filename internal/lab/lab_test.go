@@ -65,7 +65,7 @@ func TestEventsMatchTheSimulatorsTrace(t *testing.T) {
 	var trace strings.Builder
 	c := sim.New(sim.LAN())
 	c.Trace(&trace)
-	if err := c.Play(strings.Join(crash, "\n")+"\nwait 1s", io.Discard); err != nil {
+	if err := c.Play(t.Context(), strings.Join(crash, "\n")+"\nwait 1s", io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	var got strings.Builder

@@ -40,7 +40,7 @@ func playToTheEnd(t *testing.T, name string, lines []string) []Moment {
 // playLesson returns what the page shows of a lesson under a rule set: the events from the command that turns tracing on.
 func playLesson(t *testing.T, name, rules string) []Moment {
 	t.Helper()
-	text, err := fs.ReadFile(sim.Stories, "stories/"+name+".txt")
+	text, err := fs.ReadFile(sim.Scenarios, "stories/"+name+".txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -133,7 +133,7 @@ func (p *Player) recordCondition(name string) {
 		m.State = "paused"
 	case now.Leaving:
 		m.State = "leaving"
-	case now.CutOff:
+	case now.Isolated:
 		m.State = "isolated"
 	}
 	if p.voters {

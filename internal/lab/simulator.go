@@ -123,7 +123,7 @@ var scenarios embed.FS
 // Texts returns the built-in scenarios, the command reference, the exercises and the source locations.
 func (*Simulator) Texts() (t Texts, err error) {
 	t.Language, t.Source, t.Release = sim.Language(), sources(), release()
-	if t.Stories, err = read(sim.Stories, "stories"); err != nil {
+	if t.Stories, err = read(sim.Scenarios, "stories"); err != nil {
 		return t, err
 	}
 	t.Stories = slices.DeleteFunc(t.Stories, Story.tooLarge)

@@ -56,7 +56,7 @@ func (t *timers) set(name, value string) {
 // timerOf returns the timer that a node has for a member.
 func (t *timers) timerOf(node sim.Node, condition sim.Condition, m member.Member) timer {
 	s := m.Suspicion
-	isOverruled := condition.CutOff || s.Refused > 0 || s.Declared || s.NoGossip || s.Asked > 0
+	isOverruled := condition.Isolated || s.Refused > 0 || s.Declared || s.NoGossip || s.Asked > 0
 	if m.State != member.Suspect || isOverruled && t.cfg.Rules == swim.Nekton {
 		return timer{}
 	}

@@ -63,7 +63,7 @@ func BenchmarkPingAck(b *testing.B) {
 // BenchmarkGossip is a packet with 20 claims that are known.
 func BenchmarkGossip(b *testing.B) {
 	n, w := amid(b, 63)
-	p := swim.Packet{From: "node-1", For: swim.Mark("a", member.Life{Boot: 1})}
+	p := swim.Packet{From: "node-1", For: swim.InstanceHash("a", member.Life{Boot: 1})}
 	for i := range 20 {
 		p.Claims = append(p.Claims, claim(i+1))
 	}

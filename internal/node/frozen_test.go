@@ -26,7 +26,7 @@ func TestWhatAllMembersComputeAlikeIsFrozen(t *testing.T) {
 	}
 	check("hash of a name", member.Hash("crab"), "d51417495bc35eb5")
 	check("hash of a name and numbers", member.Hash("crab", 2, 300), "8d754a779e6b6795")
-	check("mark", swim.Mark("crab", life), "9e6b6795")
+	check("mark", swim.InstanceHash("crab", life), "9e6b6795")
 
 	check("numbers of messages", member.Hash("crab", 2, 300, 20)>>20, "ef574d427e5")
 

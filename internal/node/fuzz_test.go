@@ -27,7 +27,7 @@ func FuzzNode(f *testing.F) {
 			c := claim(1)
 			c.State, c.From, c.Versions = member.State(kind), "node-2", [6]byte{1, 5, 2}
 			f.Add(i == 1, false, w.AppendPacket(nil, &swim.Packet{
-				From: "node-1", Print: 1, For: swim.Mark("a", member.Life{Boot: 1}),
+				From: "node-1", Print: 1, For: swim.InstanceHash("a", member.Life{Boot: 1}),
 				Probe: probe.Message{Kind: kind, Name: "a", Addr: address(2)}, Claims: []member.Claim{c}, Pieces: [][]byte{values},
 			}))
 		}

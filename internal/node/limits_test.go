@@ -14,7 +14,7 @@ import (
 )
 
 func packet(piece []byte) *swim.Packet {
-	return &swim.Packet{From: "node-1", For: swim.Mark("a", member.Life{Boot: 1}), Pieces: [][]byte{piece}}
+	return &swim.Packet{From: "node-1", For: swim.InstanceHash("a", member.Life{Boot: 1}), Pieces: [][]byte{piece}}
 }
 
 // Values may come before their member has answered. Those that have waited in one run of a node must not take the

@@ -20,7 +20,7 @@ type nodeInfo struct {
 	release  string
 	zone     string
 	isFull   bool   // the fields life and voters are set
-	life     uint32 // the sender's swim.Mark
+	life     uint32 // the sender's swim.InstanceHash
 	voters   voters.Version
 	pingSeq  uint32      // if not 0, the ack also carries a ping with this number
 	pingLife member.Life // the process that the ping is for

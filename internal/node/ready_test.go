@@ -16,7 +16,7 @@ func TestEachPacketHasClaimsOfItsOwn(t *testing.T) {
 	n, _ := amid(t, 7)
 	var r swim.Ready
 	ping := func(now time.Duration, from int, claims ...member.Claim) {
-		n.Receive(now, address(from), &swim.Packet{From: claim(from).Name, For: swim.Mark("a", member.Life{Boot: 1}), Claims: claims,
+		n.Receive(now, address(from), &swim.Packet{From: claim(from).Name, For: swim.InstanceHash("a", member.Life{Boot: 1}), Claims: claims,
 			Probe: probe.Message{Kind: probe.Ping, Name: "a"}})
 	}
 	for i := 1; i <= 4; i++ {

@@ -26,15 +26,15 @@ func (n *Node) pingSibling(now time.Duration, id types.NodeId) bool {
 }
 
 // followSiblingPing passes the result of a ping to the quorum machine, or repeats the ping. It ignores the application's other pings.
-func (n *Node) followSiblingPing(now time.Duration, v probe.Verdict) (isRepeated bool) {
-	to := probe.Peer{Name: v.Member.Name, Addr: v.Member.Addr}
+func (n *Node) followSiblingPing(now time.Duration, result probe.Result) (isRepeated bool) {
+	to := probe.Peer{Name: result.Member.Name, Addr: result.Member.Addr}
 	attempts, isAwaited := n.siblingPings[to]
 	if !isAwaited {
 		return false
 	}
 	m := n.core.View().Get(to.Name)
 	moved := m.State.Live() && m.Addr != to.Addr // the member has changed its address since the ping was sent
-	answered := v.Alive || moved
+	answered := result.Alive || moved
 	if !answered && m.State.Live() && attempts < PingAttempts {
 		n.siblingPings[to]++
 		n.core.Ping(now, to)

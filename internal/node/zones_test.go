@@ -51,7 +51,7 @@ func TestACandidateKeepsItsZoneUntilItIsAdmitted(t *testing.T) {
 
 	for now := time.Duration(0); now < 11*time.Second; now += 10 * time.Millisecond {
 		if now == 9700*time.Millisecond {
-			n.Receive(now, address(1), &swim.Packet{From: "node-1", For: swim.Mark("a", n.Core().View().Self().Stamp.Life),
+			n.Receive(now, address(1), &swim.Packet{From: "node-1", For: swim.InstanceHash("a", n.Core().View().Self().Stamp.Life),
 				Claims: []member.Claim{claim(2)}})
 		}
 		var r swim.Ready

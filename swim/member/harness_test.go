@@ -78,7 +78,7 @@ func timeline(tab *Table) string {
 // requests describes what a change asks the caller to do.
 func requests(change Change) string {
 	var verbs []string
-	if change.News {
+	if change.Disseminate {
 		verbs = append(verbs, "disseminate")
 	}
 	if change.Check {

@@ -9,7 +9,7 @@ func (t *Table) recordHistory(m, was *entry) {
 	delete(t.history.deaths, m.Name)
 	if m.State == Dead {
 		why := was.suspicion()
-		why.CutOff = t.CutOff
+		why.Isolated = t.Isolated
 		t.history.deaths[m.Name] = why
 	}
 	if m.State == Suspect && len(t.suspects) > 1 { // the first suspect may have been alone until now
@@ -18,8 +18,8 @@ func (t *Table) recordHistory(m, was *entry) {
 	}
 }
 
-// Verdict returns the final state of a dead member's suspicion.
-func (v View) Verdict(name string) (s Suspicion, ok bool) {
+// LastSuspicion returns the final state of a dead member's suspicion.
+func (v View) LastSuspicion(name string) (s Suspicion, ok bool) {
 	s, ok = v.t.history.deaths[name]
 	return s, ok
 }

@@ -8,7 +8,7 @@ type timers struct {
 	isValid   bool
 	due       time.Duration // the earliest timer
 	first     *entry        // the suspect that has the earliest timer
-	cutOff    bool          // Table.CutOff when the cache was filled
+	isolated  bool          // Table.Isolated when the cache was filled
 	encrypted bool          // Table.Encrypted when the cache was filled
 
 	size     int               // the number of members for which timeouts were computed
@@ -21,15 +21,15 @@ func (t *Table) timerOf(m *entry) time.Duration {
 	return min(end, t.nextRecheck(m, end))
 }
 
-// cachedTimer returns the earliest timer of all suspects. The caller can assign CutOff and Encrypted directly, so they are compared on each
-// call.
+// cachedTimer returns the earliest timer of all suspects. The caller can assign Isolated and Encrypted directly, so they are compared on
+// each call.
 func (t *Table) cachedTimer() time.Duration {
 	c := &t.timers
-	if !c.isValid || c.cutOff != t.CutOff || c.encrypted != t.Encrypted {
+	if !c.isValid || c.isolated != t.Isolated || c.encrypted != t.Encrypted {
 		c.isValid = true
 		c.due = Never
 		c.first = nil
-		c.cutOff = t.CutOff
+		c.isolated = t.Isolated
 		c.encrypted = t.Encrypted
 		for _, m := range t.suspects {
 			t.retime(m)

@@ -166,6 +166,6 @@ func (r *Replicator) isLivePeer(m member.Member) bool { return m.State.Live() &&
 // post queues a packet to a member's listed address. It names this node, which its address would not identify behind a NAT.
 func (r *Replicator) post(to member.Member, piece []byte) {
 	r.keyRequests.packets = append(r.keyRequests.packets, swim.Packet{
-		From: r.self, To: probe.Peer{Name: to.Name, Addr: to.Addr}, For: swim.Mark(to.Name, to.Stamp.Life), Pieces: [][]byte{piece},
+		From: r.self, To: probe.Peer{Name: to.Name, Addr: to.Addr}, For: swim.InstanceHash(to.Name, to.Stamp.Life), Pieces: [][]byte{piece},
 	})
 }

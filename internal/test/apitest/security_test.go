@@ -171,7 +171,7 @@ func TestStrangersTakeNotAllStreams(t *testing.T) {
 		c.nodes[1].Handle("topic", func(nekton.Message) ([]byte, error) { return nil, nil })
 		attacker, send := attack(c)
 		n0 := tableOf(c, attacker, "n0")["n0"]
-		p := swim.Packet{From: "n1", For: swim.Mark(n0.Name, n0.Stamp.Life)}
+		p := swim.Packet{From: "n1", For: swim.InstanceHash(n0.Name, n0.Stamp.Life)}
 		for i := range 2500 {
 			p.Claims = append(p.Claims, member.Claim{Name: fmt.Sprint("x", i), Addr: netip.MustParseAddrPort("10.66.0.1:7"),
 				State: member.Alive, Stamp: member.Stamp{Incarnation: 1}})
@@ -201,7 +201,8 @@ func TestNobodyPublishesForOthersForLong(t *testing.T) {
 		}
 		delta = binary.BigEndian.AppendUint64(append(delta, 1), 1)
 		delta = append(binary.AppendUvarint(fields.Append(delta, "port"), math.MaxUint64), 2, 99) // one byte, and no deletion
-		send(wirev2.New("").AppendPacket(nil, &swim.Packet{From: "n1", For: swim.Mark(n0.Name, n0.Stamp.Life), Pieces: [][]byte{delta}}), n0.Addr)
+		forged := swim.Packet{From: "n1", For: swim.InstanceHash(n0.Name, n0.Stamp.Life), Pieces: [][]byte{delta}}
+		send(wirev2.New("").AppendPacket(nil, &forged), n0.Addr)
 		time.Sleep(time.Second)
 		_ = c.nodes[1].Set("port", 2)
 		c.until(20*time.Second, "all read what it publishes", func() bool {
@@ -314,7 +315,8 @@ func TestNamesInMessagesArePrintable(t *testing.T) {
 		piece := append(binary.BigEndian.AppendUint64([]byte{3, 0}, 7), 1, 0, 0) // the first message of a sequence
 		piece = append(binary.BigEndian.AppendUint64(piece, 0), byte(len(name)))
 		piece = append(append(piece, name...), "\x05topicbody"...)
-		send(wirev2.New("").AppendPacket(nil, &swim.Packet{From: "zz", For: swim.Mark("n0", n0.Stamp.Life), Pieces: [][]byte{piece}}), n0.Addr)
+		forged := swim.Packet{From: "zz", For: swim.InstanceHash("n0", n0.Stamp.Life), Pieces: [][]byte{piece}}
+		send(wirev2.New("").AppendPacket(nil, &forged), n0.Addr)
 		time.Sleep(10 * time.Second)
 		mu.Lock()
 		defer mu.Unlock()

@@ -288,7 +288,7 @@ func TestTheLogSaysThatThereAreTooManyMembers(t *testing.T) {
 		n0 := tableOf(c, host, "n0")["n0"]
 		at := netip.MustParseAddrPort(conn.LocalAddr().String())
 		for i := 0; i < 17000; i += 20 {
-			p := swim.Packet{From: "x0", For: swim.Mark(n0.Name, n0.Stamp.Life)}
+			p := swim.Packet{From: "x0", For: swim.InstanceHash(n0.Name, n0.Stamp.Life)}
 			for j := range 20 {
 				claim := member.Claim{Name: fmt.Sprint("x", i+j), Addr: at, State: member.Alive, Stamp: member.Stamp{Incarnation: 1}}
 				p.Claims = append(p.Claims, claim)
