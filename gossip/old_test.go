@@ -5,7 +5,6 @@ package gossip_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -98,7 +97,6 @@ func newOriginal(t *testing.T, sockets transport.Transport, info types.NodeMetaI
 	o.Engine = engine.New(n, engine.Config{
 		Transport: sockets, Advertise: sockets.LocalAddr(), Layer: layer, Wire: wirev1.Wire{}, Logger: slog.New(slog.DiscardHandler),
 		Follow: o.follow, Tried: func(netip.AddrPort, error) {},
-		Answer:  func(string, []byte) ([]byte, error) { return nil, errors.New("none") },
 		Program: engine.Program{State: o.state, Merge: o.merge},
 	})
 	o.Run()

@@ -165,7 +165,7 @@ func (e *Engine) warnOfSilentJoiners(table []repair.Row) {
 
 // receiveMessage passes a message from a connection to the application. The connection is closed afterwards, which is the only response.
 func (e *Engine) receiveMessage(f *swim.Frame) {
-	if e.cfg.Answer != nil {
-		_, _ = e.cfg.Answer(f.From.Name, f.State)
+	if e.cfg.Receive != nil {
+		e.cfg.Receive(f.State)
 	}
 }
