@@ -32,6 +32,6 @@ func TestTheDirectoryIsLimitedAndEmptiesItself(t *testing.T) {
 	expect("after a release", maxEntries-1)
 	d.use(2*MaxTerm, "w", 1)
 	expect("with one ID in use", 1)
-	d.note(4*MaxTerm, "v", request{To: newID(), Term: pollTerm})
+	d.note(4*MaxTerm, "v", request{To: formatID(1 << 60), Term: pollTerm})
 	expect("with none in use", 0)
 }

@@ -66,7 +66,7 @@ func TestLender(t *testing.T) {
 	}
 }
 
-// Holders of older releases do not step down by themselves.
+// A holder may not have heard of the conflict, and then does not step down by itself.
 func TestALenderRenewsNothingDuringAConflict(t *testing.T) {
 	l, now := newLender(moment{}), moment{steady: MaxTerm}
 	r := request{Lease: "job", To: "x", Term: time.Second, Number: 1, Voters: []string{"a"}}

@@ -36,12 +36,7 @@ func (c *candidate) pollOne(ctx context.Context, voters []string) error {
 
 // poll returns nil if more than half of the asked voters would grant the lease.
 func (c *candidate) poll(ctx context.Context, voters, asked []string) error {
-	r := c.request(voters, pollTerm)
-	r.To = newID() // under the candidate's own ID, a delayed poll would cut a grant short
-	_, err := c.collect(ctx, r, asked, c.pollGrace())
-	if err == nil {
-		time.Sleep(time.Microsecond) // lets the poll's grant expire, also in virtual time
-	}
+	_, err := c.collect(ctx, c.request(voters, pollTerm), asked, c.pollGrace())
 	return err
 }
 

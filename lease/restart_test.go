@@ -17,7 +17,7 @@ func TestAVoterThatHasJustStartedRenewsOnlyForAHolderAndSaysSo(t *testing.T) {
 	l := newLender(moment{})
 	r := request{Lease: "job", To: "x", Term: time.Second, Number: 1}
 	if _, err := l.answer(moment{steady: time.Second}, stable(), "node", r); err == nil {
-		t.Error("round 2, or the renewal of an earlier release, was granted")
+		t.Error("round 2 was granted")
 	}
 	r.Renewal = true
 	for at := time.Second; at <= MaxTerm; at += time.Second / 2 {

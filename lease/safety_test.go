@@ -222,18 +222,3 @@ func TestACandidateDoesNotUseATokenFromBeforeAnotherTerm(t *testing.T) {
 		}
 	})
 }
-
-// A voter of an earlier release records the grant of a poll. If that arrived late under the holder's ID, it would end the holder's grant.
-func TestPollsDoNotUseTheIDOfAHolder(t *testing.T) {
-	elect(t, "a b c", "a b c", func(e *election) {
-		var isPollID sync.Map
-		e.route(func(_, _ string, r request) (there, back time.Duration) {
-			if was, _ := isPollID.LoadOrStore(r.To, r.Term == pollTerm); was != (r.Term == pollTerm) {
-				t.Errorf("%s is the ID of a poll and of a grant", r.To)
-			}
-			return 0, 0
-		})
-		e.stand(time.Second, "a")
-		e.await(time.Second, "a")
-	})
-}
