@@ -72,24 +72,15 @@ func (c *cluster) start(r release, name string, keys ...[]byte) node {
 	return c.startWith(r, today.Config{Name: name, Keys: keys}).node
 }
 
-// startWith is start with settings, of which it takes Name, Keys, Voters, Values and Network, and Zone if the release has that.
+// startWith is start with settings, of which it takes Name, Zone, Keys, Voters, Values and Network.
 func (c *cluster) startWith(r release, cfg today.Config) *member {
 	c.Helper()
 	if r == old {
-		config := released.Config{Name: cfg.Name, Keys: cfg.Keys, Voters: cfg.Voters, Values: cfg.Values, Network: cfg.Network}
-		if hasZones(old) {
-			reflect.ValueOf(&config).Elem().FieldByName("Zone").SetString(cfg.Zone)
-		}
-		c.released(config)
+		c.released(released.Config{Name: cfg.Name, Zone: cfg.Zone, Keys: cfg.Keys, Voters: cfg.Voters, Values: cfg.Values, Network: cfg.Network})
 	} else {
 		c.today(cfg)
 	}
 	return c.nodes[cfg.Name]
-}
-
-func hasZones(r release) bool {
-	_, hasField := reflect.TypeFor[released.Config]().FieldByName("Zone")
-	return r == current || hasField
 }
 
 // today starts a node of today with settings of its own.

@@ -10,7 +10,6 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Current nodes wait for late acks and ping again to measure them, while released nodes go on asking relays.
 func TestAMixedClusterLivesThroughASlowNetwork(t *testing.T) {
 	bothWays(t, func(c *cluster, first, second release) {
 		c.faulty = true

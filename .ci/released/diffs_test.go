@@ -18,7 +18,7 @@ import (
 	releasedstore "released.invalid/nekton/store"
 )
 
-// The load is high enough for batches. No node may reject anything, so no difference may reach a release that cannot read it.
+// The load is high enough for batches. No node may reject anything.
 func TestARollingUpgradeAndRollbackWhileValuesChange(t *testing.T) {
 	huge := strings.Repeat("x", 70_000)
 	record := func(node, beat int) any {
@@ -66,7 +66,7 @@ func TestARollingUpgradeAndRollbackWhileValuesChange(t *testing.T) {
 	})
 }
 
-// A released node cannot ask for a lost base over UDP, so it has to get small values whole.
+// A released node asks a current one over UDP for the base that it has lost.
 func TestAReleasedNodeNeedsNoTCPForSmallValues(t *testing.T) {
 	play(t, func(c *cluster) {
 		c.faulty = true
@@ -102,7 +102,7 @@ func recordOf(id types.NodeId, beat int) heartbeat.Record {
 	return heartbeat.New(int(id[0]), beat, []int{heartbeat.UsualDisks, 2}[id[0]%2])
 }
 
-// The load is high enough for batches if the collector is of today.
+// The load is high enough for batches.
 func TestGossipersAreUpgradedAndRolledBackWhileValuesChange(t *testing.T) {
 	gob.Register(heartbeat.Record{})
 	playGossip(t, func(c *gossipers) {

@@ -10,7 +10,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// The release confirms no final metadata, and Close must not wait for that. At its end, play checks that no member was seen to fail.
+// Close waits until released members confirm the final metadata. At its end, play checks that no member was seen to fail.
 func TestALastChangeDoesNotHoldUpALeaveAmongReleasedMembers(t *testing.T) {
 	for _, size := range []int{8, 50_000} {
 		play(t, func(c *cluster) {

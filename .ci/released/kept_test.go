@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// The first two releases keep no connections for requests. A member is upgraded and rolled back at its address while both
-// releases send to it.
+// A member is upgraded and rolled back at its address while both releases send to it.
 func TestRequestsAreHandledOnceAcrossUpgradeAndRollback(t *testing.T) {
 	for _, keys := range [][][]byte{nil, {firstKey}} {
 		play(t, func(c *cluster) {

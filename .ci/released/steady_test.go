@@ -10,8 +10,7 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// Today's nodes repeat a change less often, and in slower rounds. Nodes of both releases must still get every last value. From 100
-// members on, a node may stop after a single round.
+// Nodes of both releases must get every last value. From 100 members on, a node may stop after a single round.
 func TestSteadyChangesArriveDespiteLoss(t *testing.T) {
 	t.Run("small", func(t *testing.T) { changeSteadily(t, 24, 12) })
 	t.Run("large", func(t *testing.T) { changeSteadily(t, 102, 4) })

@@ -22,7 +22,7 @@ func TestZonesOutliveAnUpgradeAndARollback(t *testing.T) {
 			changing := c.startWith(r, today.Config{Name: "changing", Zone: "zone-1"})
 			c.agree()
 			time.Sleep(10 * time.Second)
-			if m, _ := observer.Member("changing"); (m.Zone == "zone-1") != hasZones(r) {
+			if m, _ := observer.Member("changing"); m.Zone != "zone-1" {
 				c.Errorf("as %s release, the member has the zone %q", r, m.Zone)
 			}
 			for _, sender := range []node{c.nodes[fmt.Sprint("n", step)], changing} {

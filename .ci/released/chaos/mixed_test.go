@@ -5,29 +5,40 @@
 package chaos
 
 import (
+	"os"
 	"slices"
 	"testing"
 
 	"github.com/nekton-go/nekton"
 	released "released.invalid/nekton"
+	"released.invalid/nekton/lease"
 )
 
 func TestGuaranteesHoldBesideReleasedNodes(t *testing.T) { runSeeds(t, selection{old: oldRelease()}) }
 
-// lackedByAll returns more, and the features that are off for every release: an oldNode cannot change voters or report a conflict, and all
-// releases have known faults under the rest.
-func lackedByAll(more ...feature) featureList {
-	return slices.Concat(more, grayFaults(), togetherFeatures(), featureList{
-		voterChanges, staleConfigs, strays, reusedAddress, secondAddress, steadyBroadcasts, bursts, massLeaves, carrierFaults,
-		zoneFaults, together,
-	})
+func oldRelease() *release {
+	return &release{
+		version: os.Getenv("RELEASE"),
+		lacks: slices.Concat(togetherFeatures(), featureList{
+			voterChanges, staleConfigs, strays, reusedAddress, secondAddress, carrierFaults, zoneFaults, together,
+		}),
+		start: func(c nekton.Config, topics handlers) (node, leases, error) {
+			n, err := startOld(c, topics)
+			if err != nil {
+				return nil, nil, err
+			}
+			return n, lease.New(n.Node), nil
+		},
+	}
 }
 
 // An oldNode is a released node with today's types.
 type oldNode struct{ *released.Node }
 
 func startOld(c nekton.Config, topics handlers) (oldNode, error) {
-	n, err := released.Start(released.Config{Name: c.Name, Join: c.Join, Voters: c.Voters, Keys: c.Keys, Network: c.Network, Logger: c.Logger})
+	n, err := released.Start(released.Config{
+		Name: c.Name, Zone: c.Zone, Join: c.Join, Voters: c.Voters, Keys: c.Keys, Network: c.Network, Logger: c.Logger,
+	})
 	if err != nil {
 		return oldNode{}, err
 	}

@@ -83,12 +83,10 @@ func (w *world) checkBroadcast(p *process, m nekton.Message) {
 	w.check(broadcastOnce, !p.hasHandled(b) && b.from != p && m.From == b.from.machine.name,
 		"%s handles %v from %s; it had before: %v", p, b, m.From, p.hasHandled(b))
 	p.handled[b] = w.now()
-	if w.lastOld < b.at-settling {
-		w.verify(broadcastFresh, b.at >= p.began-time.Millisecond, "%s handles %v, from %v before its start", p, b, p.began-b.at)
-	}
+	w.verify(broadcastFresh, b.at >= p.began-time.Millisecond, "%s handles %v, from %v before its start", p, b, p.began-b.at)
 	key := origin{b.from, b.topic}
 	latest := p.latest[key]
-	if latest != nil && !p.isOld() && !b.from.isOld() {
+	if latest != nil {
 		w.check(broadcastOrder, latest.index < b.index, "%s handles %v after %d", p, b, latest.index)
 	}
 	if latest == nil || latest.index < b.index {
@@ -113,14 +111,13 @@ func isOwed(b *broadcast, p *process) bool {
 }
 
 // checkDelivery: on a healthy network, every member gets a broadcast within two seconds, whatever its other handlers do, and also if the
-// sender has shut down meanwhile. Beside an old release, membership has to be stable.
+// sender has shut down meanwhile.
 func (w *world) checkDelivery() {
 	const within = 2 * time.Second
 	running := w.running()
 	for ; w.delivered < len(w.broadcasts) && w.since(w.broadcasts[w.delivered].at) >= within; w.delivered++ {
 		b := w.broadcasts[w.delivered]
-		unstable := w.lastOld > b.at-settling && w.lastDisagree > b.at-within
-		if b.topic != newsTopic || !w.wasHealthy(b.at) || b.from.killed || unstable {
+		if b.topic != newsTopic || !w.wasHealthy(b.at) || b.from.killed {
 			continue
 		}
 		for _, p := range running {
@@ -169,9 +166,6 @@ func givesUpAt(b *broadcast, p, other *process) time.Duration {
 
 // checkRepair: a process has handled every broadcast from before the given time that another could supply.
 func (w *world) checkRepair(p *process, before time.Duration) {
-	if w.lastOld != longAgo {
-		return
-	}
 	for _, b := range w.broadcasts {
 		at, handled := p.handled[b]
 		if b.at >= before || !isOwed(b, p) || handled && at-b.at < 2*time.Second {
@@ -201,7 +195,7 @@ func (w *world) checkLossCount(p *process) {
 	}
 	const format = "%s has counted %d lost messages, and has lost %d to %d; broadcasts: %q"
 	w.verify(broadcastCounted, lost >= least, format, p, lost, least, most, gaps)
-	w.verify(lossesWereDue, lost <= most || w.lastOld != longAgo, format, p, lost, least, most, gaps)
+	w.verify(lossesWereDue, lost <= most, format, p, lost, least, most, gaps)
 	if len(gaps) > 0 && least > 0 {
 		w.count(broadcastCounted)
 	}
@@ -228,7 +222,7 @@ func (w *world) countGaps(p, from *process) (visible, missed int) {
 				missed = 1
 			}
 			closeGap()
-		case isOwed(b, p) && !from.isOld():
+		case isOwed(b, p):
 			gap++
 			fallthrough
 		case from != p && b.at >= p.began-time.Millisecond:

@@ -193,7 +193,7 @@ func (w *world) checkListed() {
 				return canLearn && reachesBoth && relay.knows(p) && relay.knows(other)
 			}
 			peer := p.peer(other)
-			if p == other || p.lists(other) || w.lastOld > w.now()-settling || !slices.ContainsFunc(running, isRelay) {
+			if p == other || p.lists(other) || !slices.ContainsFunc(running, isRelay) {
 				peer.lastExcused = w.now()
 				continue
 			}
@@ -220,7 +220,7 @@ func (w *world) accuracy() (name invariant, applies bool) {
 	if w.wasHealthy(w.now()) {
 		return noFalsePositive, true
 	}
-	return noFalsePositiveThroughFaults, w.since(max(w.lastSplit, w.lastOld)) > settling
+	return noFalsePositiveThroughFaults, w.since(w.lastSplit) > settling
 }
 
 // checkValue: Watch yields only values that their member has set, and never an older one of the same process. Member

@@ -134,7 +134,7 @@ func (w *world) checkEnd(h *holder, lost bool) {
 		p.note("loses %s", h.lease)
 	}
 	reached := w.since(max(w.quorumSince(p, true), h.began-settling))
-	if reached < 2*lease.MaxTerm || w.lastOld != longAgo && !(w.wasHealthy(w.now()) && w.since(w.lastChurn) > settling) {
+	if reached < 2*lease.MaxTerm {
 		return
 	}
 	if w.ttl < 25*w.roundTrip && w.wasJustSilenced(p) {
@@ -217,7 +217,7 @@ func (w *world) checkHints() {
 	if !w.wasHealthy(w.now()) {
 		name, within = leaseHintThroughFaults, 10*time.Second
 	}
-	applies := w.lastDisagree < w.now() && w.since(max(w.lastSplit, w.lastOld, w.lastConflict)) > settling
+	applies := w.lastDisagree < w.now() && w.since(max(w.lastSplit, w.lastConflict)) > settling
 	for _, h := range w.holders {
 		for _, p := range w.current() {
 			hint, _ := p.current.LeaseHint(h.lease)

@@ -66,7 +66,7 @@ func (p *planner) restartLoneSeed(at time.Duration) time.Duration {
 
 // checkRejoined: on a healthy network, a restarted seed and the peers of its predecessor list each other.
 func (w *world) checkRejoined(seed *process, peers []*process) {
-	if !w.isRunning(seed, rejoinTime) || !w.wasHealthy(seed.began) || w.lastOld >= seed.began {
+	if !w.isRunning(seed, rejoinTime) || !w.wasHealthy(seed.began) {
 		return
 	}
 	for _, peer := range peers {

@@ -25,7 +25,6 @@ type truth struct {
 	lastFault    time.Duration // the network had a fault
 	lastSplit    time.Duration // two processes had neither a link, nor a third that both reach over UDP
 	lastOnlyTCP  time.Duration // UDP was blocked between two processes that had TCP
-	lastOld      time.Duration // a process of the old release ran
 	lastChurn    time.Duration // a process started or ended
 	lastChange   time.Duration // ChangeVoters was under way
 	lastDisagree time.Duration // some node did not list exactly the running processes
@@ -55,7 +54,7 @@ type truth struct {
 func newTruth() truth {
 	t := truth{
 		lastFault: longAgo, lastSplit: longAgo, lastChange: longAgo, lastConflict: longAgo, lastExposure: longAgo, lastAmnesia: longAgo,
-		lastOld: longAgo, lastOnlyTCP: longAgo, lastHolder: map[string]*holder{},
+		lastOnlyTCP: longAgo, lastHolder: map[string]*holder{},
 	}
 	for i := range t.paths {
 		for j := range t.paths[i] {
@@ -111,9 +110,6 @@ func (w *world) noteDisturbances() {
 	}
 	if w.conflict || len(w.rivals) > 0 {
 		w.lastConflict = now
-	}
-	if slices.ContainsFunc(w.running(), (*process).isOld) {
-		w.lastOld = now
 	}
 	if slices.ContainsFunc(w.faults, func(f *fault) bool { return f.quality != perfect }) {
 		w.lastFault = now

@@ -147,9 +147,9 @@ func (p *planner) cutZone(at time.Duration) time.Duration {
 	return lasts
 }
 
-// checkZones: a node knows the zone of each process that it lists, also during faults. Only released relays do not pass it on.
+// checkZones: a node knows the zone of each process that it lists, also during faults.
 func (w *world) checkZones() {
-	if !w.has(zones) || w.lastOld > w.now()-settling {
+	if !w.has(zones) {
 		return
 	}
 	running := w.current()
