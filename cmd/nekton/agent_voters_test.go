@@ -147,7 +147,7 @@ func TestAnOldCopyOfTheFileUndoesNothing(t *testing.T) {
 	})
 }
 
-// Such files load as they are written, as in earlier releases, so that one file means one list in a mixed cluster.
+// Such files load as they are written, so that one file means one list in a mixed cluster.
 func TestMisspelledVotersAreExplained(t *testing.T) {
 	for text, want := range map[string]string{
 		`["a,b,c"]`: `\"a,b,c\" is one name with a comma`, `["a b c"]`: "is one name with spaces",

@@ -60,7 +60,7 @@ func TestStartKnowsAddressesThatCannotBe(t *testing.T) {
 	}
 }
 
-// Beside an address where somebody may be, they only are in the log: the first release started with them, and joined.
+// Beside a usable address, they are only logged, because the node can still join.
 func TestABadAddressBesideAGoodOneIsLogged(t *testing.T) {
 	var log testkit.Log
 	n, err := nekton.Start(nekton.Config{

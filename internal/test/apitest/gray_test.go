@@ -167,7 +167,7 @@ func TestOneBrokenLinkCostsNoFeature(t *testing.T) {
 	}, func(t *testing.T, c *nektontest.Cluster[*listener]) {
 		a := c.Running()["a"]
 		defer a.AnnounceLease("leader", 1)(nil)
-		for second := range uint32(10) { // 500 kB a second, five times the capacity beside an older release
+		for second := range uint32(10) { // 500 kB a second
 			a.sendNumbers(t, second*500, (second+1)*500, 1000, 2*time.Millisecond)
 			for name, l := range c.Running() {
 				if hint, _ := l.LeaseHint("leader"); hint.Holder != "a" {

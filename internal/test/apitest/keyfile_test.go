@@ -86,8 +86,8 @@ func TestTheErrorOfAKeyFileNamesTheCause(t *testing.T) {
 	}
 }
 
-// released reads key files as the first release did. What it could use has to stay the same.
-func released(file []byte) (keys [][]byte, ok bool) {
+// parseFormat1 reads key files as their first format defines them. What it accepts has to keep its meaning.
+func parseFormat1(file []byte) (keys [][]byte, ok bool) {
 	for _, line := range strings.Split(string(file), "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
@@ -127,7 +127,7 @@ func FuzzParseKeys(f *testing.F) {
 				t.Fatalf("a key has %d bytes", len(key))
 			}
 		}
-		old, ok := released(file)
+		old, ok := parseFormat1(file)
 		if !ok {
 			return
 		}

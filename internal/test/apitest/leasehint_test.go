@@ -106,7 +106,7 @@ func TestAClosedNodeKnowsNoHolder(t *testing.T) {
 		c.nodes[0].Kill()
 		end(errors.New("the node is closed"))
 		if time.Sleep(time.Second); c.log.Count("lease lost") != 1 {
-			t.Errorf("want the loss of the lease, and nothing about older members, in\n%s", strings.Join(c.log.Take(), ""))
+			t.Errorf("want the loss of the lease in\n%s", strings.Join(c.log.Take(), ""))
 		}
 	})
 }

@@ -84,7 +84,7 @@ func TestALateAnswerIsNoMTUBlackHole(t *testing.T) {
 	})
 }
 
-// Releases up to 0.14 underrate their waits, and a member that runs memberlist reports nothing.
+// A member that runs memberlist reports no waits.
 func TestAStarvedMemberThatReportsNoStallIsNoNetworkFault(t *testing.T) {
 	for _, wait := range sweep(250*ms, 1500*ms, 2500*ms) {
 		for _, asked := range []string{"n00", "n02"} {
