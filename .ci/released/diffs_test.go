@@ -91,6 +91,25 @@ func TestAReleasedNodeNeedsNoTCPForSmallValues(t *testing.T) {
 	})
 }
 
+// With keys, today's nodes make differences field by field.
+func TestAReleasedNodeReadsEncryptedDifferences(t *testing.T) {
+	play(t, func(c *cluster) {
+		owner := c.start(current, "owner", firstKey)
+		c.start(old, "reader", firstKey)
+		for beat := range 20 {
+			before := c.nodes["reader"].bytesSent() + c.nodes["owner"].bytesSent()
+			if err := owner.Set("heartbeat", heartbeat.New(0, beat, 40)); err != nil {
+				c.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			c.agree()
+			if sent := c.nodes["reader"].bytesSent() + c.nodes["owner"].bytesSent() - before; beat > 1 && sent > 10_000 {
+				c.Errorf("change %d has taken %d bytes, as if the value had been fetched whole", beat, sent)
+			}
+		}
+	})
+}
+
 func (m *member) bytesSent() int {
 	_, stats := m.knows()
 	sent := as[struct{ BytesSent, TCPBytesSent int }](stats)

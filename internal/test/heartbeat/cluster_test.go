@@ -41,7 +41,7 @@ type node struct {
 	// uplink limits the bytes of UDP per second, unless it is zero.
 	uplink atomic.Int64
 
-	publish  func(value []byte)
+	publish  func(value any)
 	watch    func(read func(value []byte))
 	stats    func() nekton.Stats
 	gossiper *gossip.Node
@@ -109,6 +109,7 @@ func (c *cluster) activeSites() types.ClusterDomainsActiveMap {
 func (c *cluster) startGossip(i int) {
 	n := c.nodes[i]
 	config := gossip.Config{Name: types.NodeId(c.names[i]), Domain: c.site(i), Network: n, Logger: slog.New(slog.DiscardHandler)}
+	config.Keys = c.load.keys
 	config.GossipInterval = c.load.gossipInterval
 	g, err := gossip.NewNode(config)
 	if err != nil {
@@ -127,7 +128,7 @@ func (c *cluster) startGossip(i int) {
 	c.t.Cleanup(func() { _ = g.Stop(0) })
 
 	n.gossiper = g
-	n.publish = func(value []byte) { g.UpdateSelf(key, value) }
+	n.publish = func(value any) { g.UpdateSelf(key, value) }
 	n.stats = func() nekton.Stats { return g.Stats().Stats }
 	n.watch = func(read func([]byte)) {
 		for e := range g.Events(c.t.Context()) {
@@ -141,13 +142,15 @@ func (c *cluster) startGossip(i int) {
 
 func (c *cluster) startNekton(i int) {
 	n := c.nodes[i]
-	started, err := nekton.Start(nekton.Config{Name: c.names[i], Join: c.names[:1], Network: n, Logger: slog.New(slog.DiscardHandler)})
+	started, err := nekton.Start(nekton.Config{
+		Name: c.names[i], Join: c.names[:1], Keys: c.load.keys, Network: n, Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { started.Kill() })
 
-	n.publish = func(value []byte) { c.check(started.Set(key, value)) }
+	n.publish = func(value any) { c.check(started.Set(key, value)) }
 	n.stats = started.Stats
 	n.watch = func(read func([]byte)) {
 		for v := range nekton.Watch[[]byte](c.t.Context(), started, key) {

@@ -42,6 +42,8 @@ type load struct {
 
 	// isCutOff says that the fault isolates the collector, so the delays from and to that node do not count.
 	isCutOff bool
+
+	keys [][]byte
 }
 
 // A cost is per node and second. Bytes and packets include estimates for headers and TCP segments.

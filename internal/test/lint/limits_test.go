@@ -42,6 +42,8 @@ var statedLimits = map[string][]string{
 		"maps in a value | {codec.maxDepth} levels |",
 		"up to {values.maxOwnDelta} KiB of pending changes",
 		"for values of up to {diff.MaxValue} MiB",
+		"`[]byte` of at least {diff.minLongField} bytes",
+		"a value with more than {diff.maxFields} fields",
 		"Differences take up to {store.maxChainBytes} MiB",
 
 		// Messages
