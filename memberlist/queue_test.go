@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -80,5 +81,29 @@ func TestABroadcastThatFitsNoPacketStaysQueuedAndHoldsUpNoOther(t *testing.T) {
 	}
 	if sent != "yy" || q.NumQueued() != 1 {
 		t.Errorf("%q was sent, and %d broadcasts are queued", sent, q.NumQueued())
+	}
+}
+
+// GetBroadcasts searches for the broadcasts that fit, and has to find those that a pass over the whole queue would.
+func TestAPacketTakesEachBroadcastThatStillFits(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	q := TransmitLimitedQueue{NumNodes: func() int { return 9 }, RetransmitMult: 4}
+	for packet := range 500 {
+		for range rng.IntN(4) {
+			q.QueueBroadcast(uniqueLetter{letter{text: strings.Repeat(string(rune('a'+packet%26)), rng.IntN(60))}})
+		}
+		overhead, limit := rng.IntN(4), rng.IntN(200)
+
+		var want [][]byte
+		room := limit
+		for _, b := range q.queue {
+			if overhead+b.size <= room {
+				room -= overhead + b.size
+				want = append(want, b.Message())
+			}
+		}
+		if got := q.GetBroadcasts(overhead, limit); !slices.EqualFunc(got, want, slices.Equal) {
+			t.Fatalf("packet %d has %q, want %q", packet, got, want)
+		}
 	}
 }
