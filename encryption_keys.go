@@ -1,106 +1,37 @@
 package nekton
 
 import (
-	"encoding/base64"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"unicode/utf8"
 
+	"github.com/nekton-go/nekton/internal/keyfile"
 	"github.com/nekton-go/nekton/internal/seal"
 )
 
-// ParseKeys parses a key file for [Config.Keys] and [Node.SetKeys]. The file has one key per line, in standard or URL-safe base64,
-// with or without padding. A # starts a comment. The word none stands for plaintext: beside other keys it becomes an empty key, and
-// on its own it yields an empty list. The command nekton agent uses the same format.
+// ParseKeys parses the text of a key file for [Config.Keys] and [Node.SetKeys]. To use a file on disk, set [Config.KeyFile] instead.
+//
+// The text has one key per line, in standard or URL-safe base64, with or without padding. A # starts a comment. The word none stands for
+// plaintext: beside other keys it becomes a nil key, and on its own it yields an empty list.
 //
 // An error names the line, and never includes a key. Keys that are valid but weak are accepted, and the node that uses them logs a
 // warning.
 func ParseKeys(text []byte) (keys [][]byte, err error) {
-	for i, line := range strings.Split(string(text), "\n") {
-		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
-		line = strings.TrimSpace(line)
-		if line == "" {
-			continue
-		}
-		key, err := parseKey(line)
-		if err != nil {
-			return nil, fmt.Errorf("nekton: keys: line %d %w", i+1, err)
-		}
-		keys = append(keys, key)
-		keys = append(keys, keysAfterComment(comment)...)
-	}
-
-	if len(keys) == 0 {
-		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
-			return nil, fmt.Errorf("nekton: keys: line 1 %w", errLineEnds)
-		}
-		return nil, errors.New("nekton: keys: no keys found; want one base64 key per line")
-	}
-	if !slices.ContainsFunc(keys, func(key []byte) bool { return len(key) > 0 }) {
-		return [][]byte{}, nil
+	if keys, err = keyfile.Parse(text); err != nil {
+		return nil, fmt.Errorf("nekton: keys: %w", err)
 	}
 	return keys, nil
 }
 
-// keysAfterComment returns the keys that bare CR line ends hide in the comment after a key. Other files with such line ends are rejected,
-// but releases accept these, so they have to stay readable.
-func keysAfterComment(comment string) (keys [][]byte) {
-	for _, line := range strings.Split(comment, "\r")[1:] {
-		line, _, _ = strings.Cut(line, "#")
-		if key, err := parseKey(strings.TrimSpace(line)); err == nil {
-			keys = append(keys, key)
-		}
+// SetKeys replaces the keys of this node. To rotate a key in a running cluster, apply three lists in turn, each on all nodes before the
+// next: (old, new), (new, old) and (new). To enable encryption, do the same with a nil old key, which stands for plaintext. The node logs a
+// warning if the new list makes it accept or send unencrypted traffic. With [Config.KeyFile], the list applies until the file changes.
+//
+// The error is [ErrConfig] if a key is invalid, or is empty but not nil, as from an unset variable. The keys are then unchanged.
+func (n *Node) SetKeys(keys ...[]byte) error {
+	if err := n.keys.SetList(keys); err != nil {
+		return fmt.Errorf("nekton: set keys: %w: %w", ErrConfig, err)
 	}
-	return keys
-}
-
-// parseKey parses one key. The error text continues a sentence that starts with "line N".
-func parseKey(line string) ([]byte, error) {
-	if strings.EqualFold(line, "none") {
-		return nil, nil
-	}
-	key, err := base64.StdEncoding.DecodeString(line)
-	if err != nil {
-		standard := strings.NewReplacer("-", "+", "_", "/").Replace(line)
-		key, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(standard, "="))
-	}
-
-	switch isHex := len(line) >= 32 && strings.Trim(line, seal.HexDigits) == ""; {
-	case err == nil && validLength(key):
-		return key, nil
-	case isHex:
-		return nil, errors.New("is written in hex; want base64, as from openssl rand -base64 32")
-	case strings.Contains(line, "\r") && isText(line):
-		return nil, errLineEnds
-	case err == nil:
-		return nil, fmt.Errorf("has a key of %d bytes; want 16, 24 or 32", len(key))
-	case strings.HasPrefix(line, "-----BEGIN"):
-		return nil, errors.New("is a PEM header; want random bytes in base64")
-	case isUTF16(line):
-		return nil, errors.New("is UTF-16 text; save the file as UTF-8")
-	case !isText(line):
-		return nil, errors.New("is binary data; encode the key in base64")
-	}
-	if at := strings.IndexFunc(line, seal.IsNotBase64); at >= 0 {
-		return nil, fmt.Errorf("is not base64 at character %d; want one key per line and nothing else", utf8.RuneCountInString(line[:at])+1)
-	}
-	return nil, errors.New("is not base64; the key may be truncated")
-}
-
-var errLineEnds = errors.New("contains carriage returns; save the file with LF or CRLF line endings")
-
-func validLength(key []byte) bool { return len(key) == 16 || len(key) == 24 || len(key) == 32 }
-
-// isUTF16 reports whether a line starts with a UTF-16 byte order mark, or is text interleaved with zero bytes.
-func isUTF16(s string) bool {
-	return strings.HasPrefix(s, "\xff\xfe") || strings.HasPrefix(s, "\xfe\xff") || !isText(s) && isText(strings.ReplaceAll(s, "\x00", ""))
-}
-
-// isText reports whether s has no control characters and is valid UTF-8.
-func isText(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' })
+	n.keyLog.NoteChange(n.config.Logger, keys)
+	return nil
 }
 
 // ReaderKeys derives a read-only key from each cluster key. With a read-only key, [Config.Inspect] and the commands nekton members,

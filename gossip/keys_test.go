@@ -4,16 +4,21 @@ package gossip_test
 
 import (
 	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/gossip"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/types"
 )
@@ -107,4 +112,47 @@ func TestKeysAreNeverPrinted(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestANodeFollowsItsKeyFileWhileItRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "keys")
+		write := func(name string) {
+			if err := os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(testKey(name))), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var network nektontest.Network
+		config := gossip.Config{Name: "a", KeyFile: file, Network: network.Host("a"), Logger: slog.New(slog.DiscardHandler)}
+		if _, err := gossip.NewNode(config); !errors.Is(err, nekton.ErrConfig) {
+			t.Errorf("without the file: %v", err)
+		}
+		write("first")
+		g, err := gossip.NewNode(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hasOnly := func(name string) {
+			t.Helper()
+			for _, other := range []string{"first", "second"} {
+				client := nekton.Config{Network: network.Host("admin"), Keys: [][]byte{testKey(other)}}
+				if _, err := client.Inspect(t.Context(), "a", report.Question{}); (err == nil) != (other == name) {
+					t.Errorf("the file has the %s key, and a query with the %s returns %v", name, other, err)
+				}
+			}
+		}
+		for range 2 { // the second time, the file changes while the node is stopped
+			write("first")
+			if err := g.Start(types.GossipStartConfiguration{}); err != nil {
+				t.Fatal(err)
+			}
+			hasOnly("first")
+			write("second")
+			time.Sleep(3 * time.Second)
+			hasOnly("second")
+			if err := g.Stop(0); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }

@@ -258,9 +258,8 @@ func hangUp(t *testing.T) {
 }
 
 func TestEmptyFlagsAreLogged(t *testing.T) {
-	a := launch(t, "-name", "a", "-keys", "", "-voters", "", "-voters-file", "")
+	a := launch(t, "-name", "a", "-voters", "", "-voters-file", "")
 	a.line(`.*-voters-file is empty.*`)
-	a.line(`.*-keys is empty, so traffic is not encrypted.*`)
 	a.line(`.*-voters is empty, so the node never has quorum.*`)
 	launch(t, "-name", "b", "-join", "").line(`.*-join is empty, so the node has no seeds.*`)
 }
@@ -270,19 +269,25 @@ func TestNetworksAreReadAsPeopleWriteThem(t *testing.T) {
 	launch(t, "-name", "a", "-networks", "10.0.0.0/8, 127.0.0.1,").line(`a listens on \S+`)
 }
 
-// Secrets of Docker and Kubernetes can be read by everybody. What tells them from a careless file is that their mount
-// is read-only.
-func TestMountsThatAreReadOnlyAreKnown(t *testing.T) {
-	if isReadOnly(t.TempDir()) {
-		t.Error("a folder in which we write is read-only")
+func TestAnEmptyKeysFlagIsAUsageError(t *testing.T) {
+	for _, args := range [][]string{{"agent", "-listen", "127.0.0.1:0"}, {"members", "127.0.0.1:1"}, {"forget", "127.0.0.1:1", "a"}} {
+		if code, _, errs := runs(t, append(args, "-keys", "")...); code != exitUsage || !strings.Contains(errs, "unset variable") {
+			t.Errorf("%q exits with %d: %s", args, code, errs)
+		}
 	}
-	mounts, _ := os.ReadFile("/proc/self/mounts")
-	found := regexp.MustCompile(`(?m)^\S+ (/\S+) \S+ ro,`).FindSubmatch(mounts)
-	if found == nil {
-		t.Skip("no mount here is read-only")
-	}
-	if !isReadOnly(string(found[1])) {
-		t.Errorf("%s is not read-only", found[1])
+}
+
+func TestAKeyInPlaceOfItsFileIsNotPrinted(t *testing.T) {
+	const key = "q1W2e3/4t5Y6u7i8o9p0aA=="
+	for _, given := range []string{key, "# ours\n" + key + "\n", key + "," + oldKey} {
+		for _, args := range [][]string{
+			{"agent", "-keys"}, {"agent", "-keys", "keys"}, {"doctor", "127.0.0.1:1", "-keys"}, {"keys"}, {"keygen"}, {"rotate", "1"},
+		} {
+			code, out, errs := runs(t, append(args, given)...)
+			if code == exitOK || strings.Contains(out+errs, key[:6]) || !strings.Contains(errs, "looks like a key") {
+				t.Errorf("%q exits with %d: %s%s", args, code, out, errs)
+			}
+		}
 	}
 }
 

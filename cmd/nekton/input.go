@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 )
 
-// maxInput is the size limit of a key file or a scenario, in bytes. Without it, a wrong path could exhaust the memory.
+// maxInput is the size limit of a scenario, in bytes. Without it, a wrong path could exhaust the memory.
 const maxInput = 64 << 20
 
 var errInputTooLarge = fmt.Errorf("exceeds the limit of %d MiB", maxInput>>20)
@@ -32,15 +34,23 @@ func readAll(file *os.File) ([]byte, error) {
 }
 
 // read reads what the user has named, until ctx ends: it may be a terminal, or a pipe to which nobody writes.
-func read(ctx context.Context, all func() ([]byte, error)) ([]byte, error) {
-	var text []byte
+func read[T any](ctx context.Context, all func() (T, error)) (none T, _ error) {
+	var content T
 	var err error
 	done := make(chan struct{})
-	go func() { defer close(done); text, err = all() }()
+	go func() { defer close(done); content, err = all() }()
 	select {
 	case <-done:
-		return text, err
+		return content, err
 	case <-ctx.Done():
-		return nil, errInterrupted
+		return none, errInterrupted
 	}
+}
+
+// withoutPath strips the operation and path from a file error, for a message that names the file itself.
+func withoutPath(err error) error {
+	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+		return pathErr.Err
+	}
+	return err
 }

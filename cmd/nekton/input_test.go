@@ -19,8 +19,11 @@ func TestKeyAndScenarioFilesHaveASizeLimit(t *testing.T) {
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, 64<<20)); err != nil {
 		t.Fatal(err)
 	}
-	if text, err := readFile(large); err != nil || len(text) != 64<<20 || checkKeyFile(large) != nil {
+	if text, err := readFile(large); err != nil || len(text) != 64<<20 {
 		t.Errorf("a file at the limit is rejected after %d bytes: %v", len(text), err)
+	}
+	if _, err := readKeys(t.Context(), large); err == nil || !strings.Contains(err.Error(), "line 1") {
+		t.Errorf("a key file at the limit is not parsed: %v", err)
 	}
 	if err := os.Truncate(large, 64<<20+1); err != nil {
 		t.Fatal(err)
@@ -42,7 +45,7 @@ func TestKeysAreReadFromAPipe(t *testing.T) {
 	defer r.Close()
 	fmt.Fprintln(w, newKey())
 	w.Close()
-	if _, keys, err := readKeys(t.Context(), fmt.Sprint("/dev/fd/", r.Fd())); err != nil || len(keys) != 1 {
+	if keys, err := readKeys(t.Context(), fmt.Sprint("/dev/fd/", r.Fd())); err != nil || len(keys) != 1 {
 		t.Errorf("got %d keys: %v", len(keys), err)
 	}
 }

@@ -37,7 +37,7 @@ func (c *command) asking(ctx context.Context, help string, more operands) (from 
 
 // askingWith is asking for a command that says which keys it takes.
 func (c *command) askingWith(ctx context.Context, whichKeys, help string, more operands) (from *source, words []string, err error) {
-	keys := c.String("keys", "", "`file` with the keys for an encrypted cluster")
+	keys := c.keysFlag("`file` with the keys for an encrypted cluster")
 	from = new(source)
 	c.Func("label", "the cluster's `label`; says that it uses memberlist's wire protocol, even if empty", func(label string) error {
 		from.label = &label
@@ -55,7 +55,7 @@ func (c *command) askingWith(ctx context.Context, whichKeys, help string, more o
 		return nil, nil, usageError{errors.New("HOST:PORT is empty; check for an unset variable")}
 	}
 	if *keys != "" {
-		if _, from.cfg.Keys, err = readKeys(ctx, *keys); err != nil {
+		if from.cfg.Keys, err = readKeys(ctx, *keys); err != nil {
 			return nil, nil, err
 		}
 	}

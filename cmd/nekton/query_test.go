@@ -27,7 +27,7 @@ func TestAskACluster(t *testing.T) {
 	if err := os.WriteFile(keys, []byte("MDEyMzQ1Njc4OWFiY2RlZg==\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, secret, err := readKeys(t.Context(), keys)
+	secret, err := readKeys(t.Context(), keys)
 	if err != nil {
 		t.Fatal(err)
 	}

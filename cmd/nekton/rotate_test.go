@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/keyfile"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -44,7 +45,7 @@ func TestRotateTakesTheStepsInOrder(t *testing.T) {
 			} {
 				before, _ := os.ReadFile(name)
 				code, out, errs := runs(t, "rotate", step.number, name)
-				after, keys, err := readKeys(t.Context(), name)
+				after, keys, err := keyfile.Read(name)
 				var got []string
 				for _, key := range keys {
 					text := base64.StdEncoding.EncodeToString(key)
@@ -71,13 +72,12 @@ func TestRotateDisturbsNoNode(t *testing.T) {
 		var network nektontest.Network
 		var nodes []*nekton.Node
 		for _, host := range []string{"a", "b", "c"} {
-			text, keys, _ := readKeys(t.Context(), name)
-			node, err := nekton.Start(nekton.Config{Name: host, Join: []string{"a"}, Keys: keys, Network: network.Host(host), Logger: quiet()})
+			config := nekton.Config{Name: host, Join: []string{"a"}, KeyFile: name, Network: network.Host(host), Logger: quiet()}
+			node, err := nekton.Start(config)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer node.Kill()
-			go (&keyFile{name: name, used: text}).follow(t.Context(), nil, node, quiet())
 			nodes = append(nodes, node)
 			time.Sleep(1330 * time.Millisecond)
 		}
@@ -103,7 +103,7 @@ func TestRotateKeepsLinkAndMode(t *testing.T) {
 			t.Fatal("cannot prepare the file")
 		}
 		code, _, errs := runs(t, "rotate", "1", link)
-		_, keys, _ := readKeys(t.Context(), name)
+		keys, _ := readKeys(t.Context(), name)
 		info, _ := os.Stat(name)
 		if files, _ := os.ReadDir(filepath.Dir(name)); code != exitOK || len(keys) != 2 || info.Mode() != 0o440 || len(files) != 1 {
 			t.Errorf("exits with %d, and leaves %d keys with mode %v in %v: %s", code, len(keys), info.Mode(), files, errs)

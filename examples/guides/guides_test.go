@@ -198,15 +198,11 @@ func TestKeysProbesAndVoterChanges(t *testing.T) {
 	if err := os.WriteFile(file, []byte("q1w2e3r4t5y6u7i8o9p0aA==\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	keys, err := loadKeys(file)
-	if err != nil || len(keys) != 1 {
-		t.Fatalf("%d keys, %v", len(keys), err)
-	}
 	synctest.Test(t, func(t *testing.T) {
 		muxes := map[string]*http.ServeMux{"a": {}, "b": {}, "c": {}}
 		checks := map[string]error{"b": errors.New("the database is down")}
 		c := nektontest.NewCluster(t, func(config nekton.Config) (*nekton.Node, error) {
-			config.Keys = keys
+			config.KeyFile = file
 			return startWithProbes(config, func(context.Context) error { return checks[config.Name] }, muxes[config.Name])
 		}, "a", "b", "c")
 		time.Sleep(10 * time.Second)

@@ -3,21 +3,11 @@ package guides
 import (
 	"context"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/status"
 )
-
-// loadKeys reads a key file for Config.Keys or Node.SetKeys.
-func loadKeys(file string) ([][]byte, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	return nekton.ParseKeys(text)
-}
 
 // startWithProbes starts a node that is ready only while check passes, and serves /cluster/live and /cluster/ready on mux.
 func startWithProbes(config nekton.Config, check func(context.Context) error, mux *http.ServeMux) (*nekton.Node, error) {

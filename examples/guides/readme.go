@@ -8,11 +8,12 @@ import (
 )
 
 // overview is the first code of the README.
-func overview(ctx context.Context, log *log.Logger, name, addr string, seeds []string, role string) error {
+func overview(ctx context.Context, log *log.Logger, name, addr, keyFile string, seeds []string, role string) error {
 	node, err := nekton.Start(nekton.Config{
 		Name: name, Listen: addr, Join: seeds,
-		Values: map[string]any{"role": role}, // Every member can read these.
-		Voters: []string{"a", "b", "c"},      // Two of these are a quorum.
+		KeyFile: keyFile,                      // "nekton keygen" creates it.
+		Values:  map[string]any{"role": role}, // Every member can read these.
+		Voters:  []string{"a", "b", "c"},      // Two of these are a quorum.
 	})
 	if err != nil {
 		return err

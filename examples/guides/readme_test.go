@@ -5,6 +5,8 @@ package guides
 import (
 	"context"
 	"log"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -17,10 +19,14 @@ func TestTheOverviewShowsMembersValuesAndQuorum(t *testing.T) {
 	var nodes sync.WaitGroup
 	defer nodes.Wait()
 	addrs := freeAddrs(t, 2)
+	keyFile := filepath.Join(t.TempDir(), "keys")
+	if err := os.WriteFile(keyFile, []byte("q1w2e3r4t5y6u7i8o9p0aA==\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	start := func(name, addr, role string, out *testkit.Log) (stop func()) {
 		ctx, stop := context.WithCancel(t.Context())
 		nodes.Go(func() {
-			if err := overview(ctx, log.New(out, "", 0), name, addr, addrs, role); err != nil {
+			if err := overview(ctx, log.New(out, "", 0), name, addr, keyFile, addrs, role); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		})

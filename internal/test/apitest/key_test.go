@@ -4,10 +4,13 @@ package apitest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +19,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/test/testkit"
+	"github.com/nekton-go/nekton/report"
 )
 
 var old, fresh = bytes.Repeat([]byte{1}, 32), bytes.Repeat([]byte{2}, 16)
@@ -120,7 +124,6 @@ func TestTheLogTellsWhatIsOddAboutKeys(t *testing.T) {
 			{"another key, and clear traffic still", [][]byte{other, nil}, []string{takes}},
 			{"the third step", [][]byte{random}, nil},
 			{"a key that nobody has filled", [][]byte{make([]byte, 32)}, []string{filled}},
-			{"a variable that is not set", [][]byte{random, []byte("")}, []string{takes}},
 			{"hex that was not decoded", [][]byte{[]byte("00112233445566778899aabbccddeeff")}, []string{text}},
 			{"hex that was taken for base64", hex, []string{digits}},
 		} {
@@ -275,11 +278,60 @@ func TestAKeyMayGoWhileAQuestionIsOpen(t *testing.T) {
 	})
 }
 
-// An empty key alone may be from a variable that is not set. It does not switch encryption off.
-func TestAnEmptyKeyAloneIsRefused(t *testing.T) {
+// An empty key may be from a variable that is not set. It does not switch encryption off.
+func TestAnEmptyKeyIsRefused(t *testing.T) {
 	virtual(t, 1, func(c *nekton.Config) { c.Keys = [][]byte{old} }, func(c *cluster) {
-		if err := c.nodes[0].SetKeys([]byte("")); err == nil {
-			c.Error("the node sends in clear now")
+		for _, keys := range [][][]byte{{{}}, {nil}, {{}, old}, {old, {}}, {nil, old, {}}} {
+			if err := c.nodes[0].SetKeys(keys...); !errors.Is(err, nekton.ErrConfig) {
+				c.Errorf("SetKeys(%x): %v", keys, err)
+			}
+			if _, err := nekton.Start(nekton.Config{Keys: keys, Network: c.Host("other")}); !errors.Is(err, nekton.ErrConfig) {
+				c.Errorf("Start with %x: %v", keys, err)
+			}
 		}
 	})
+}
+
+func TestNodesFollowTheirKeyFile(t *testing.T) {
+	const first, second = "q1w2e3r4t5y6u7i8o9p0aA==\n", "Z1w2e3r4t5y6u7i8o9p0aA==\n"
+	file := filepath.Join(t.TempDir(), "keys")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("none\n")
+	virtual(t, 3, func(c *nekton.Config) { c.KeyFile = file }, func(c *cluster) {
+		for _, text := range []string{"none\n" + first, first + "none\n", first, first + second, second + first, second} {
+			write(text)
+			time.Sleep(3 * time.Second)
+		}
+		if !c.all(3) || c.log.Count("rejected") > 0 || c.log.Count("key file reloaded") != 3*6 {
+			c.Errorf("the nodes have not followed undisturbed:\n%s", &c.log)
+		}
+		client := nekton.Config{KeyFile: file, Network: c.Host("client")}
+		if _, err := client.Inspect(c.Context(), "n1", report.Question{}); err != nil {
+			c.Error(err)
+		}
+		write(first)
+		if _, err := client.Inspect(c.Context(), "n1", report.Question{}); !errors.Is(err, nekton.ErrRefused) {
+			c.Errorf("a query with the removed key: %v", err)
+		}
+	})
+}
+
+func TestStartRefusesAnUnusableKeyFile(t *testing.T) {
+	const key = "q1W2e3r4t5y6u7i8o9p0aA=="
+	dir := t.TempDir()
+	for want, config := range map[string]nekton.Config{
+		filepath.Join(dir, "missing"): {KeyFile: filepath.Join(dir, "missing")},
+		"is a directory":              {KeyFile: dir},
+		"either Keys or KeyFile":      {KeyFile: dir, Keys: [][]byte{old}},
+		"looks like a key":            {KeyFile: key},
+	} {
+		_, err := nekton.Start(config)
+		if text := fmt.Sprint(err, config); !errors.Is(err, nekton.ErrConfig) || !strings.Contains(text, want) || strings.Contains(text, key) {
+			t.Errorf("want %q, got %s", want, text)
+		}
+	}
 }

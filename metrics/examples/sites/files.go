@@ -12,20 +12,11 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/types"
 )
 
 // byteOrderMark is what some editors on Windows put at the start of a file.
 const byteOrderMark = "\uFEFF"
-
-func readKeys(file string) ([][]byte, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	return nekton.ParseKeys(text)
-}
 
 func readCluster(file string) (cluster map[types.NodeId]types.NodeUpdate, err error) {
 	text, err := os.ReadFile(file)

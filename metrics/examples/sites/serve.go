@@ -88,11 +88,7 @@ func configure(o options) (*keeper, error) {
 	if _, isListed := cluster[id]; !isListed {
 		return nil, fmt.Errorf("%s has no node %q", o.clusterFile, id)
 	}
-	keys, err := readKeys(o.keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("-keys: %w", err)
-	}
-	node, err := newNode(id, cluster, keys, slog.Default())
+	node, err := newNode(id, cluster, keySource{file: o.keyFile}, slog.Default())
 	if err != nil {
 		return nil, err
 	}

@@ -38,19 +38,17 @@ func tellStory(firstPort int, o options) {
 	d.play()
 }
 
-func storyKeys(file string) [][]byte {
+func storyKeys(file string) keySource {
 	if file == "" {
 		key := make([]byte, 32)
 		_, err := rand.Read(key)
 		check(err)
-		return [][]byte{key}
+		return keySource{list: [][]byte{key}}
 	}
-	keys, err := readKeys(file)
-	check(err)
-	return keys
+	return keySource{file: file}
 }
 
-func newDemo(cluster map[types.NodeId]types.NodeUpdate, keys [][]byte) *demo {
+func newDemo(cluster map[types.NodeId]types.NodeUpdate, keys keySource) *demo {
 	d := &demo{cluster: cluster, crashed: map[types.NodeId]bool{}, registry: prometheus.NewRegistry()}
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	for _, id := range slices.Sorted(maps.Keys(cluster)) {

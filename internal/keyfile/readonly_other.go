@@ -1,6 +1,6 @@
 //go:build !linux
 
-package main
+package keyfile
 
 // isReadOnly is for containers, which run on Linux.
 func isReadOnly(string) bool { return false }

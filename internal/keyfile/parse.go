@@ -1,0 +1,101 @@
+package keyfile
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/nekton-go/nekton/internal/seal"
+)
+
+// Parse is nekton.ParseKeys, which documents the format.
+func Parse(text []byte) (keys [][]byte, err error) {
+	for i, line := range strings.Split(string(text), "\n") {
+		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
+		line = strings.TrimSpace(line)
+		if line == "" {
+			continue
+		}
+		key, err := parseKey(line)
+		if err != nil {
+			return nil, fmt.Errorf("line %d %w", i+1, err)
+		}
+		keys = append(keys, key)
+		keys = append(keys, keysAfterComment(comment)...)
+	}
+
+	if len(keys) == 0 {
+		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
+			return nil, fmt.Errorf("line 1 %w", errLineEnds)
+		}
+		return nil, errors.New("no keys found; want one base64 key per line")
+	}
+	if !slices.ContainsFunc(keys, func(key []byte) bool { return len(key) > 0 }) {
+		return [][]byte{}, nil
+	}
+	return keys, nil
+}
+
+// keysAfterComment returns the keys that bare CR line ends hide in the comment after a key. Other files with such line ends are rejected,
+// but releases accept these, so they have to stay readable.
+func keysAfterComment(comment string) (keys [][]byte) {
+	for _, line := range strings.Split(comment, "\r")[1:] {
+		line, _, _ = strings.Cut(line, "#")
+		if key, err := parseKey(strings.TrimSpace(line)); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// parseKey parses one key. The error text continues a sentence that starts with "line N".
+func parseKey(line string) ([]byte, error) {
+	if strings.EqualFold(line, "none") {
+		return nil, nil
+	}
+	key, err := base64.StdEncoding.DecodeString(line)
+	if err != nil {
+		standard := strings.NewReplacer("-", "+", "_", "/").Replace(line)
+		key, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(standard, "="))
+	}
+
+	switch {
+	case err == nil && validLength(key):
+		return key, nil
+	case isHex(line):
+		return nil, errors.New("is written in hex; want base64, as from openssl rand -base64 32")
+	case strings.Contains(line, "\r") && isText(line):
+		return nil, errLineEnds
+	case err == nil:
+		return nil, fmt.Errorf("has a key of %d bytes; want 16, 24 or 32", len(key))
+	case strings.HasPrefix(line, "-----BEGIN"):
+		return nil, errors.New("is a PEM header; want random bytes in base64")
+	case isUTF16(line):
+		return nil, errors.New("is UTF-16 text; save the file as UTF-8")
+	case !isText(line):
+		return nil, errors.New("is binary data; encode the key in base64")
+	}
+	if at := strings.IndexFunc(line, seal.IsNotBase64); at >= 0 {
+		return nil, fmt.Errorf("is not base64 at character %d; want one key per line and nothing else", utf8.RuneCountInString(line[:at])+1)
+	}
+	return nil, errors.New("is not base64; the key may be truncated")
+}
+
+var errLineEnds = errors.New("contains carriage returns; save the file with LF or CRLF line endings")
+
+func validLength(key []byte) bool { return len(key) == 16 || len(key) == 24 || len(key) == 32 }
+
+func isHex(line string) bool { return len(line) >= 32 && strings.Trim(line, seal.HexDigits) == "" }
+
+// isUTF16 reports whether a line starts with a UTF-16 byte order mark, or is text interleaved with zero bytes.
+func isUTF16(s string) bool {
+	return strings.HasPrefix(s, "\xff\xfe") || strings.HasPrefix(s, "\xfe\xff") || !isText(s) && isText(strings.ReplaceAll(s, "\x00", ""))
+}
+
+// isText reports whether s has no control characters and is valid UTF-8.
+func isText(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' })
+}
