@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/base64"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/keyfile"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 )
 
@@ -93,7 +96,96 @@ func TestRotateDisturbsNoNode(t *testing.T) {
 	})
 }
 
-func TestRotateKeepsLinkAndMode(t *testing.T) {
+// A failingFile is a file in memory whose process ends after a number of changed bytes.
+type failingFile struct {
+	text []byte
+	left int
+}
+
+func (f *failingFile) WriteAt(b []byte, offset int64) (int, error) {
+	n := min(len(b), f.left)
+	f.left -= n
+	f.text = append(f.text, make([]byte, max(0, int(offset)+n-len(f.text)))...)
+	if copy(f.text[offset:], b[:n]) < len(b) {
+		return n, io.ErrShortWrite
+	}
+	return n, nil
+}
+
+func (f *failingFile) Truncate(size int64) error {
+	if f.left == 0 {
+		return io.ErrShortWrite
+	}
+	f.text = f.text[:size]
+	return nil
+}
+
+func (*failingFile) Sync() error { return nil }
+
+// Each step is ended after each byte. A node that reads the file then has the keys from before or after the step, and the step can be
+// repeated.
+func TestAnInterruptedStepLosesNoKey(t *testing.T) {
+	// meaning returns the key that encrypts, followed by all keys that decrypt.
+	meaning := func(text string) []string {
+		keys, err := nekton.ParseKeys([]byte(text))
+		if err != nil {
+			t.Fatalf("%v in\n%s", err, text)
+		}
+		var list []string
+		for _, key := range keys {
+			list = append(list, string(key))
+		}
+		return append(list[:min(1, len(list))], slices.Compact(slices.Sorted(slices.Values(list)))...)
+	}
+	for _, text := range []string{
+		oldKey, "none\n", oldKey + "\nnone\n", "\ufeff" + oldKey + " # May\r\n\r\n# ours\r\n  " + olderKey + "\r\n# end",
+	} {
+		for step := 1; step <= 3; step++ {
+			next := parseRotation(text).next()
+			before, after := meaning(text), meaning(next)
+			for limit := 0; ; limit++ {
+				file := &failingFile{text: []byte(text), left: limit}
+				err := rewriteKeyFile(file, text, next)
+				left := string(file.text)
+				if err == nil {
+					testkit.Expect(t, "the text", left, next)
+					break
+				}
+
+				got, r := meaning(left), parseRotation(left)
+				isTaken := r.done == step%3
+				if isTaken && !slices.Equal(got, after) || !isTaken && r.done != step-1 {
+					t.Fatalf("step %d has ended after %d bytes, and counts as step %d:\n%s", step, limit, r.done, left)
+				}
+				if !slices.Equal(got, before) && !slices.Equal(got, after) && step != 3 {
+					t.Fatalf("step %d has ended after %d bytes, and has left other keys:\n%s", step, limit, left)
+				}
+				if step > 1 && !isTaken && !slices.Equal(meaning(r.next()), after) || step == 3 && got[0] != after[0] {
+					t.Fatalf("step %d has ended after %d bytes, and cannot be repeated:\n%s", step, limit, left)
+				}
+			}
+			text = next
+		}
+	}
+}
+
+func TestOnlyOneRotationChangesAFile(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files are not locked there")
+	}
+	name := keyFileWith(t, oldKey)
+	other, err := openToRewrite(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	if code, _, errs := runs(t, "rotate", "1", name); code != exitFailed || !strings.Contains(errs, "another process") {
+		t.Errorf("exits with %d: %s", code, errs)
+	}
+}
+
+// A bind mount and an ACL belong to the file, and not to its name.
+func TestRotateKeepsTheFileAndItsMode(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("files have no modes there")
 	}
@@ -102,9 +194,13 @@ func TestRotateKeepsLinkAndMode(t *testing.T) {
 		if os.Chmod(name, 0o440) != nil || os.Symlink(name, link) != nil {
 			t.Fatal("cannot prepare the file")
 		}
+		before, _ := os.Stat(name)
 		code, _, errs := runs(t, "rotate", "1", link)
 		keys, _ := readKeys(t.Context(), name)
 		info, _ := os.Stat(name)
+		if !os.SameFile(before, info) {
+			t.Error("the file was replaced")
+		}
 		if files, _ := os.ReadDir(filepath.Dir(name)); code != exitOK || len(keys) != 2 || info.Mode() != 0o440 || len(files) != 1 {
 			t.Errorf("exits with %d, and leaves %d keys with mode %v in %v: %s", code, len(keys), info.Mode(), files, errs)
 		}
