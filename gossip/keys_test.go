@@ -41,6 +41,9 @@ func TestKeysAreIntroducedAndRotatedInARunningCluster(t *testing.T) {
 				if got := s.nodes["e1"].GetStoreKeyValue("step")[g.NodeId()].Value; got != step {
 					s.Errorf("in step %d, %s publishes %v", step, name, got)
 				}
+				if a, _ := g.Inspect(s.Context(), "", report.Question{}); int(a.EncryptionStep) != min(step+1, 3) {
+					s.Errorf("in step %d, %s reports the step %d", step, name, a.EncryptionStep)
+				}
 			}
 		}
 		s.expect(s.log.String(), "accepting unencrypted", "!rejected", "!member failed")
