@@ -80,7 +80,9 @@ func TestDoctorKnowsDomains(t *testing.T) {
 func fetch(h http.Handler, path string) string {
 	time.Sleep(3 * time.Second) // answers are cached
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest("GET", "http://127.0.0.1"+path, nil))
+	r := httptest.NewRequest("GET", "http://127.0.0.1"+path, nil)
+	r.RemoteAddr = "127.0.0.1:40000"
+	h.ServeHTTP(w, r)
 	return fmt.Sprint(w.Code, " ", w.Body)
 }
 

@@ -69,21 +69,20 @@ func TestAProbeDoesNotOvertakeServe(t *testing.T) {
 	})
 }
 
-func TestTheStrictProbeFailsOnlyWhereNoKeyHasEverWorked(t *testing.T) {
+func TestTheProbeFailsOnlyWhereNoKeyHasEverWorked(t *testing.T) {
 	playWorking(t, func(w *world) {
 		w.setBroken(true, "f", "g")
 		w.Start("g")
 		time.Sleep(2 * maxSettle)
 		for range 200 { // through its exclusion and the next attempt
-			w.expectProbe("g", "/serving?strict", false)
-			w.expectProbe("g", "/serving", true)
-			w.expectProbe("f", "/serving?strict", true)
+			w.expectProbe("g", "/serving", false)
+			w.expectProbe("f", "/serving", true)
 			time.Sleep(time.Second)
 		}
 		w.setBroken(false, "g")
 		w.await("its return", 2*probation, func() bool { return !w.isExcluded("g") })
 		time.Sleep(ttl)
-		w.expectProbe("g", "/serving?strict", true)
+		w.expectProbe("g", "/serving", true)
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 
 func TestNoRouteReadsARequestBody(t *testing.T) {
 	const upload = "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"file\"\r\n\r\ncontent\r\n--x--\r\n"
-	handler := status.Handler(healthy("a", "b"))
+	handler := status.Handler(healthy("a", "b"), "localhost")
 	for _, route := range []string{"", "live", "ready", "serving", "report.json", "cluster.json", "member.json?name=a", "key.json?key=k"} {
 		body := strings.NewReader(upload)
 		r := httptest.NewRequest(http.MethodGet, "http://localhost/"+route, body)

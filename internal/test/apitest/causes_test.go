@@ -70,7 +70,7 @@ func TestASurvivorIsBlamedOnlyIfThePeersAbsenceIsUnexplained(t *testing.T) {
 					c.Errorf("got %+v, want %q", found, want)
 				}
 				dashboard := httptest.NewRecorder()
-				status.Handler(c.nodes[0]).ServeHTTP(dashboard, httptest.NewRequest("GET", "http://localhost/cluster.json", nil))
+				status.Handler(c.nodes[0], "localhost").ServeHTTP(dashboard, httptest.NewRequest("GET", "http://localhost/cluster.json", nil))
 				for _, text := range []string{fmt.Sprint(found), dashboard.Body.String()} {
 					if strings.Contains(text, "network partition") != test.partition {
 						c.Errorf("a partition is possible: %v, but got %s", test.partition, text)

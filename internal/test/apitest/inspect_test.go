@@ -136,7 +136,8 @@ func TestAQueryDialsOnlyWhatTheProtocolWould(t *testing.T) {
 		client := nekton.Config{Network: ofClient, Join: []string{seed}, Networks: networks}
 		for _, source := range []misled{{n, append([]string{gone, "10.0.0.1:22"}, forbidden...)}, {client, forbidden}} {
 			w := httptest.NewRecorder()
-			if status.Handler(source).ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/cluster.json", nil)); w.Code != 200 {
+			page := status.Handler(source, "localhost")
+			if page.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/cluster.json", nil)); w.Code != 200 {
 				c.Errorf("%d %s", w.Code, w.Body)
 			}
 		}

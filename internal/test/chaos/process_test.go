@@ -156,7 +156,7 @@ func (p *process) start(c nekton.Config) (err error) {
 	if p.current, err = nekton.Start(c); err != nil {
 		return err
 	}
-	p.node, p.leases, p.status = currentNode{p.current}, lease.New(p.current), status.Handler(p.current)
+	p.node, p.leases, p.status = currentNode{p.current}, lease.New(p.current), status.Handler(p.current, "localhost")
 	for topic, handler := range p.handlers() {
 		p.current.Handle(topic, handler)
 	}

@@ -62,7 +62,7 @@ func TestADistantVoterIsAProblemOnlyIfItThreatensTheProbes(t *testing.T) {
 
 // headline returns the verdict of a node's dashboard, once it has confirmed its findings.
 func (w *world) headline(name string) string {
-	page := status.Handler(w.nodes[name])
+	page := status.Handler(w.nodes[name], "localhost")
 	var view struct{ Headline string }
 	for range 3 {
 		response := httptest.NewRecorder()

@@ -95,7 +95,7 @@ func configure(o options) (*keeper, error) {
 	return &keeper{node: node, cluster: cluster, file: o.mapFile, logger: slog.With("node", id)}, nil
 }
 
-// monitoring serves /metrics, the dashboard and the probes.
+// monitoring serves /metrics and the probes, and over loopback the dashboard.
 func monitoring(registry *prometheus.Registry, node *gossip.Node) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
