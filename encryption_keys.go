@@ -25,9 +25,14 @@ func ParseKeys(text []byte) (keys [][]byte, err error) {
 // next: (old, new), (new, old) and (new). To enable encryption, do the same with a nil old key, which stands for plaintext. The node logs a
 // warning if the new list makes it accept or send unencrypted traffic. With [Config.KeyFile], the list applies until the file changes.
 //
-// The error is [ErrConfig] if a key is invalid, or is empty but not nil, as from an unset variable. The keys are then unchanged.
+// The error is [ErrConfig] if a key is invalid, or is empty but not nil, as from an unset variable. It is also that if the list would let
+// any host in: a node that is not on loopback accepts plaintext only with [Config.Networks]. After an error, the keys are unchanged.
 func (n *Node) SetKeys(keys ...[]byte) error {
-	if err := n.keys.SetList(keys); err != nil {
+	err := n.config.checkExposure(keys)
+	if err == nil {
+		err = n.keys.SetList(keys)
+	}
+	if err != nil {
 		return fmt.Errorf("nekton: set keys: %w: %w", ErrConfig, err)
 	}
 	n.keyLog.NoteChange(n.config.Logger, keys)

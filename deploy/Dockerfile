@@ -1,7 +1,8 @@
 # An image that contains only the nekton command. Build it from the root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t nekton .
-#   docker run --rm nekton version
+#   docker run --rm -v keys:/etc/nekton nekton keygen /etc/nekton/keys
+#   docker run --rm -v keys:/etc/nekton:ro nekton
 #
 # With --target worker, the image contains examples/shards instead, which stands for your application.
 #
@@ -28,4 +29,4 @@ COPY --from=build --chown=65532:65532 /empty /etc/nekton
 USER 65532:65532
 EXPOSE 7946/tcp 7946/udp 8080/tcp
 ENTRYPOINT ["/nekton"]
-CMD ["agent", "-metrics", ":8080"]
+CMD ["agent", "-keys", "/etc/nekton/keys", "-metrics", ":8080"]

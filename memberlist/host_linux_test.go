@@ -60,7 +60,7 @@ func starters(t *testing.T) map[string]func() string {
 	silent := slog.New(slog.DiscardHandler)
 	return map[string]func() string{
 		"package nekton": func() string {
-			node, err := nekton.Start(nekton.Config{Name: "a", Listen: ":7001", Logger: silent})
+			node, err := nekton.Start(nekton.Config{Name: "a", Listen: ":7001", Keys: [][]byte{make([]byte, 16)}, Logger: silent})
 			check(err)
 			t.Cleanup(node.Kill)
 			return node.Members()[0].Addr.Addr().String()

@@ -9,7 +9,7 @@ import (
 )
 
 func Example() {
-	node, err := nekton.Start(nekton.Config{Join: []string{"10.0.0.7"}})
+	node, err := nekton.Start(nekton.Config{Join: []string{"10.0.0.7"}, KeyFile: "keys"})
 	if err != nil {
 		log.Fatal(err)
 	}

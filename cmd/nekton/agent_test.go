@@ -270,7 +270,7 @@ func TestNetworksAreReadAsPeopleWriteThem(t *testing.T) {
 }
 
 func TestAnEmptyKeysFlagIsAUsageError(t *testing.T) {
-	for _, args := range [][]string{{"agent", "-listen", "127.0.0.1:0"}, {"members", "127.0.0.1:1"}, {"forget", "127.0.0.1:1", "a"}} {
+	for _, args := range [][]string{{"agent", "-listen", "127.0.0.1:0"}, {"members", "127.0.0.1:0"}, {"forget", "127.0.0.1:0", "a"}} {
 		if code, _, errs := runs(t, append(args, "-keys", "")...); code != exitUsage || !strings.Contains(errs, "unset variable") {
 			t.Errorf("%q exits with %d: %s", args, code, errs)
 		}
@@ -281,7 +281,7 @@ func TestAKeyInPlaceOfItsFileIsNotPrinted(t *testing.T) {
 	const key = "q1W2e3/4t5Y6u7i8o9p0aA=="
 	for _, given := range []string{key, "# ours\n" + key + "\n", key + "," + oldKey} {
 		for _, args := range [][]string{
-			{"agent", "-keys"}, {"agent", "-keys", "keys"}, {"doctor", "127.0.0.1:1", "-keys"}, {"keys"}, {"keygen"}, {"rotate", "1"},
+			{"agent", "-keys"}, {"agent", "-keys", "keys"}, {"doctor", "127.0.0.1:0", "-keys"}, {"keys"}, {"keygen"}, {"rotate", "1"},
 		} {
 			code, out, errs := runs(t, append(args, given)...)
 			if code == exitOK || strings.Contains(out+errs, key[:6]) || !strings.Contains(errs, "looks like a key") {

@@ -287,7 +287,7 @@ func TestTheImageFits(t *testing.T) {
 	if goversion.Compare("go"+string(has), "go"+string(needs)) < 0 {
 		t.Errorf("the Dockerfile has Go %s, and the command needs %s", has, needs)
 	}
-	for _, want := range []string{"EXPOSE 7946/tcp 7946/udp 8080/tcp", `CMD ["agent", "-metrics", ":8080"]`} {
+	for _, want := range []string{"EXPOSE 7946/tcp 7946/udp 8080/tcp", `CMD ["agent", "-keys", "/etc/nekton/keys", "-metrics", ":8080"]`} {
 		if !strings.Contains(string(deployed(t, "Dockerfile")), want) {
 			t.Errorf("the Dockerfile has no %s", want)
 		}

@@ -18,11 +18,12 @@ import (
 
 func main() {
 	name, listen := flag.String("name", "a", "a, b or c"), flag.String("listen", ":7946", "UDP and TCP address")
+	keyFile := flag.String("keys", "", "key `file` from nekton keygen, which peers on other hosts need")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	node, err := nekton.Start(nekton.Config{
-		Name: *name, Listen: *listen, Join: flag.Args(),
+		Name: *name, Listen: *listen, KeyFile: *keyFile, Join: flag.Args(),
 		Values: map[string]any{"pid": os.Getpid()}, // metadata that every member can read
 		Voters: []string{"a", "b", "c"},            // two of these are a quorum
 	})

@@ -97,10 +97,11 @@ func (l *limiter) follow(ctx context.Context) {
 
 func main() {
 	listen, address := flag.String("listen", "", "`address` for cluster traffic"), flag.String("http", ":8080", "`address` for HTTP clients")
+	keyFile := flag.String("keys", "", "key `file` from nekton keygen, which peers on other hosts need")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	node, err := nekton.Start(nekton.Config{Listen: *listen, Join: flag.Args()})
+	node, err := nekton.Start(nekton.Config{Listen: *listen, KeyFile: *keyFile, Join: flag.Args()})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -41,9 +41,10 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	listen := flag.String("listen", "", "address to listen on")
+	keyFile := flag.String("keys", "", "key `file` from nekton keygen, which peers on other hosts need")
 	flag.Parse()
 	c := &cache{data: map[string]string{"user/17": "Ada", "user/18": "Grace"}}
-	node, err := nekton.Start(nekton.Config{Listen: *listen, Join: flag.Args(), Handlers: map[string]nekton.Handler{
+	node, err := nekton.Start(nekton.Config{Listen: *listen, KeyFile: *keyFile, Join: flag.Args(), Handlers: map[string]nekton.Handler{
 		"invalidate": {Func: func(m nekton.Message) ([]byte, error) {
 			c.drop(string(m.Body))
 			fmt.Printf("%s invalidated %s\n", m.From, m.Body)

@@ -88,7 +88,7 @@ func TestKeysChangeWhileTheClusterRuns(t *testing.T) {
 func TestTheLogTellsWhatIsOddAboutKeys(t *testing.T) {
 	const (
 		empty, clear, takes = "encryption is disabled: ", "sending and accepting unencrypted traffic",
-			"accepting unencrypted traffic from any host"
+			"accepting unencrypted traffic: a key"
 		filled, text, digits = "all bytes are equal", "text instead of random bytes", "32 hex digits were decoded as base64"
 	)
 	random, other := []byte("\x8f3\xd1k\x00\x9a\xf4\x1c\xe2\x10\x7f\xc8\x05\xb6\x2e\x91"),
