@@ -277,6 +277,19 @@ func TestAnEmptyKeysFlagIsAUsageError(t *testing.T) {
 	}
 }
 
+func TestSlipsInFlagsGetTrueMessages(t *testing.T) {
+	for line, want := range map[string]string{
+		"-wan|false": "write -wan=false", "-forgiven-pause|30": "with a unit", "-name|a|localhost:0": "use -join localhost:0",
+		"-voters|a,|b,|c": "items of -voters", "-voters=a|b": "items of -voters", "-voters|a,b|localhost:0": "use -join",
+		"-voters|a b c": "mistyped", "-voters|a;b;c": "mistyped", "-voters|[a,b,c]": "mistyped", "-voters|a\nb": "mistyped",
+	} {
+		code, _, errs := runs(t, append([]string{"agent", "-listen", "127.0.0.1:0"}, strings.Split(line, "|")...)...)
+		if code != exitUsage || !strings.Contains(errs, want) {
+			t.Errorf("%q exits with %d: %s", line, code, errs)
+		}
+	}
+}
+
 func TestAKeyInPlaceOfItsFileIsNotPrinted(t *testing.T) {
 	const key = "q1W2e3/4t5Y6u7i8o9p0aA=="
 	for _, given := range []string{key, "# ours\n" + key + "\n", key + "," + oldKey} {

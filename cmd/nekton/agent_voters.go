@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -12,10 +13,34 @@ import (
 	"unicode/utf8"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/node"
 )
 
 // changeTimeout limits one call of ChangeVoters. The file is read again afterward.
 const changeTimeout = 30 * time.Second
+
+// checkVotersFlag returns a usage error if the list of -voters is not separated by commas.
+func checkVotersFlag(cfg *nekton.Config) error {
+	if err := node.CheckMistyped(cfg.Voters, cfg.Name); err != nil {
+		return usageError{fmt.Errorf("-voters: %w, as in -voters a,b,c", err)}
+	}
+	return nil
+}
+
+// startAgent starts the agent's node. A stored voters file must open in every release and mean the same list, so its mistakes are only
+// logged, by [votersFile.warnOfMisspellings].
+func startAgent(cfg nekton.Config, hasVotersFile bool) (*nekton.Node, error) {
+	n, err := nekton.Start(cfg)
+	if !hasVotersFile || !errors.Is(err, node.ErrMistypedVoters) {
+		return n, err
+	}
+	voters := cfg.Voters
+	cfg.Voters = nil
+	if n, err = nekton.Start(cfg); err == nil {
+		n.SetVoters(voters...)
+	}
+	return n, err
+}
 
 // A votersFile applies changes of the file of -voters-file to the cluster.
 //

@@ -58,7 +58,7 @@ func (c *followers) start(text string, names ...string) {
 		voters, err := readVoters(f.file)
 		if err == nil {
 			config := nekton.Config{Name: name, Join: []string{"a"}, Voters: voters, Network: c.network.Host(name), Logger: quiet()}
-			f.Node, err = nekton.Start(config)
+			f.Node, err = startAgent(config, true)
 		}
 		if err != nil {
 			c.Fatal(err)

@@ -25,8 +25,8 @@ NO_COLOR in the environment turns colors off.
 // demo is nekton demo.
 func demo(ctx context.Context, c *command) error {
 	plain := c.Bool("plain", false, "print a log instead of the live table, even on a terminal")
-	interval := c.Duration("interval", time.Second,
-		"the protocol period, at least 50ms; the other protocol timings scale with it, but not those of leases and shards")
+	interval := c.duration("interval", time.Second,
+		"the protocol `period`, at least 50ms; the other protocol timings scale with it, but not those of leases and shards")
 	if args, err := c.parse(demoHelp); err != nil {
 		return err
 	} else if len(args) > 0 {

@@ -31,6 +31,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // The exit codes of the process.
@@ -146,6 +147,8 @@ type command struct {
 	*flag.FlagSet
 	given    []string
 	out, err io.Writer
+
+	beforeOperand []string // the words up to the first that belongs to no flag
 }
 
 // parse reads the flags, wherever they stand, and returns the other arguments.
@@ -166,6 +169,28 @@ func (c *command) parse(help string) (rest []string, err error) {
 		if c.NArg() == 0 {
 			return rest, nil
 		}
+		if rest == nil {
+			c.beforeOperand = c.given[:len(c.given)-c.NArg()]
+		}
 		rest = append(rest, c.Arg(0))
 	}
+}
+
+// duration is [flag.FlagSet.Duration], whose error for a missing unit is only "parse error".
+func (c *command) duration(name string, value time.Duration, usage string) *time.Duration {
+	c.Var((*durationFlag)(&value), name, usage)
+	return &value
+}
+
+type durationFlag time.Duration
+
+func (d *durationFlag) String() string { return time.Duration(*d).String() }
+
+func (d *durationFlag) Set(text string) error {
+	value, err := time.ParseDuration(text)
+	if err != nil {
+		return errors.New("want a number with a unit, such as 30s")
+	}
+	*d = durationFlag(value)
+	return nil
 }

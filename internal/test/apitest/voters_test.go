@@ -264,7 +264,7 @@ func TestStableForCountsFromTheLatestChange(t *testing.T) {
 
 // ChangeVoters rejects such names, and can remove them. Config.Voters only warns.
 func TestVotersThatNoMemberCanBe(t *testing.T) {
-	virtual(t, 2, func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2\n"} }, func(c *cluster) {
+	virtual(t, 2, func(c *nekton.Config) { c.Voters = []string{"n0", "n1", "n2\x00"} }, func(c *cluster) {
 		for _, name := range []string{"", "n2\n", "\x80", strings.Repeat("x", 256), strings.Repeat("x", 1<<20)} {
 			err := c.nodes[0].ChangeVoters(c.Context(), "n0", "n1", name)
 			if !errors.Is(err, nekton.ErrVoters) || len(err.Error()) > 200 {
