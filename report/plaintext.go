@@ -25,7 +25,7 @@ func (s *survey) checkPlaintext(note noter) {
 		d := diagnosis{kind: PlaintextAccepted, after: fmt.Sprintf(", at step %d of 3 of enabling encryption", step),
 			detail: "Hosts without a key can still write", do: fmt.Sprintf("take step %d on all nodes", step+1)}
 		if step == 1 {
-			d.detail = "Nothing is encrypted yet"
+			d.detail = "Traffic is still sent unencrypted"
 		}
 
 		later := slices.Sorted(slices.Values(slices.Concat(at[step+1:]...)))

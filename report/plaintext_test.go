@@ -24,7 +24,7 @@ func TestTheDoctorTellsTheStepsOfEnablingEncryptionApart(t *testing.T) {
 		isNote  bool
 		text    string
 	}{
-		{"all at step 1", 1, 1, false, []string{"a", "b", "c"}, true, "Nothing is encrypted yet: take step 2"},
+		{"all at step 1", 1, 1, false, []string{"a", "b", "c"}, true, "sent unencrypted: take step 2"},
 		{"c has missed step 2", 2, 1, false, []string{"c"}, false, "a,b are at a later step"},
 		{"all at step 2", 2, 2, false, []string{"a", "b", "c"}, true, "take step 3"},
 		{"c has missed step 3", 3, 2, false, []string{"c"}, false, "at step 2 of 3"},
