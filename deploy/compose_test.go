@@ -307,7 +307,7 @@ func (c *cluster) checkDoctor(when, want string) {
 			found = true
 		case f.Note:
 		case f.Kind == "process stalling": // true for up to two minutes after a pause, and on a busy host
-		case f.Kind == "traffic rejected" && strings.Contains(f.What, "does not use encryption"):
+		case f.Kind == "traffic rejected" && strings.Contains(f.What, "a key that is not installed"):
 			// True if Docker has given a node the address of a failed scheduler, which the other schedulers try to reconnect to.
 		default:
 			c.Errorf("%s, doctor reports: %s", when, f.What)

@@ -115,7 +115,7 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	case "stray":
 		c.Voters = []string{c.Name}
 	case "typo":
-		c.Voters = []string{"a", " b", " c"}
+		c.Voters = []string{"a", "B", "C"}
 	}
 	c.Timing = w.timing
 	c.Check = func(context.Context) error {
