@@ -112,7 +112,7 @@ func TestALoopReportsEveryMemberThatItStartsWith(t *testing.T) {
 			n := c.start(nil)
 			time.Sleep(time.Second)
 			_ = n.Close()
-		}, "n1 joined, n2 joined, n3 joined"},
+		}, "n1 joined, n2 joined, n3 joined, n4 joined, n4 gone: left"},
 	} {
 		virtual(t, 4, nil, func(c *cluster) {
 			ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
@@ -126,7 +126,7 @@ func TestALoopReportsEveryMemberThatItStartsWith(t *testing.T) {
 					time.Sleep(time.Minute)
 					continue
 				}
-				if !seen[e.Member.Name] && !e.Time.Equal(began) {
+				if e.Member.Name != "n4" && !seen[e.Member.Name] && !e.Time.Equal(began) {
 					c.Errorf("%s: the time of %q is %v after the start of the loop", name, e, e.Time.Sub(began))
 				}
 				seen[e.Member.Name] = true
@@ -418,17 +418,56 @@ func TestAnEventHasTheTimeOfItsChange(t *testing.T) {
 }
 
 func TestWatchRemovesOnlyWhatItHasReported(t *testing.T) {
-	virtual(t, 2, nil, func(c *cluster) {
+	virtual(t, 3, nil, func(c *cluster) {
 		time.AfterFunc(time.Second, func() { _ = c.nodes[0].Set("http", ":80") })
 		ctx, cancel := context.WithTimeout(c.Context(), 10*time.Second)
 		defer cancel()
+		var got []string
 		for v := range nekton.Watch[string](ctx, c.nodes[0], "http") {
-			if v.Member.Name != "n0" {
-				c.Fatalf("it reports %s with the error %v", v.Member.Name, v.Err)
+			got = append(got, fmt.Sprint(v.Member.Name, v.Value, " ", v.Err == nil))
+			if len(got) == 1 { // while the loop is busy
+				_ = c.nodes[1].Set("http", ":81")
+				time.Sleep(time.Second)
+				_ = c.nodes[1].Close()
+				_ = c.nodes[2].Close()
+				time.Sleep(time.Second)
 			}
-			_ = c.nodes[1].Set("http", ":81") // while the loop is busy
-			_ = c.nodes[1].Close()
-			time.Sleep(time.Second)
+		}
+		if want := []string{"n0:80 true", "n1:81 true", "n1 false"}; !slices.Equal(got, want) {
+			c.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestABusyLoopLearnsOfABriefChangeOfQuorum(t *testing.T) {
+	voters := func(config *nekton.Config) { config.Voters = []string{"n0", "n1", "n2"} }
+	virtual(t, 3, voters, func(c *cluster) {
+		ctx, cancel := context.WithTimeout(c.Context(), 3*time.Minute)
+		defer cancel()
+		splitInTurn := func(splits ...[]string) {
+			for _, side := range splits {
+				c.Split(side)
+				time.Sleep(20 * time.Second)
+			}
+		}
+
+		var got []bool
+		for e := range c.nodes[0].Events(ctx) {
+			if e.Kind != nekton.MajorityGained && e.Kind != nekton.MajorityLost {
+				continue
+			}
+			got = append(got, e.Kind == nekton.MajorityGained)
+			switch len(got) {
+			case 1:
+				splitInTurn([]string{"n0"}, nil)
+			case 3:
+				splitInTurn([]string{"n0"})
+			case 4:
+				splitInTurn(nil, []string{"n0"})
+			}
+		}
+		if want := []bool{true, false, true, false, true, false}; !slices.Equal(got, want) {
+			c.Errorf("the loop is told of quorum %v, want %v", got, want)
 		}
 	})
 }

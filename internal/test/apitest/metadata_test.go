@@ -178,8 +178,9 @@ func TestWatchFollowsOneKey(t *testing.T) {
 		if err := a.Delete("load"); err != nil {
 			c.Error(err)
 		}
-		b.Kill()
-		expect("one is deleted, and one is gone", a.Name()+" -1", b.Name()+" -1")
+		expect("one is deleted", a.Name()+" -1")
+		c.Split([]string{b.Name()})
+		expect("one is suspect, and then gone", b.Name()+" -1", b.Name()+" 2")
 		cancel()
 		<-done
 	})
