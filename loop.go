@@ -59,11 +59,24 @@ func (c *cluster) notify(was, is *Member) {
 	}
 }
 
-// notifyOfLeave is notify for only the prompt loops, or only the others.
-func (c *cluster) notifyOfLeave(was, left *Member, isPrompt bool) {
+// notifyOfLeaving is notify for a member that has left, and whose final metadata is awaited. Only prompt loops get Gone now. The others
+// get Updated, because Node.Members has changed. Usually no wait is needed, and Gone replaces that event before its turn.
+func (c *cluster) notifyOfLeaving(was, left *Member) {
 	now := time.Now()
 	for l := range c.loops {
-		if l.isPrompt == isPrompt {
+		if l.isPrompt {
+			c.notifyLoop(l, was, left, now)
+		} else if l.classify(was, left) == Gone {
+			c.enqueue(l, change{kind: Updated, was: was, is: was, at: now})
+		}
+	}
+}
+
+// notifyOfLeft is notify for the end of that wait.
+func (c *cluster) notifyOfLeft(was, left *Member) {
+	now := time.Now()
+	for l := range c.loops {
+		if !l.isPrompt {
 			c.notifyLoop(l, was, left, now)
 		}
 	}
@@ -71,12 +84,15 @@ func (c *cluster) notifyOfLeave(was, left *Member, isPrompt bool) {
 
 // notifyLoop is notify for one loop.
 func (c *cluster) notifyLoop(l *loop, was, is *Member, now time.Time) {
-	kind := l.classify(was, is)
-	if kind == 0 {
-		return
+	if kind := l.classify(was, is); kind != 0 {
+		c.enqueue(l, change{kind: kind, was: was, is: is, at: now})
 	}
+}
+
+// enqueue adds a change to the backlog of a loop, and wakes it.
+func (c *cluster) enqueue(l *loop, next change) {
 	l.prune(c.snapshot().count, l.began)
-	l.add(change{kind: kind, was: was, is: is, at: now})
+	l.add(next)
 	select {
 	case l.wake <- struct{}{}:
 	default:

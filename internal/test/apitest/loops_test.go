@@ -84,6 +84,7 @@ func disturb(c *nektontest.Cluster[*looper], name string, rng *rand.Rand) {
 	case step == 0:
 		c.Crash(name)
 	case step == 1:
+		_ = p.Set("state", make([]byte, rng.IntN(100_000))) // peers have to wait for this value
 		c.Terminate(name)
 	case step < 4:
 		time.AfterFunc(upTo(rng, 12*time.Second), c.Cut(nektontest.Link{To: name}))
@@ -187,6 +188,7 @@ type view = map[string]string
 // A follower is one loop.
 type follower struct {
 	name    string
+	replays bool
 	read    func() view
 	process *looper
 
@@ -200,7 +202,8 @@ func follow[T any](p *looper, rng *rand.Rand, name string, items func(context.Co
 	replay func(view, T)) {
 	for _, pause := range []time.Duration{50 * time.Millisecond, time.Second, 3 * time.Second} {
 		for _, how := range []string{"replays", "reads"} {
-			f := &follower{name: fmt.Sprint("a loop over ", name, " that ", how), read: read, process: p, view: view{}, isBusy: true}
+			f := &follower{name: fmt.Sprint("a loop over ", name, " that ", how), read: read, process: p, view: view{}}
+			f.replays, f.isBusy = how == "replays", true
 			p.followers = append(p.followers, f)
 			rng := rand.New(rand.NewPCG(rng.Uint64(), 0))
 			wait := func() {
@@ -215,10 +218,10 @@ func follow[T any](p *looper, rng *rand.Rand, name string, items func(context.Co
 				for item := range items(p.ctx) {
 					f.update(func() { f.isBusy = true })
 					wait()
-					if how == "reads" {
-						f.update(func() { f.view = read() })
-					} else {
+					if f.replays {
 						f.update(func() { replay(f.view, item) })
+					} else {
+						f.update(func() { f.view = read() })
 					}
 					wait()
 					f.update(func() { f.isBusy = false })
@@ -234,7 +237,8 @@ func (f *follower) update(change func()) {
 	change()
 }
 
-// compare returns the views of the loop and of its node. It leaves out a member whose Gone event is waiting for its final metadata.
+// compare returns the views of the loop and of its node. A loop that replays may still list a member whose Gone event is waiting for its
+// final metadata.
 func (f *follower) compare() (got, want view, isAtRest bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -242,7 +246,7 @@ func (f *follower) compare() (got, want view, isAtRest bool) {
 		return nil, nil, false
 	}
 	got, want = maps.Clone(f.view), f.read()
-	maps.DeleteFunc(got, func(name, _ string) bool { return want[name] == "" && f.process.isLeaving(name) })
+	maps.DeleteFunc(got, func(name, _ string) bool { return f.replays && want[name] == "" && f.process.isLeaving(name) })
 	return got, want, true
 }
 
