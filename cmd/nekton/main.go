@@ -43,7 +43,7 @@ const (
 )
 
 var (
-	errUnheard = errors.New("no peer acknowledged the leave message; peers may report this node as failed")
+	errUnheard = errors.New("the leave is incomplete")
 	errTold    = errors.New("the failure has already been printed")
 
 	// errInterrupted means that the command has ended early, because the user wanted it.

@@ -35,6 +35,14 @@ func (b *Broadcaster) IsFlushed() bool {
 	return b.sender.isAcked() && len(b.handover.received) == 0
 }
 
+// Unconfirmed returns how many of this node's messages no live member is known to have.
+func (b *Broadcaster) Unconfirmed() int {
+	if b.sender.isAcked() {
+		return 0
+	}
+	return int(b.sender.last - b.sender.sequence.acked)
+}
+
 func (o *sender) isAcked() bool { return o.sequence == nil || o.sequence.acked >= o.last }
 
 // handOver polls members if this node has left. It returns when to call it again.
@@ -81,11 +89,14 @@ func (b *Broadcaster) handOver(now time.Duration, view member.View) (next time.D
 	return h.pollAt
 }
 
-// poll sends polls to the random members of one round. It returns false if no other member is alive.
+// poll sends polls to the random members of one round. It returns false if no other member is live.
 func (b *Broadcaster) poll(now time.Duration, view member.View, polls [][]byte) (polled bool) {
 	rounds := b.handover.rounds
 	count := min(multicast.FanOut<<min(rounds, udpRounds), maxPolled)
 	peers := view.Pick(b.rng, count, isAlive)
+	if len(peers) == 0 { // a suspect may stay too
+		peers = view.Pick(b.rng, count, func(m member.Member) bool { return m.State.Live() })
+	}
 	for i, m := range peers {
 		for _, p := range polls {
 			b.post(m, p)

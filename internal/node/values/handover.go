@@ -23,14 +23,15 @@ import (
 //
 // That member may leave a moment later, before the others have fetched from it. It then hands over that metadata too.
 type handover struct {
-	isDone    bool          // this node's own metadata needs no further handover
-	inherited []string      // the members whose final metadata was offered to this node
-	deadline  time.Duration // when the members stop waiting; zero until the first offer
-	offerAt   time.Duration
-	isSending bool        // a ping with the rest is in flight
-	seq       uint32      // the sequence number of that ping
-	dials     []swim.Dial // the pings that HandOver has yet to return
-	exited    []string    // the members that have refused a connection
+	isDone     bool          // a member that stays has this node's own metadata
+	hasGivenUp bool          // see GiveUpHandover
+	inherited  []string      // the members whose final metadata was offered to this node
+	deadline   time.Duration // when this node gives up; zero until the first offer
+	offerAt    time.Duration
+	isSending  bool        // a ping with the rest is in flight
+	seq        uint32      // the sequence number of that ping
+	dials      []swim.Dial // the pings that HandOver has yet to return
+	exited     []string    // the members that have refused a connection
 }
 
 // offersAtOnce is how many members get an offer at a time. Some may be unreachable, or leave too.
@@ -38,15 +39,22 @@ const offersAtOnce = 3
 
 // IsHandedOver reports whether a member that stays has all final metadata that depends on this node, or there is none to take it.
 func (r *Replicator) IsHandedOver(view member.View) bool {
-	if !r.owesOwn() && len(r.handover.inherited) == 0 {
-		return true
-	}
+	h := &r.handover
+	return h.hasGivenUp || !r.owesOwn() && len(h.inherited) == 0 || !h.hasTaker(view)
+}
+
+// IsUnconfirmed reports whether a member could take this node's own final metadata, and none is known to have it.
+func (r *Replicator) IsUnconfirmed(view member.View) bool {
+	return r.owesOwn() && r.handover.hasTaker(view)
+}
+
+func (h *handover) hasTaker(view member.View) bool {
 	for m := range view.All() {
-		if r.handover.mayTake(m) {
-			return false
+		if h.mayTake(m) {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 func (r *Replicator) owesOwn() bool { return !r.handover.isDone && len(r.finalNotice(r.self)) > 0 }
@@ -60,7 +68,7 @@ func (h *handover) expireInherited(now time.Duration, view member.View) {
 }
 
 func (h *handover) mayTake(m member.Member) bool {
-	return isAlive(m) && !slices.Contains(h.exited, m.Name)
+	return m.State.Live() && !slices.Contains(h.exited, m.Name)
 }
 
 // Refused notes that a member has refused a connection. It may have left too, with a message that this node has missed.
@@ -71,16 +79,13 @@ func (r *Replicator) Refused(view member.View, name string) {
 }
 
 // GiveUpHandover ends the wait for a member that has this node's metadata.
-func (r *Replicator) GiveUpHandover() {
-	r.handover.isDone = true
-	r.handover.inherited = nil
-}
+func (r *Replicator) GiveUpHandover() { r.handover.hasGivenUp = true }
 
 // HandOver returns the pings that are due once a member has acked this node's leave, and when to call it again.
 func (r *Replicator) HandOver(now time.Duration, view member.View) (dials []swim.Dial, next time.Duration) {
 	h := &r.handover
 	if h.deadline == 0 {
-		h.deadline = now + departureTimeout
+		h.deadline = now + handoverTimeout
 		h.expireInherited(now, view)
 	}
 	if now >= h.deadline {
@@ -151,7 +156,7 @@ func (r *Replicator) checkEcho(view member.View, from string, piece []byte) {
 func (r *Replicator) continueHandover(view member.View, ack *swim.Frame) {
 	h := &r.handover
 	peer := view.Get(ack.From.Name)
-	if !isAlive(peer) {
+	if !peer.State.Live() {
 		return
 	}
 	lacking := map[string][]byte{} // the peer's digests

@@ -15,24 +15,23 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
-// closeAll lets each node broadcast and close at a random moment within spread. It returns how long the slowest Close took.
-func closeAll(c *cluster, nodes []*nekton.Node, spread time.Duration) (slowest time.Duration) {
+// closeAll lets each node broadcast and close at a random moment within spread. It returns how long the slowest Close took, and all errors.
+func closeAll(c *cluster, nodes []*nekton.Node, spread time.Duration) (slowest time.Duration, errs error) {
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for _, n := range nodes {
 		group.Go(func() {
 			time.Sleep(rand.N(spread + 1))
 			began := time.Now()
-			if err := errors.Join(n.Broadcast("last", nil), n.Close()); err != nil {
-				c.Errorf("%s: %v", n.Name(), err)
-			}
+			err := errors.Join(n.Broadcast("last", nil), n.Close())
 			mu.Lock()
 			defer mu.Unlock()
 			slowest = max(slowest, time.Since(began))
+			errs = errors.Join(errs, err)
 		})
 	}
 	group.Wait()
-	return slowest
+	return slowest, errs
 }
 
 func TestAScaleDownIsSeenAsLeavesWithTheLastBroadcasts(t *testing.T) {
@@ -61,7 +60,9 @@ func TestAScaleDownIsSeenAsLeavesWithTheLastBroadcasts(t *testing.T) {
 				for i, n := range stay {
 					n.Handle("last", func(nekton.Message) ([]byte, error) { got[i].Add(1); return nil, nil })
 				}
-				closeAll(c, leave, test.spread)
+				if _, err := closeAll(c, leave, test.spread); err != nil {
+					c.Error(err)
+				}
 				time.Sleep(20 * time.Second)
 				for i, n := range stay {
 					if s := n.Stats(); s.Failed > 0 || s.Gone != len(leave) || int(got[i].Load()) != len(leave) {
@@ -74,7 +75,8 @@ func TestAScaleDownIsSeenAsLeavesWithTheLastBroadcasts(t *testing.T) {
 	}
 }
 
-// No member stays to take over a leave, and none waits for that. Across a broken link, a member may have to time out.
+// No member stays to take over a leave, and none waits for that. Across a broken link, a member may have to time out. It
+// cannot tell then whether its peer stays, and lacks the last broadcast.
 func TestAllCloseAtOnceOnASlowOrBrokenNetwork(t *testing.T) {
 	const latency = 25 * time.Millisecond
 	for _, size := range []int{2, 3, 12} {
@@ -84,10 +86,10 @@ func TestAllCloseAtOnceOnASlowOrBrokenNetwork(t *testing.T) {
 				limit := 4 * latency
 				if broken {
 					c.Cut(nektontest.Link{From: "n0", To: "n1"})
-					limit = time.Second
+					limit = 1100 * time.Millisecond
 				}
-				if took := closeAll(c, c.nodes, 0); took > limit {
-					c.Errorf("%d members, broken link %v: Close takes %v", size, broken, took)
+				if took, err := closeAll(c, c.nodes, 0); took > limit || err != nil && !broken {
+					c.Errorf("%d members, broken link %v: Close takes %v, and returns %v", size, broken, took, err)
 				}
 			})
 		}

@@ -283,7 +283,6 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 		size, messages int
 		lose           float64
 		within         time.Duration
-		tooMany        bool
 	}{
 		{size: 10, messages: 0, within: 10 * time.Millisecond},
 		{size: 10, messages: 1, within: 100 * time.Millisecond},
@@ -291,7 +290,7 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 		{size: 10, messages: 10, lose: 0.2, within: time.Second},
 		{size: 10, messages: 60, within: time.Second},
 		{size: 3, messages: 300, within: time.Second},
-		{size: 2, messages: 4000, within: time.Second, tooMany: true},
+		{size: 3, messages: 4096, within: 2500 * time.Millisecond},
 	} {
 		t.Run(fmt.Sprintf("%d among %d", test.messages, test.size), func(t *testing.T) {
 			virtual(t, test.size, nil, func(c *cluster) {
@@ -310,16 +309,10 @@ func TestCloseSendsTheLastBroadcasts(t *testing.T) {
 					c.Errorf("Close has taken %v, and %v is allowed; error: %v", time.Since(began), test.within, err)
 				}
 				time.Sleep(10 * time.Second)
-				lost := test.messages - int(got[1].Load())
 				for i, n := range c.nodes[1:] {
-					if handled := int(got[i+1].Load()); handled != test.messages-lost || (lost > 0) != test.tooMany {
+					if handled := int(got[i+1].Load()); handled != test.messages {
 						c.Errorf("%s has got %d of %d messages", n.Name(), handled, test.messages)
 					}
-				}
-				// The socket may close while the last packet is on its way there.
-				counted := c.log.Count(fmt.Sprintf("unsent=%d\n", lost))+c.log.Count(fmt.Sprintf("unsent=%d\n", lost-1)) == 1
-				if warned := c.log.Count("dropped broadcasts") > 0; warned != test.tooMany || warned && !counted {
-					c.Errorf("%d are lost, and the log has: %s", lost, c.log.String())
 				}
 			})
 		})

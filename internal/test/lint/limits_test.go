@@ -26,7 +26,8 @@ var statedLimits = map[string][]string{
 		"voter name | {member.MaxName} bytes |",
 		"| Zone | {member.MaxZone} bytes |",
 		"| Voters | {voters.maxVoters} |",
-		"for peers and for responses | {nekton.closeTimeout} s |",
+		"of the leave and for responses | {nekton.leaveTimeout} s |",
+		"to deliver broadcasts and metadata | {nekton.closeTimeout} s |",
 		"`Config.Check` | {nekton.maxProblem} bytes |",
 		"The longest wait is {probe.longestWaitFactor} times",
 
@@ -160,7 +161,7 @@ var statedLimits = map[string][]string{
 		"Up to {requests.applicationLane} requests for one topic",
 		"fewer than {requests.applicationLimit - requests.applicationShared} pairs",
 	},
-	"close.go":   {"waits up to {nekton.closeTimeout} second"},
+	"close.go":   {"for at most {nekton.closeTimeout} seconds in all"},
 	"config.go":  {"at most {member.MaxName} bytes of valid UTF-8", "at most {member.MaxZone} bytes of printable UTF-8"},
 	"handler.go": {"at a time, up to {nekton.maxConcurrency}"},
 	"member.go":  {"or would take more than {codec.MaxDecoded} MiB", "value would take more than {codec.MaxDecoded} MiB"},
