@@ -35,14 +35,6 @@ func (p *Pace) Due(key string) bool {
 	return p.recordLocked(key).takeTurn()
 }
 
-// DueOnce is like Due, but is true only for the first event.
-func (p *Pace) DueOnce(key string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	r := p.recordLocked(key)
-	return r.logged.IsZero() && r.takeTurn()
-}
-
 // DueLasting is like Due for a condition that the caller reports at every CheckInterval while it holds. The condition is due only when it
 // has begun, or its attributes have changed.
 func (p *Pace) DueLasting(key string, attrs ...any) bool {

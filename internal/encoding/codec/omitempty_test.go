@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
 )
 
 type optional[T any] struct {
@@ -23,7 +25,7 @@ type token struct {
 
 func (t token) MarshalText() ([]byte, error) { return []byte(t.Kind + t.secret), nil }
 
-func TestEncodeNamesTheFieldsThatOmitEmptyDrops(t *testing.T) {
+func TestEncodeRejectsAFieldThatOmitEmptyDrops(t *testing.T) {
 	type inner struct {
 		Field netip.Addr `msgpack:"field,omitempty"`
 	}
@@ -62,15 +64,12 @@ func TestEncodeNamesTheFieldsThatOmitEmptyDrops(t *testing.T) {
 		"a URL":                         {&optional[url.URL]{url.URL{Path: "/"}}, false},
 		"an exported field that is set": {optional[token]{token{Kind: "k"}}, false},
 	} {
-		b, dropped, err := EncodeWithDropped(c.value)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+		if _, err := Encode(c.value); c.isDropped != (err != nil) || err != nil && !strings.Contains(err.Error(), ".Field for empty") {
+			t.Errorf("%s: the error is %v", name, err)
 		}
-		if c.isDropped != (len(dropped) == 1 && strings.HasSuffix(dropped[0], ".Field")) || len(dropped) > 1 {
-			t.Errorf("%s: the dropped fields are %q", name, dropped)
-		}
+		b, _ := msgpack.Marshal(c.value)
 		if sent, _ := DecodeAny(b); c.isDropped && strings.Contains(fmt.Sprint(sent), "field") {
-			t.Errorf("%s: msgpack has sent %v", name, sent)
+			t.Errorf("%s: msgpack sends %v", name, sent)
 		}
 	}
 }

@@ -4,15 +4,13 @@ package apitest
 
 import (
 	"errors"
-	"fmt"
-	"log/slog"
 	"math"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 func TestSetAndStartRejectWhatCannotBeEncoded(t *testing.T) {
@@ -23,7 +21,12 @@ func TestSetAndStartRejectWhatCannotBeEncoded(t *testing.T) {
 		for _, bad := range []struct {
 			value    any
 			tooLarge bool
-		}{{cycle, false}, {make([]byte, 40*nekton.MaxValue), true}} {
+		}{
+			{cycle, false}, {make([]byte, 40*nekton.MaxValue), true}, {new(atomic.Int64), false},
+			{struct {
+				Gateway netip.Addr `msgpack:",omitempty"`
+			}{netip.MustParseAddr("10.0.0.7")}, false},
+		} {
 			_, startErr := nekton.Start(nekton.Config{Name: "other", Network: c.Host("other"), Values: map[string]any{"key": bad.value}})
 			for _, err := range []error{startErr, n.Set("key", bad.value)} {
 				if err == nil || errors.Is(err, nekton.ErrTooLarge) != bad.tooLarge {
@@ -57,35 +60,6 @@ func TestGetReturnsNoWrappedNumber(t *testing.T) {
 		expectError(nekton.Get[int64](m, "float"))
 		if got, err := nekton.Get[float64](m, "negative"); got != -1 || err != nil {
 			c.Errorf("-1 reads as %v, %v", got, err)
-		}
-	})
-}
-
-func TestSetAndStartWarnOnceOfEachDroppedField(t *testing.T) {
-	type endpoint struct {
-		Role    string
-		Gateway netip.Addr `msgpack:",omitempty"`
-		Backup  netip.Addr `msgpack:",omitempty"`
-	}
-	var log testkit.Log
-	addr := netip.MustParseAddr("10.0.0.7")
-	virtual(t, 1, func(config *nekton.Config) {
-		config.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		config.Values = map[string]any{"first": endpoint{Gateway: addr}}
-	}, func(c *cluster) {
-		for i := range 3 {
-			if err := c.nodes[0].Set(fmt.Sprint("key", i), endpoint{"api", addr, addr}); err != nil {
-				c.Error(err)
-			}
-			time.Sleep(time.Minute)
-		}
-		if e, err := nekton.Get[endpoint](c.nodes[0].Members()[0], "key0"); e.Role != "api" {
-			c.Errorf("the other fields read as %v, %v", e, err)
-		}
-		fromStart := log.Count(fmt.Sprintf("key=first field=%T.Gateway", endpoint{}))
-		fromSet := log.Count(fmt.Sprintf("key=key0 field=%T.Backup", endpoint{}))
-		if fromStart != 1 || fromSet != 1 || log.Count("field is not sent") != 2 {
-			c.Error(log.String())
 		}
 	})
 }
