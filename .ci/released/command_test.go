@@ -234,7 +234,7 @@ func TestAgentsOfBothReleases(t *testing.T) {
 		seed := a.says(`a listens on (\S+)`)
 		b := startAgent(t, order[1], "b", keys, seed)
 		a.says(`b joined at \S+`)
-		a.says(`b publishes colour=b`)
+		a.says(`b publishes colour=b(?: nekton/agent=true)?`) // 0.16 shows an agent's mark
 		a.says(`a gained the majority: alive are \[a b\], missing \[\]`)
 		b.says(`a joined at \S+`) // or it would have nobody to tell that it leaves
 		served := map[release]map[string]bool{a.release: a.metrics(), b.release: b.metrics()}

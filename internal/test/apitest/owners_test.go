@@ -3,7 +3,9 @@
 package apitest
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"reflect"
@@ -15,6 +17,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
+	"github.com/nekton-go/nekton/nektontest/agent"
 )
 
 func named(names ...string) (members []nekton.Member) {
@@ -230,4 +233,80 @@ func BenchmarkOwners(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestAgentsOwnNoKeysAndAreNotAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nektontest.NewCluster(t, func(config nekton.Config) (*nekton.Node, error) {
+			config.Handlers = map[string]nekton.Handler{"put": {Func: func(nekton.Message) ([]byte, error) { return nil, nil }}}
+			return nekton.Start(config)
+		})
+		c.StartVoters(agent.Start, "a", "b", "c")
+		web := c.Start("web-0")
+		c.Start("web-1")
+		c.WaitAgreed()
+
+		namesOf := func(members []nekton.Member) (names []string) {
+			for _, m := range members {
+				names = append(names, m.Name)
+			}
+			return names
+		}
+		var unmarked []nekton.Member // as a node sees them that knows no agents
+		for _, m := range web.Members() {
+			unmarked = append(unmarked, nekton.Member{Name: m.Name})
+			if len(m.Values()) > 0 {
+				t.Errorf("%s shows %v", m.Name, m.Values())
+			}
+		}
+		for i := range 100 {
+			key := fmt.Sprint("key-", i)
+			want := slices.DeleteFunc(namesOf(nekton.Owners(key, unmarked, 5)), func(name string) bool { return len(name) == 1 })
+			for _, got := range [][]nekton.Member{web.Owners(key, 3), nekton.Owners(key, web.Members(), 3)} {
+				if !slices.Equal(namesOf(got), want) {
+					t.Fatalf("the owners of %s are %v, want %v", key, got, want)
+				}
+			}
+		}
+
+		answers := slices.Collect(web.AskAll(t.Context(), web.Members(), "put", nil))
+		if len(answers) != 2 || answers[0].Err != nil || answers[1].Err != nil {
+			t.Errorf("AskAll yields %v", answers)
+		}
+
+		if err := errors.Join(c.Stop("web-1"), c.Stop("web-0")); err != nil {
+			t.Error(err)
+		}
+		if got := web.Owners("key", 1); len(got) != 1 || got[0].Name != "web-0" {
+			t.Errorf("a closed node among agents names the owners %v", got)
+		}
+	})
+}
+
+func TestAnApplicationCannotPassForAnAgent(t *testing.T) {
+	virtual(t, 1, nil, func(c *cluster) {
+		_, startErr := nekton.Start(nekton.Config{Name: "other", Network: c.Host("other"), Values: map[string]any{"nekton/agent": true}})
+		for _, err := range []error{startErr, c.nodes[0].Set("nekton/agent", true)} {
+			if !errors.Is(err, nekton.ErrReservedKey) {
+				c.Errorf("got %v", err)
+			}
+		}
+	})
+}
+
+// A process can restart so fast that its name is never off the list.
+func TestOwnersFollowsAWorkerThatAnAgentReplaces(t *testing.T) {
+	virtual(t, 2, nil, func(c *cluster) {
+		before := len(c.nodes[0].Owners("key", 2))
+		c.nodes[1].Kill()
+		a, err := agent.Start(nekton.Config{Name: "n1", Join: []string{"n0"}, Network: c.Host("n1"), Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			c.Fatal(err)
+		}
+		defer a.Close()
+		time.Sleep(time.Second)
+		if after := c.nodes[0].Owners("key", 2); before != 2 || len(after) != 1 || len(c.nodes[0].Members()) != 2 {
+			c.Errorf("%d owners have become %v", before, after)
+		}
+	})
 }
