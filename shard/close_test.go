@@ -46,12 +46,12 @@ func TestCloseRemovesTheHandlerOfItsOwnGroupOnly(t *testing.T) {
 			}
 		}
 		old := join(t, node, leases, c)
-		expect("joined", 1)
+		expect("joined", 2)
 		old.Close()
 		expect("closed", 0)
 		again := join(t, node, leases, c)
 		old.Close()
-		expect("joined again, and the old group closed twice", 1)
+		expect("joined again, and the old group closed twice", 2)
 		again.Close()
 		expect("both closed", 0)
 	})

@@ -20,7 +20,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer node.Close()
-	group, err := shard.Join(node, lease.New(node), shard.Config{})
+	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "queues"})
 	if err != nil {
 		log.Fatal(err)
 	}

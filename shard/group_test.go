@@ -48,20 +48,20 @@ func TestInvalidArgumentsAreErrors(t *testing.T) {
 	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
 		g := join(t, node, leases, Config{Name: "taken"})
 		for _, c := range []Config{
-			{Name: "taken"}, {Name: strings.Repeat("n", 201)}, {Zone: strings.Repeat("z", 256)}, {Weight: -1}, {Weight: 101}, {Grace: -1},
-			{CancelRequestsAfter: -1},
+			{}, {Name: "taken"}, {Name: strings.Repeat("n", 201)}, {Name: "n", Zone: strings.Repeat("z", 256)}, {Name: "n", Weight: -1},
+			{Name: "n", Weight: 101}, {Name: "n", Grace: -1}, {Name: "n", CancelRequestsAfter: -1},
 		} {
 			if _, err := Join(node, leases, c); !errors.Is(err, ErrConfig) {
 				t.Errorf("%+v: %v", c, err)
 			}
 		}
-		_, withoutLeases := Join(node, nil, Config{})
+		_, withoutLeases := Join(node, nil, Config{Name: Unnamed})
 		withoutFunc, tooMany := g.Run(t.Context(), nil, nil), g.Run(t.Context(), make([]string, MaxKeys+1), idle)
 		go g.Run(t.Context(), nil, idle)
 		synctest.Wait()
 		twice := g.Run(t.Context(), nil, idle)
 		node.SetVoters()
-		_, withoutVoters := Join(node, leases, Config{})
+		_, withoutVoters := Join(node, leases, Config{Name: Unnamed})
 		for i, err := range []error{withoutLeases, withoutFunc, tooMany, twice, withoutVoters} {
 			if !errors.Is(err, ErrConfig) {
 				t.Errorf("case %d: %v", i, err)
@@ -77,7 +77,7 @@ func TestOneOfConcurrentJoinsSucceeds(t *testing.T) {
 			var joins sync.WaitGroup
 			for range cap(joined) {
 				joins.Go(func() {
-					if g, err := Join(node, leases, Config{}); !errors.Is(err, ErrConfig) {
+					if g, err := Join(node, leases, Config{Name: Unnamed}); !errors.Is(err, ErrConfig) {
 						joined <- g
 					}
 				})
@@ -98,7 +98,7 @@ func TestRunSaysWhyItEnded(t *testing.T) {
 	broken := errors.New("broken")
 	for name, want := range map[string]error{"context": context.Canceled, "function": broken, "group": net.ErrClosed, "node": net.ErrClosed} {
 		alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
-			g := join(t, node, leases, Config{})
+			g := join(t, node, leases, Config{Name: Unnamed})
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
 			calls := make(chan string, 10)
@@ -129,14 +129,14 @@ func TestGroupsAreIndependentAndCanBeJoinedAgain(t *testing.T) {
 			return token
 		}
 		go join(t, node, leases, Config{Name: "other"}).Run(t.Context(), []string{"key"}, idle)
-		g := join(t, node, leases, Config{})
+		g := join(t, node, leases, Config{Name: Unnamed})
 		one, two := first(g), first(g)
 		g.Close()
 		err, drain := g.Run(t.Context(), nil, idle), g.Drain(t.Context())
 		if !errors.Is(err, net.ErrClosed) || !errors.Is(drain, net.ErrClosed) {
 			t.Errorf("after Close: %v, %v", err, drain)
 		}
-		if three := first(join(t, node, leases, Config{})); one == 0 || two <= one || three <= two {
+		if three := first(join(t, node, leases, Config{Name: Unnamed})); one == 0 || two <= one || three <= two {
 			t.Errorf("tokens %d, %d, %d", one, two, three)
 		}
 	})
@@ -213,7 +213,7 @@ func TestVotersThatHaveNotJoinedAreNamed(t *testing.T) {
 			c.Logger = slog.New(slog.NewTextHandler(&w.logs, nil))
 			node, err := nekton.Start(c)
 			if leases := lease.New(node); c.Name == "a" {
-				go join(t, node, leases, Config{}).Run(t.Context(), nil, idle)
+				go join(t, node, leases, Config{Name: Unnamed}).Run(t.Context(), nil, idle)
 			}
 			return node, err
 		}, "a", "b", "c")
@@ -251,7 +251,7 @@ func FuzzVoter(f *testing.F) {
 	f.Add([]byte(`{"Kind":"census","Voters":["a"]}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
-			g := join(t, node, leases, Config{})
+			g := join(t, node, leases, Config{Name: Unnamed})
 			if _, err := g.handle(nekton.Message{From: "stranger", Body: body}); err == nil || len(g.registry.live(time.Now())) > 0 {
 				t.Errorf("a voter that has just started accepts %q from a stranger", body)
 			}

@@ -135,7 +135,7 @@ func (w *world) start(c nekton.Config) (*app, error) {
 	s := w.setupOf(c.Name)
 	isAgent := s.hasAgents && strings.Contains("abc", c.Name) || strings.Contains(s.spareAgents, c.Name)
 	if !isAgent {
-		config := Config{Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3), CancelRequestsAfter: s.cancelRequestsAfter}
+		config := Config{Name: Unnamed, Grace: s.grace, Zone: fmt.Sprint("zone-", c.Name[0]%3), CancelRequestsAfter: s.cancelRequestsAfter}
 		a.group, err = Join(node, lease.New(node), config)
 		if err != nil {
 			return nil, err

@@ -17,7 +17,8 @@ import (
 // key, unless the node is cut off: see the package's documentation. The token is a fencing token for the key, and is below 2^53.
 //
 // [context.Cause] tells f why its context has ended: [ErrMoved], [ErrLost], or the reason why Run ends. It is the first cause, so f is not
-// told if the node is cut off after ErrMoved. The key then starts elsewhere, and only the token protects a flush.
+// told if the node is cut off after ErrMoved. The key then starts elsewhere, and only the token protects a flush. The Err method of
+// the context reads the clock, as in [Group.Serve].
 //
 // If f returns nil early, the key stays with this node, and f is not called for it again until the key has been lost and regained. If f
 // returns an error early, Run ends with that error. What f returns after its context has ended is ignored.

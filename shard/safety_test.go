@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nekton-go/nekton"
@@ -148,7 +149,7 @@ func TestARemovedKeyStartsNowhereWhileItsCallStops(t *testing.T) {
 
 func TestTheRequestsOfAFailedCallHoldBackItsKey(t *testing.T) {
 	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
-		g := join(t, node, leases, Config{})
+		g := join(t, node, leases, Config{Name: Unnamed})
 		_ = g.SetKeys([]string{"key"})
 		started, fail := make(chan struct{}, 2), make(chan error)
 		go g.Serve(t.Context(), func(ctx context.Context, _ string, _ int64) error {
@@ -298,4 +299,35 @@ func TestARosterIsNumberedByTheLease(t *testing.T) {
 			w.t.Errorf("roster %d follows the token %d: %v", got, rival, err)
 		}
 	})
+}
+
+// Virtual time cannot pause a process, so the test dates the latest check-in back, which fires no timer.
+func TestAContextEndsWithItsTenureBeforeAnyTimer(t *testing.T) {
+	for _, isRequest := range []bool{false, true} {
+		alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
+			g := join(t, node, leases, Config{Name: "paused"})
+			calls := make(chan context.Context, 10)
+			go g.Run(t.Context(), []string{"key"}, func(ctx context.Context, _ string, _ int64) error {
+				calls <- ctx
+				return nil
+			})
+			pauseAndCheck := func(ctx context.Context, _ int64) error {
+				before := ctx.Err()
+				longAgo := time.Now().Add(-ttl)
+				g.runner.Load().tenure.Load().since.Store(&longAgo)
+				if after := ctx.Err(); before != nil || after == nil || context.Cause(ctx) != ErrLost {
+					t.Errorf("request %v: Err is %v before the pause, and %v after it", isRequest, before, after)
+				}
+				return nil
+			}
+
+			call := <-calls
+			synctest.Wait()
+			if !isRequest {
+				_ = pauseAndCheck(call, 0)
+			} else if err := g.Do(t.Context(), "key", pauseAndCheck); err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }

@@ -28,6 +28,9 @@ const (
 // result is ignored. [context.Cause] tells it why: [ErrMoved], [ErrRemoved], [ErrLost], or the reason why Serve ends. It is the first
 // cause, so f is not told if the node is cut off afterward. The key then starts elsewhere, and only the token protects a flush.
 //
+// The Err method of that context reads the clock, so call it before each job: after a pause of the process, Done may not be closed yet.
+// The Err of a derived context does not do that, and a pause can also follow the call, so only the token excludes a former owner.
+//
 // If f returns an error early, only that key is affected. Its requests are canceled, the error is logged and counted, and f is called again
 // after a backoff that grows from 1 s to 30 s. If f returns nil early, the key stays with this node and accepts requests. A panic in f
 // crashes the process, as in any goroutine. If all of this node's keys keep failing while those of another member work, they move.

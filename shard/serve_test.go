@@ -435,7 +435,7 @@ func TestASingleProcessServesAtOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(node.Kill)
-			return join(t, node, lease.New(node), Config{})
+			return join(t, node, lease.New(node), Config{Name: Unnamed})
 		}
 		g := start(nekton.Config{Name: "laptop", SingleProcess: true})
 		_ = g.SetKeys([]string{"key"})

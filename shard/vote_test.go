@@ -189,7 +189,7 @@ func TestAGroupWithoutMembersIsDroppedAfterTenMinutes(t *testing.T) {
 		nodes := nektontest.NewCluster(t, nekton.Start, "agent", "worker").Running()
 		agent, worker := nodes["agent"], nodes["worker"]
 		go Vote(t.Context(), agent, lease.New(agent))
-		g := join(t, worker, lease.New(worker), Config{})
+		g := join(t, worker, lease.New(worker), Config{Name: Unnamed})
 		time.Sleep(time.Second)
 		g.Close()
 		time.Sleep(forgetAfter - time.Second)

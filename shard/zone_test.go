@@ -26,7 +26,7 @@ func TestTheZoneDefaultsToThatOfTheNode(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer node.Kill()
-			group, err := shard.Join(node, lease.New(node), shard.Config{Zone: configured})
+			group, err := shard.Join(node, lease.New(node), shard.Config{Name: "zones", Zone: configured})
 			if err != nil {
 				t.Fatal(err)
 			}

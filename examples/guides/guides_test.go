@@ -88,7 +88,7 @@ func TestAnotherApplicationOnTheSameVotersTakesNoQueue(t *testing.T) {
 		c.Start("other")
 		ours, other := c.Running()["ours"], c.Running()["other"]
 
-		group, err := shard.Join(other, lease.New(other), shard.Config{})
+		group, err := shard.Join(other, lease.New(other), shard.Config{Name: "tenants"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -27,7 +27,7 @@ type server struct {
 }
 
 func newServer(node *nekton.Node, client *http.Client, storage storage) (*server, error) {
-	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "rooms", CancelRequestsAfter: 5 * time.Second})
+	group, err := shard.Join(node, lease.New(node), shard.Config{Name: "rooms"})
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ func TestEveryRequestCountsOnceThroughAHandoverAndACrash(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			if services[c.Name], err = newService(node, shard.Config{}, data); err == nil {
+			if services[c.Name], err = newService(node, shard.Config{Name: "counters"}, data); err == nil {
 				go services[c.Name].run(t.Context())
 			}
 			return node, err

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"log"
 	"sync"
-	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
@@ -30,7 +29,6 @@ type state struct {
 }
 
 func newService(node *nekton.Node, c shard.Config, storage storage) (*service, error) {
-	c.CancelRequestsAfter = 5 * time.Second // no request holds back a move for longer
 	group, err := shard.Join(node, lease.New(node), c)
 	if err != nil {
 		return nil, err

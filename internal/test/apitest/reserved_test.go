@@ -19,7 +19,7 @@ import (
 func TestClearingOrOverwritingAllTagsLeavesAShardGroupIntact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		join := func(node *nekton.Node) *shard.Group {
-			group, err := shard.Join(node, lease.New(node), shard.Config{})
+			group, err := shard.Join(node, lease.New(node), shard.Config{Name: "group"})
 			if err != nil {
 				t.Fatal(err)
 			}

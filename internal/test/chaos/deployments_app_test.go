@@ -28,7 +28,7 @@ func (s *service) startVoting(p *pod) {
 }
 
 func (s *service) joinGroup(p *pod) {
-	group, err := shard.Join(p.node, lease.New(p.node), shard.Config{})
+	group, err := shard.Join(p.node, lease.New(p.node), shard.Config{Name: shard.Unnamed})
 	if err != nil {
 		panic(err)
 	}

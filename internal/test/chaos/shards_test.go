@@ -92,7 +92,7 @@ func (p *process) startSharding(leases *lease.Leases) {
 		return
 	}
 	p.reshards = make(chan struct{})
-	config := shard.Config{Zone: fmt.Sprint(p.machine.index % 3)}
+	config := shard.Config{Name: shard.Unnamed, Zone: fmt.Sprint(p.machine.index % 3)}
 	if !p.w.has(workerCrashes) {
 		config.Grace = []time.Duration{1, 2 * time.Second, 0}[(p.w.seed+uint64(p.id/4))%3]
 	}
@@ -102,6 +102,9 @@ func (p *process) startSharding(leases *lease.Leases) {
 	p.spawn(func() {
 		for config.Weight = 1; p.ctx.Err() == nil; config.Weight = config.Weight%3 + 1 {
 			group, err := shard.Join(p.current, leases, config)
+			if errors.Is(err, shard.ErrConfig) {
+				panic(err) // or the simulation would pass without shards
+			}
 			if err != nil {
 				return // a newer process has taken its name
 			}

@@ -180,7 +180,8 @@ var statedLimits = map[string][]string{
 
 	"gossip/config.go":   {"at most {member.MaxName} bytes"},
 	"lease/lease.go":     {"at most {lease.maxName} bytes", "The TTL is from {lease.minTTL} second"},
-	"shard/group.go":     {"at most {shard.maxGroupName} bytes"},
+	"shard/group.go":     {"at most {shard.maxGroupName} bytes", "The default is {shard.defaultCancelRequestsAfter} s"},
+	"shard/route.go":     {"If no member has it after {shard.unknownAfter} s"},
 	"shard/placement.go": {"at most {member.MaxName} bytes"},
 	"report/answer.go": {
 		"at most {inspect.maxAnswerBytes} MiB of JSON",
