@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -28,7 +29,7 @@ func (s scheduler) Close() error {
 }
 
 // startCluster starts three schedulers, whose job is to call run.
-func startCluster(t *testing.T, run func(name string)) *nektontest.Cluster[scheduler] {
+func startCluster(t *testing.T, run func(name string) error) *nektontest.Cluster[scheduler] {
 	start := func(c nekton.Config) (scheduler, error) {
 		node, err := nekton.Start(c)
 		if err != nil {
@@ -38,7 +39,7 @@ func startCluster(t *testing.T, run func(name string)) *nektontest.Cluster[sched
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_ = schedule(ctx, lease.New(node), func(int64) { run(c.Name) })
+			_ = schedule(ctx, lease.New(node), func(int64) error { return run(c.Name) })
 		}()
 		return scheduler{node, stop, done}, nil
 	}
@@ -49,7 +50,7 @@ func startCluster(t *testing.T, run func(name string)) *nektontest.Cluster[sched
 func TestTheJobRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ran := make(chan string, 1000)
-		c := startCluster(t, func(name string) { ran <- name })
+		c := startCluster(t, func(name string) error { ran <- name; return nil })
 		last, by := time.Now(), ""
 		c.RandomFaults(1, time.Hour, func() error {
 			for len(ran) > 0 {
@@ -70,7 +71,7 @@ func TestTheJobRunsOnce(t *testing.T) {
 func TestTheJobKeepsRunningThroughARollingRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ran := make(chan time.Time, 1000)
-		c := startCluster(t, func(string) { ran <- time.Now() })
+		c := startCluster(t, func(string) error { ran <- time.Now(); return nil })
 		c.Delay(nektontest.Link{}, time.Millisecond/4, 2*time.Millisecond)
 		last := <-ran
 		for _, name := range []string{"a", "b", "c"} {
@@ -87,18 +88,37 @@ func TestTheJobKeepsRunningThroughARollingRestart(t *testing.T) {
 	})
 }
 
+func TestTheJobRunsAgainAfterAnOutageOfItsDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		repairedAt, ran := time.Now().Add(30*time.Second), make(chan time.Time, 1000)
+		startCluster(t, func(string) error {
+			if time.Now().Before(repairedAt) {
+				return errors.New("the database is down")
+			}
+			ran <- time.Now()
+			return nil
+		})
+		select {
+		case <-ran:
+		case <-time.After(time.Until(repairedAt) + ttl):
+			t.Error("no member runs the job")
+		}
+	})
+}
+
 // A tick and the end of the context are both due, as after a pause. A select chooses between them at random.
 func TestAnOverdueTickStartsNoJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := lease.New(nektontest.NewCluster(t, nekton.Start, "a").Running()["a"])
 		for range 20 {
 			ctx, stop := context.WithCancel(t.Context())
-			_ = schedule(ctx, leases, func(int64) {
+			_ = schedule(ctx, leases, func(int64) error {
 				if ctx.Err() != nil {
 					t.Error("a job has started after the end of its context")
 				}
 				stop()
 				time.Sleep(2 * time.Second)
+				return nil
 			})
 		}
 	})
