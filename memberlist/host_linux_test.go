@@ -129,7 +129,7 @@ func isInOwnNetwork(t *testing.T) bool {
 	if out, err := exec.Command("unshare", "-rn", "ip", "link", "add", "type", "veth").CombinedOutput(); err != nil {
 		t.Skipf("needs unshare, ip and user namespaces: %v: %s", err, out)
 	}
-	child := exec.Command("unshare", "-rn", os.Args[0], "-test.run", "^"+t.Name()+"$")
+	child := exec.Command("unshare", "-rn", os.Args[0], "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	child.Env = append(os.Environ(), marker+"=1")
 	if out, err := child.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
@@ -142,14 +142,17 @@ func addLink(name string) string {
 	return fmt.Sprintf("link add %s type veth peer name to-%[1]s\nlink set to-%[1]s up\nlink set %[1]s up\n", name)
 }
 
-// configureHost runs commands of ip, and waits until all interfaces that are up are running.
-func configureHost(t *testing.T, script string) {
+func runIP(t *testing.T, script string) {
 	ip := exec.Command("ip", "-batch", "-")
 	ip.Stdin = strings.NewReader(script)
 	if out, err := ip.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+}
 
+// configureHost runs commands of ip, and waits until all interfaces that are up are running.
+func configureHost(t *testing.T, script string) {
+	runIP(t, script)
 	isStarting := func(in net.Interface) bool { return in.Flags&(net.FlagUp|net.FlagRunning) == net.FlagUp }
 	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(20 * time.Millisecond) {
 		if interfaces, err := net.Interfaces(); err == nil && !slices.ContainsFunc(interfaces, isStarting) {
