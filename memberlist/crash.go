@@ -1,5 +1,12 @@
 package memberlist
 
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strconv"
+)
+
 // fastCrashDetection is the environment variable that enables fast crash detection. It is not a field of Config, because the
 // application's code has to compile with memberlist too.
 const fastCrashDetection = "NEKTON_FAST_CRASH_DETECTION"
@@ -7,9 +14,13 @@ const fastCrashDetection = "NEKTON_FAST_CRASH_DETECTION"
 // detectsCrashes reports whether the node uses fast crash detection, which relies on direct TCP connections to every member. A custom
 // Transport may close a connection, or refuse one, while the member is alive.
 func (m *Memberlist) detectsCrashes() (bool, error) {
-	on, err := isEnabled(fastCrashDetection, false)
+	value := cmp.Or(os.Getenv(fastCrashDetection), "0")
+	on, err := strconv.ParseBool(value)
+	if err != nil {
+		return false, fmt.Errorf("environment variable %s is %q, want 1 or 0", fastCrashDetection, value)
+	}
 	if !on {
-		return false, err
+		return false, nil
 	}
 	var obstacle string
 	switch c := m.config; {

@@ -16,15 +16,14 @@ type caller struct {
 	new      func(*node, *memberlist.Config) application
 	writer   func(*world) writer
 	interval time.Duration // between two changes in the cluster
-	reliable bool          // it uses SendReliable, so NEKTON_MEMBERLIST_CALLS matters
 }
 
 func callers() []caller {
 	return []caller{
 		{name: "serf", new: newSerf, writer: overUDP, interval: 500 * time.Millisecond},
-		{name: "alertmanager", new: newAlertmanager, writer: overUDP, interval: 100 * time.Millisecond, reliable: true},
+		{name: "alertmanager", new: newAlertmanager, writer: overUDP, interval: 100 * time.Millisecond},
 		{name: "dskit", new: newDskit, writer: dropping, interval: 200 * time.Millisecond},
-		{name: "networkdb", new: newNetworkDB, writer: overUDP, interval: 500 * time.Millisecond, reliable: true},
+		{name: "networkdb", new: newNetworkDB, writer: overUDP, interval: 500 * time.Millisecond},
 	}
 }
 

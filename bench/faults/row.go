@@ -2,32 +2,23 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
 // A row has the outcomes of a scenario.
 type row struct {
 	scenario scenario
-	samples  []*sample // memberlist's comes first
+	samples  [2]*sample // memberlist's comes first
 }
 
 // A sample has the runs of one worker.
 type sample struct {
-	worker   worker
-	accepted []cost
-	runs     []outcome
+	worker worker
+	runs   []outcome
 }
 
 func newRow(s scenario, programs [2]string) *row {
-	r := &row{s, []*sample{
-		{worker: worker{program: programs[0]}},
-		{worker: worker{program: programs[1]}, accepted: slices.Concat(costs(), stalls())},
-	}}
-	if s.caller.reliable {
-		r.samples = append(r.samples, &sample{worker: worker{program: programs[1], calls: true}, accepted: costs()})
-	}
-	return r
+	return &row{s, [2]*sample{{worker: worker(programs[0])}, {worker: worker(programs[1])}}}
 }
 
 // confirmingRuns are added to a row with a loss, since a few runs with a busy transport can differ severalfold by chance.
@@ -52,19 +43,12 @@ func (r *row) addRuns(count int) error {
 	return nil
 }
 
-func (r *row) losses() (losses []string) {
-	for _, s := range r.samples[1:] {
-		name := r.scenario.String()
-		if s.worker.calls {
-			name += " with NEKTON_MEMBERLIST_CALLS=1"
-		}
-		losses = append(losses, judge(name, r.samples[0].runs, s.runs, s.accepted)...)
-	}
-	return losses
+func (r *row) losses() []string {
+	return judge(r.scenario.String(), r.samples[0].runs, r.samples[1].runs, costs())
 }
 
 func header() string {
-	text := "| memberlist / nekton / with the variable |"
+	text := "| memberlist / nekton |"
 	for _, f := range figures() {
 		text += " " + f.title + " |"
 	}

@@ -46,15 +46,12 @@ func work(s scenario, runs int) {
 	testing.Main(regexp.MatchString, []testing.InternalTest{{Name: s.String(), F: test}}, nil, nil)
 }
 
-// A worker is a build of this program, and its value of NEKTON_MEMBERLIST_CALLS.
-type worker struct {
-	program string
-	calls   bool
-}
+// A worker is the path of a build of this program.
+type worker string
 
 func (w worker) play(s scenario, runs int) (outcomes []outcome, err error) {
-	command := exec.Command(w.program, "-worker", "-rows", "^"+s.String()+"$", "-runs", fmt.Sprint(runs))
-	command.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", fmt.Sprint("NEKTON_MEMBERLIST_CALLS=", w.calls))
+	command := exec.Command(string(w), "-worker", "-rows", "^"+s.String()+"$", "-runs", fmt.Sprint(runs))
+	command.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400")
 	out, err := command.CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("play %v: %w\n%s", s, err, out)

@@ -5,7 +5,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/netip"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -26,8 +25,6 @@ type fleet struct {
 }
 
 func playSerf(t *testing.T, history func(fleet)) {
-	t.Setenv("NEKTON_MEMBERLIST_CALLS", "1")
-	t.Setenv("NEKTON_RECONNECT", "0")
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // memberlist's goroutines outlast Shutdown
 		f := fleet{t, transport.NewNetwork()}
@@ -168,31 +165,27 @@ func (f fleet) leaveTogether(leavers int, roundTrip time.Duration) (failures int
 	return failures
 }
 
-// A lineLog receives one line of a log per write.
-type lineLog chan string
-
-func (l lineLog) Write(line []byte) (int, error) {
-	l <- string(line)
-	return len(line), nil
-}
-
-func TestSerfIsWarnedOnceOfAnUnsetVariable(t *testing.T) {
-	if !isBuiltWithDropIn() {
-		t.Skip("memberlist reads no variable")
-	}
-	for value, want := range map[string]int{"": 1, "0": 0, "1": 0} {
-		playSerf(t, func(f fleet) {
-			f.Setenv("NEKTON_RECONNECT", value)
-			log := make(lineLog, 1000)
-			f.start(1, func(c *serf.Config) { c.LogOutput = log })
-			time.Sleep(10 * time.Minute)
-			warnings := 0
-			for len(log) > 0 {
-				warnings += strings.Count(<-log, "NEKTON_RECONNECT=0")
+func TestForceLeaveSeparatesTwoSites(t *testing.T) {
+	playSerf(t, func(f fleet) {
+		var agents []*serf.Serf
+		for host := 1; host <= 4; host++ {
+			agents = append(agents, f.start(host, nil))
+		}
+		time.Sleep(settleTime)
+		mend := f.Cut(func(from, to netip.AddrPort) bool { return from.Addr().Less(ipOf(3)) != to.Addr().Less(ipOf(3)) })
+		time.Sleep(2 * time.Minute)
+		for i, agent := range agents {
+			if err := agent.RemoveFailedNode(agents[(i+2)%4].LocalMember().Name); err != nil {
+				f.Error(err)
 			}
-			if warnings != want {
-				f.Errorf("NEKTON_RECONNECT=%s causes %d warnings, want %d", value, warnings, want)
+		}
+		time.Sleep(time.Minute)
+		mend()
+		time.Sleep(5 * time.Minute)
+		for _, agent := range agents {
+			if listed := agent.Memberlist().Members(); len(listed) != 2 {
+				f.Errorf("%s lists %v", agent.LocalMember().Name, listed)
 			}
-		})
-	}
+		}
+	})
 }

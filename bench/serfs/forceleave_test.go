@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -28,7 +27,7 @@ func separate(t *testing.T, east, west site) {
 	time.Sleep(5 * time.Second) // until memberlist has stopped gossiping to the failed members
 }
 
-func TestForceLeaveIsFinalWithoutReconnects(t *testing.T) {
+func TestForceLeaveIsFinal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -37,17 +36,14 @@ func TestForceLeaveIsFinalWithoutReconnects(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		name       string
-		programs   [2]string // of each site
-		reconnects bool
+		name     string
+		programs [2]string // of each site
 	}{
-		{"nekton", [2]string{programs[1], programs[1]}, false},
-		{"beside memberlist", programs, false},
-		{"with reconnects, the sites merge again", programs, true},
+		{"nekton", [2]string{programs[1], programs[1]}},
+		{"beside memberlist", programs},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv(firewallEnv, "1")
-			t.Setenv("NEKTON_RECONNECT", fmt.Sprint(c.reconnects))
 			var both site
 			for i, prefix := range []string{"east-a", "east-b", "west-a", "west-b"} {
 				p, err := startProcess(c.programs[i%2], prefix, 1, false)
@@ -63,7 +59,7 @@ func TestForceLeaveIsFinalWithoutReconnects(t *testing.T) {
 
 			separate(t, east, west)
 			both.do(t, "block")
-			both.do(t, "alive", 4) // a partition heals either way
+			both.do(t, "alive", 4) // a partition heals
 
 			separate(t, east, west)
 			for i := range east {
@@ -72,10 +68,6 @@ func TestForceLeaveIsFinalWithoutReconnects(t *testing.T) {
 			}
 			both.do(t, "listed", 2)
 			both.do(t, "block")
-			if c.reconnects {
-				both.do(t, "listed", 4) // serf shows them as leaving, because their removal is recent
-				return
-			}
 			time.Sleep(13 * time.Second) // with reconnects, each site would have had two turns
 			for _, p := range both {
 				if listed, err := p.do("members"); listed != "2" || err != nil {
