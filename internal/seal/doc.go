@@ -25,7 +25,7 @@
 //
 // A nonce is a random 64-bit prefix, drawn by each Layer, and a 32-bit counter. It repeats only if two Layers draw the same prefix: among
 // 65,000 prefixes under one key, the probability is 2⁻³³. A virtual machine that resumes twice from one memory snapshot does repeat nonces,
-// so restart its nodes or rotate the key. [ForOneQuery] uses 96 random bits instead.
+// so restart its nodes or rotate the key. [ForOneQuery] and [V1] use 96 random bits instead.
 //
 // A host with a cluster key is fully trusted. One with a read-only key ([ReaderKey]) can only send diagnostic queries.
 //
