@@ -10,9 +10,11 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,16 +122,16 @@ addr add 10.1.0.1/24 dev first
 	}
 }
 
-// isInOwnNetwork reports whether the test has a network namespace of its own. If not, it runs the test again in one.
+// isInOwnNetwork reports whether the test has network and mount namespaces of its own. If not, it runs the test again in new ones.
 func isInOwnNetwork(t *testing.T) bool {
 	const marker = "NEKTON_TEST_NAMESPACE"
 	if os.Getenv(marker) != "" {
 		return true
 	}
-	if out, err := exec.Command("unshare", "-rn", "ip", "link", "add", "type", "veth").CombinedOutput(); err != nil {
+	if out, err := exec.Command("unshare", "-rnm", "ip", "link", "add", "type", "veth").CombinedOutput(); err != nil {
 		t.Skipf("needs unshare, ip and user namespaces: %v: %s", err, out)
 	}
-	child := exec.Command("unshare", "-rn", os.Args[0], "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	child := exec.Command("unshare", "-rnm", os.Args[0], "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	child.Env = append(os.Environ(), marker+"=1")
 	if out, err := child.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
@@ -168,4 +170,31 @@ func allocatedBy(f func()) uint64 {
 	f()
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
+}
+
+func TestAMessageToANameWithBothFamiliesGoesToIPv4(t *testing.T) {
+	skipIfShort(t)
+	if !isInOwnNetwork(t) {
+		return
+	}
+	configureHost(t, "link set lo up\n")
+	hosts := filepath.Join(t.TempDir(), "hosts")
+	if err := os.WriteFile(hosts, []byte("::1 localhost\n127.0.0.1 localhost\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Mount(hosts, "/etc/hosts", "", syscall.MS_BIND, ""); err != nil {
+		t.Skip(err)
+	}
+	p := newProgram("")
+	receiver, err := createOnHost(t, func(c *Config) { c.BindAddr, c.Delegate = "127.0.0.1", p })
+	sender, senderErr := createOnHost(t, func(*Config) {})
+	if err != nil || senderErr != nil {
+		t.Fatal(err, senderErr)
+	}
+	for _, host := range []string{"localhost", ""} {
+		if err := sender.SendToAddress(Address{Addr: fmt.Sprint(host, ":", receiver.LocalNode().Port)}, []byte(host)); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the message arrives", func() bool { return p.has("message " + host) })
+	}
 }
