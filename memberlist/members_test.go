@@ -124,3 +124,40 @@ func TestAssignedMetadataThatIsNotPublishedIsNotShown(t *testing.T) {
 		})
 	}
 }
+
+// A keeper records the Node of each event about the member b.
+type keeper struct{ nodes chan *Node }
+
+func (k keeper) NotifyJoin(n *Node)  { k.NotifyUpdate(n) }
+func (k keeper) NotifyLeave(n *Node) { k.NotifyUpdate(n) }
+
+func (k keeper) NotifyUpdate(n *Node) {
+	if n.Name == "b" {
+		k.nodes <- n
+	}
+}
+
+func TestTheNodeOfAnEventFollowsItsMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, k, copies := newLAN(t), keeper{make(chan *Node, 10)}, make(chan NodeEvent, 10)
+		a := l.start("a", 0, func(c *Config) { c.Events = k })
+		p := newProgram("first")
+		b := l.start("b", 1, func(c *Config) { c.Delegate, c.Events = p, &ChannelEventDelegate{copies} })
+		join(t, b, a)
+		kept, ownCopy := <-k.nodes, (<-copies).Node
+
+		p.setMeta("second")
+		if err := b.UpdateNode(0); err != nil {
+			t.Fatal(err)
+		}
+		if <-k.nodes != kept || string(kept.Meta) != "second" || string(ownCopy.Meta) != "first" {
+			t.Errorf("after an update, the kept Node has %q, and the channel's copy %q", kept.Meta, ownCopy.Meta)
+		}
+		if err := b.Leave(0); err != nil {
+			t.Fatal(err)
+		}
+		if <-k.nodes != kept || kept.State != StateLeft {
+			t.Errorf("NotifyLeave gets another Node, or the state is %v", kept.State)
+		}
+	})
+}
