@@ -42,7 +42,7 @@ func (m *Memberlist) awaitBroadcasts(leaveTimeout time.Duration) {
 	// The limit may end before the next regular round.
 	m.engine.Do(func(now time.Duration, n *node.Node) { n.ExpediteRound(now) })
 	for range maxLeavePauses {
-		pause, cancel := context.WithTimeout(limit, time.Duration(m.config.RetransmitMult)*m.config.GossipInterval)
+		pause, cancel := context.WithTimeout(limit, time.Duration(m.config.RetransmitMult)*m.config.gossipPace().interval)
 		err := m.engine.Until(pause, func(n *node.Node) bool { return n.Core().View().Others() == 0 })
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || !m.engine.HasMessages() {

@@ -177,3 +177,52 @@ func TestALeaveSoonAfterAJoinLosesNoBroadcast(t *testing.T) {
 		}
 	}
 }
+
+func TestABroadcastThatIsQueuedBeforeJoinReachesAllPeers(t *testing.T) {
+	for range 10 {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLAN(t)
+			l.Break(network.Fault{Latency: time.Millisecond, Delay: 5 * time.Millisecond})
+			var peers []*program
+			seed := l.startCluster(3, func(c *Config) {
+				peers = append(peers, newProgram(""))
+				c.Delegate = peers[len(peers)-1]
+			})[0]
+			sender := newProgram("")
+			sender.queue.QueueBroadcast(message("hello"))
+			join(t, l.start("new", 3, sender.attach), seed)
+			time.Sleep(time.Second)
+			if slices.ContainsFunc(peers, func(p *program) bool { return !p.has("message hello") }) {
+				t.Error("a peer has missed the broadcast")
+			}
+		})
+	}
+}
+
+func TestBroadcastsArriveWithoutGossipRounds(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"GossipNodes":                      func(c *Config) { c.GossipNodes = 0 },
+		"GossipInterval":                   func(c *Config) { c.GossipInterval = 0 },
+		"GossipInterval and ProbeInterval": func(c *Config) { c.GossipInterval, c.ProbeInterval = 0, 0 },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var programs []*program
+			nodes := newLAN(t).startCluster(3, func(c *Config) {
+				programs = append(programs, newProgram(""))
+				c.Delegate = programs[len(programs)-1]
+				change(c)
+			})
+			programs[0].queue.QueueBroadcast(message("first"))
+			time.Sleep(3 * time.Second)
+			programs[0].queue.QueueBroadcast(message("last"))
+			if err := nodes[0].Leave(time.Minute); err != nil {
+				t.Error(err)
+			}
+			for _, p := range programs[1:] {
+				if !p.has("message first") || !p.has("message last") {
+					t.Errorf("without %s, a peer has missed a broadcast", name)
+				}
+			}
+		})
+	}
+}
