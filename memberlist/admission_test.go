@@ -3,7 +3,10 @@
 package memberlist
 
 import (
+	"errors"
 	"fmt"
+	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,6 +89,52 @@ func TestADistantJoinerIsListedWithoutAWarning(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if lines := l.logged(silentJoiner); len(lines) > 0 {
 			l.Errorf("the log has %q", lines)
+		}
+	})
+}
+
+// A lateRouter reaches only the seed, and the nodes that NotifyJoin has announced.
+type lateRouter struct {
+	Transport
+	*program
+	routes sync.Map
+}
+
+func (r *lateRouter) NotifyJoin(n *Node) { r.routes.Store(n.Address(), true) }
+
+func (r *lateRouter) WriteTo(b []byte, to string) (time.Time, error) {
+	if _, ok := r.routes.Load(to); !ok {
+		return time.Now(), nil
+	}
+	return r.Transport.WriteTo(b, to)
+}
+
+func (r *lateRouter) DialTimeout(to string, timeout time.Duration) (net.Conn, error) {
+	if _, ok := r.routes.Load(to); !ok {
+		return nil, errors.New("no route")
+	}
+	return r.Transport.DialTimeout(to, timeout)
+}
+
+func TestATransportMayLearnItsRoutesInNotifyJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := new(wire)
+		var nodes []*Memberlist
+		for i := range 4 {
+			r := &lateRouter{program: newProgram("")}
+			nodes = append(nodes, w.start(t, fmt.Sprint("n", i), func(c *Config) {
+				r.Transport = c.Transport
+				c.Transport, c.Events = r, r
+			}))
+			r.routes.Store(nodes[0].LocalNode().Address(), true)
+			join(t, nodes[i], nodes[0])
+		}
+		time.Sleep(3 * time.Second)
+		for range 30 {
+			if !allList(nodes, 4) {
+				t.Fatalf("the seed lists %v, and the last node %v", nodes[0].Members(), nodes[3].Members())
+			}
+			time.Sleep(time.Second)
 		}
 	})
 }

@@ -37,6 +37,10 @@ func New(rng *rand.Rand, payloads bool) *Dialect { return &Dialect{rng: rng, our
 // an incarnation one by one.
 func Stamp(life member.Life) member.Stamp { return member.Stamp{Incarnation: uint32(life.Hours())} }
 
+// IsFirstIncarnation reports whether a stamp may be that of a memberlist node before its first join. Such a node counts from one, and has
+// at most updated its metadata a few times.
+func IsFirstIncarnation(s member.Stamp) bool { return s.Incarnation >= 1 && s.Incarnation <= 4 }
+
 // Sent returns the fingerprint to send, given that of this node's membership list. nekton nodes carry it in the payload of acks. If an
 // application uses that payload, Sent returns 0, which is not sent.
 func (d *Dialect) Sent(print uint64) uint64 {
