@@ -164,3 +164,71 @@ func (s site) expectMembers(want int, nodes []build, when string) {
 		}
 	}
 }
+
+// Some hosts are switched off, and later run a cluster of their own under the same names. One of them was the seed.
+func TestANewClusterOnFormerHostsStaysApart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for _, c := range []struct {
+		start           func(site, int) build // of the new cluster
+		staying, reused int
+		pause           time.Duration
+	}{
+		{site.switched, 3, 2, 50 * time.Second},
+		{site.switched, 3, 1, 50 * time.Second},
+		{site.switched, 1, 4, 70 * time.Second},
+		{site.switched, 3, 2, 10 * time.Minute},
+		{site.old, 3, 2, 50 * time.Second},
+		{site.old, 1, 4, 2 * time.Minute},
+	} {
+		playSite(t, func(s site) {
+			nodes := s.cluster(site.switched, 0, c.reused+c.staying)
+			time.Sleep(10 * time.Second)
+			for _, n := range nodes[:c.reused] {
+				s.must(n.Shutdown())
+			}
+			time.Sleep(c.pause)
+			others := s.cluster(c.start, 0, c.reused)
+			time.Sleep(2 * time.Minute)
+			s.expectMembers(c.staying, nodes[c.reused:], fmt.Sprintf("%+v", c))
+			s.expectMembers(c.reused, others, fmt.Sprintf("%+v", c))
+		})
+	}
+}
+
+// Among memberlist nodes, which forget it, a switched node returns from each outage that a memberlist node would survive. Switched nodes
+// remember each other.
+func TestAnOutageHeals(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	for _, c := range []struct {
+		start        func(site, int) build // of the nodes that are not cut off
+		others, lost int
+		outage       time.Duration
+	}{
+		{site.old, 1, 1, 25 * time.Second},
+		{site.old, 2, 1, 35 * time.Second},
+		{site.old, 11, 1, 2 * time.Minute},
+		{site.old, 23, 1, 3 * time.Minute},
+		{site.old, 22, 2, 90 * time.Second},
+		{site.switched, 1, 1, 20 * time.Minute},
+		{site.switched, 3, 1, 20 * time.Minute},
+		{site.switched, 3, 2, 20 * time.Minute},
+	} {
+		playSite(t, func(s site) {
+			nodes := s.cluster(c.start, 0, c.others)
+			for i := range c.lost {
+				nodes = append(nodes, s.join(s.switched(c.others+i), 0))
+			}
+			time.Sleep(40 * time.Second)
+			border := hostIP(c.others)
+			mend := s.Cut(func(from, to netip.AddrPort) bool { return from.Addr().Less(border) != to.Addr().Less(border) })
+			time.Sleep(c.outage)
+			mend()
+			time.Sleep(2 * time.Minute)
+			s.expectMembers(len(nodes), nodes, fmt.Sprintf("%+v", c))
+		})
+	}
+}
