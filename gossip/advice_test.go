@@ -5,6 +5,7 @@ package gossip_test
 import (
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,12 +50,12 @@ func TestDoctorsAdviceIsSafeOnEachSideOfAPartition(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		noWitness bool
-		exclusive bool // only where it matters, since an hour of roll calls is expensive
+		lasts     bool // for an hour of roll calls, which the other cases get only with NEKTON_LONG
 		old       string
 		happens   func(*sites)
 		want      sides
 	}{
-		{name: "west is cut off", happens: cutWest, want: sides{"e1": either, "x1": either, "w1": ifStopped}},
+		{name: "west is cut off", lasts: true, happens: cutWest, want: sides{"e1": either, "x1": either, "w1": ifStopped}},
 		{name: "west restarts while it is cut off", happens: func(s *sites) { cutWest(s); s.crash(west...); s.start(west...) },
 			want: sides{"e1": either, "w1": ifStopped}},
 		{name: "west is cut off, and deactivated", happens: func(s *sites) { cutWest(s); s.activate("ex", fiveNodes()...) },
@@ -68,14 +69,14 @@ func TestDoctorsAdviceIsSafeOnEachSideOfAPartition(t *testing.T) {
 		}},
 		{name: "the witness has deactivated west", happens: func(s *sites) { cutRelay(s); s.activate("ex", "e1", "e2", "x1") },
 			want: sides{"e1": {"!" + offered}, "w1": chosen}},
-		{name: "the chosen site is cut off", exclusive: true, happens: func(s *sites) { cutEast(s); s.activate("ex", "e1", "e2", "x1") },
+		{name: "the chosen site is cut off", lasts: true, happens: func(s *sites) { cutEast(s); s.activate("ex", "e1", "e2", "x1") },
 			want: sides{"e1": either, "w1": chosen, "x1": chosen}},
 		{name: "the witness has removed west", happens: func(s *sites) {
 			cutEast(s)
 			s.name("e1", "e2", "x1")
 			s.nodes["x1"].UpdateCluster(s.cluster)
 		}, want: sides{"e1": {offered}, "w1": append(chosen, "the list on x1 omits w1")}},
-		{name: "no witness", noWitness: true, happens: cutLink, want: sides{"e1": either, "w1": either, "admin": either}},
+		{name: "no witness", noWitness: true, lasts: true, happens: cutLink, want: sides{"e1": either, "w1": either, "admin": either}},
 		{name: "no witness, and east is chosen", noWitness: true, happens: func(s *sites) { cutLink(s); s.activate("e", east...) },
 			want: sides{"e1": {"!" + offered}, "w1": either, "admin": {"Do not lower the votes needed on w1,w2", "!" + offered}}},
 		{name: "no witness, and a firewall refuses", noWitness: true, happens: func(s *sites) {
@@ -87,7 +88,7 @@ func TestDoctorsAdviceIsSafeOnEachSideOfAPartition(t *testing.T) {
 		}, want: sides{"e1": either, "w1": either}},
 		{name: "a majority of old nodes", old: "e1 e2 x1", happens: cutWest,
 			want: sides{"w1": append(ifStopped, "Host unreachable: e1 (10.", "!absent", "!Not checked")}},
-		{name: "old nodes on both sides", old: "e2 w2", happens: cutWest, want: sides{"e1": either, "w1": ifStopped}},
+		{name: "old nodes on both sides", lasts: true, old: "e2 w2", happens: cutWest, want: sides{"e1": either, "w1": ifStopped}},
 		{name: "old nodes, and no witness", noWitness: true, old: "e2 w2", happens: cutWest, want: sides{"e1": either, "w1": either}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -99,13 +100,14 @@ func TestDoctorsAdviceIsSafeOnEachSideOfAPartition(t *testing.T) {
 				s.config.ProbeInterval = 10 * time.Second // with the next two, makes an hour cheaper
 				s.config.GossipInterval = 10 * time.Second
 				s.config.PushPullInterval = time.Minute
-				if c.exclusive {
-					s.provider = exclusive
-				}
 				s.name(names...)
 				s.startMixed(names, c.old)
 				c.happens(s)
-				for _, wait := range []time.Duration{0, 7 * time.Minute, time.Hour} {
+				waits := []time.Duration{0, 7 * time.Minute}
+				if c.lasts || os.Getenv("NEKTON_LONG") != "" {
+					waits = append(waits, time.Hour)
+				}
+				for _, wait := range waits {
 					time.Sleep(wait)
 					for _, side := range slices.Sorted(maps.Keys(c.want)) {
 						var from report.Source = s.nodes[side]

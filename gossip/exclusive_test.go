@@ -43,25 +43,19 @@ func (s *sites) wantShown(name, peer string, want types.NodeStatus) {
 	}
 }
 
-func TestAClusterSwitchesProvidersNodeByNodeAndBack(t *testing.T) {
+func TestBothProvidersOfDomainsEndASplitBrain(t *testing.T) {
 	testkit.SkipIfShort(t)
 	playSites(t, func(s *sites) {
-		s.start(fiveNodes()...)
-		for _, provider := range []types.QuorumProvider{exclusive, types.QUORUM_PROVIDER_FAILURE_DOMAINS} {
-			s.provider = provider
-			for _, name := range fiveNodes() {
-				s.leave(name)
-				s.start(name)
-				s.allAreUp()
-			}
-			s.splitWithSilentWitness()
-			s.wantShown("e1", "e1", up)
-			s.wantShown("w1", "w1", up)
-			if split := s.splitBrain(); (split == "") != (provider == exclusive) {
-				t.Errorf("with %v, the split brain is %q", provider, split)
-			}
-			s.Heal()
-			time.Sleep(time.Minute)
+		s.start("e1", "e2", "x1")
+		s.provider = exclusive
+		s.start("w1", "w2")
+		s.allAreUp()
+		s.expect(s.doctor(s.nodes["e1"]), "!Mixed providers", "!problem")
+		s.splitWithSilentWitness()
+		s.wantShown("e1", "e1", up)
+		s.wantShown("w1", "w1", up)
+		if split := s.splitBrain(); split != "" {
+			t.Error(split)
 		}
 	})
 }
@@ -69,7 +63,6 @@ func TestAClusterSwitchesProvidersNodeByNodeAndBack(t *testing.T) {
 func TestASiteThatIsHeardOfIsSuspectDownUntilAMinuteAfterItHasStopped(t *testing.T) {
 	testkit.SkipIfShort(t)
 	playSites(t, func(s *sites) {
-		s.provider = exclusive
 		s.start(fiveNodes()...)
 		s.splitWithSilentWitness()
 		s.wantShown("e1", "w1", suspectDown)
@@ -82,7 +75,6 @@ func TestASiteThatIsHeardOfIsSuspectDownUntilAMinuteAfterItHasStopped(t *testing
 
 func TestAnUntoldSiteGetsNoVoteFromAWitnessThatHasDeactivatedIt(t *testing.T) {
 	playSites(t, func(s *sites) {
-		s.provider = exclusive
 		s.start(fiveNodes()...)
 		s.activate("ex", "e1", "e2", "x1")
 		s.cutBetween([]string{"e1", "e2"}, []string{"w1", "w2", "x1"})
@@ -138,39 +130,29 @@ func TestOnlyAMissingNodeCostsPackets(t *testing.T) {
 	steps := []struct {
 		name    string
 		happens func(s *sites)
-		extra   float64 // packets per second
+		packets float64 // per second; probes take 0.4
 	}{
-		{"healthy", func(*sites) {}, 0.05},
+		{"healthy", func(*sites) {}, 0.8},
 		{"a node is down", func(s *sites) { s.crash(west[0]) }, 10},
 		{"a site is down and inactive", func(s *sites) { s.crash(west[1:]...); s.activate("ex", east...) }, 10},
 	}
-	var usual []float64
-	for _, provider := range []types.QuorumProvider{types.QUORUM_PROVIDER_FAILURE_DOMAINS, exclusive} {
-		playSites(t, func(s *sites) {
-			s.provider = provider
-			s.config.Logger = slog.New(slog.DiscardHandler)
-			s.name(names...)
-			s.start(names...)
-			for i, step := range steps {
-				step.happens(s)
-				time.Sleep(70 * time.Second)
-				mean, most, bytes := s.traffic()
-				t.Logf("%d nodes, %v, %s: %.2f packets/s, at most %.2f, %.0f B/s over TCP", len(names), provider, step.name, mean, most, bytes)
-				if provider != exclusive {
-					usual = append(usual, most)
-				} else if most > 1.2*usual[i]+step.extra {
-					t.Errorf("%s: a node sends %.2f packets a second, against %.2f", step.name, most, usual[i])
-				}
-				if bytes > 100 {
-					t.Errorf("%s: a node sends %.0f bytes a second over TCP", step.name, bytes)
-				}
+	playSites(t, func(s *sites) {
+		s.config.Logger = slog.New(slog.DiscardHandler)
+		s.name(names...)
+		s.start(names...)
+		for _, step := range steps {
+			step.happens(s)
+			time.Sleep(70 * time.Second)
+			mean, most, bytes := s.traffic()
+			t.Logf("%d nodes, %s: %.2f packets/s, at most %.2f, %.0f B/s over TCP", len(names), step.name, mean, most, bytes)
+			if most > step.packets || bytes > 100 {
+				t.Errorf("%s: want at most %.1f packets/s, and 100 B/s over TCP", step.name, step.packets)
 			}
-		})
-	}
+		}
+	})
 }
 
-// Both providers run the same failure detector, whose times vary by the phase of its probes.
-func TestARealLossIsDownAsSoonAsWithFailureDomains(t *testing.T) {
+func TestTheRollCallDoesNotDelayARealLoss(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for _, c := range []struct {
 		name   string
@@ -183,26 +165,23 @@ func TestARealLossIsDownAsSoonAsWithFailureDomains(t *testing.T) {
 		{"host", []string{"w1"}, func(s *sites, lost []string) { s.Split(lost) }, 32 * time.Second},
 		{"site", []string{"w1", "w2"}, func(s *sites, lost []string) { s.Split(lost) }, 97 * time.Second},
 	} {
-		for _, provider := range []types.QuorumProvider{types.QUORUM_PROVIDER_FAILURE_DOMAINS, exclusive} {
-			t.Run(c.name+"/"+provider.String(), func(t *testing.T) {
-				playSites(t, func(s *sites) {
-					s.provider = provider
-					s.name(append(fiveNodes(), "e3", "e4")...)
-					s.start(append(fiveNodes(), "e3")...) // e4 never starts, so a roll call is in progress
-					time.Sleep(30 * time.Second)
-					began := time.Now()
-					c.lose(s, c.lost)
-					for _, name := range []string{"e1", "e2", "x1"} {
-						for slices.ContainsFunc(c.lost, func(lost string) bool { return s.shows(name, lost) != down }) && time.Since(began) <= c.within {
-							time.Sleep(10 * time.Millisecond)
-						}
+		t.Run(c.name, func(t *testing.T) {
+			playSites(t, func(s *sites) {
+				s.name(append(fiveNodes(), "e3", "e4")...)
+				s.start(append(fiveNodes(), "e3")...) // e4 never starts, so a roll call is in progress
+				time.Sleep(30 * time.Second)
+				began := time.Now()
+				c.lose(s, c.lost)
+				for _, name := range []string{"e1", "e2", "x1"} {
+					for slices.ContainsFunc(c.lost, func(lost string) bool { return s.shows(name, lost) != down }) && time.Since(began) <= c.within {
+						time.Sleep(10 * time.Millisecond)
 					}
-					t.Logf("%s, %v: DOWN after %v", c.name, provider, time.Since(began))
-					if time.Since(began) > c.within {
-						t.Errorf("%s, %v: not DOWN within %v", c.name, provider, c.within)
-					}
-				})
+				}
+				t.Logf("DOWN after %v", time.Since(began))
+				if time.Since(began) > c.within {
+					t.Errorf("not DOWN within %v", c.within)
+				}
 			})
-		}
+		})
 	}
 }

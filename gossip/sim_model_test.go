@@ -58,7 +58,7 @@ func (r *trial) withholds(voter, name string) bool {
 	voters, alive := r.count(name,
 		func(domain string) bool { return !isDropped[domain] },
 		func(other string) bool { return r.reaches(name, other) || r.hasWrittenVote(name, other) })
-	return r.provider == exclusive && v.old == nil && differs && voters > 0 && 2*alive <= voters
+	return r.usesDomains() && v.old == nil && differs && voters > 0 && 2*alive <= voters
 }
 
 // count returns how many of a node's quorum members are in the domains that count, and how many votes it has there.

@@ -68,21 +68,30 @@ func TestAVoterThatHasDeactivatedADomainCountsOnlyForAMajorityWithoutIt(t *testi
 	r.wantStatus("a", up)
 }
 
-func TestOtherProvidersAndLaterRunsIgnoreWhatPeersHaveSaid(t *testing.T) {
-	for _, provider := range []types.QuorumProvider{types.QUORUM_PROVIDER_FAILURE_DOMAINS, types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS} {
+func TestALaterRunIgnoresWhatPeersHaveSaid(t *testing.T) {
+	r := twoSites(t, types.QUORUM_PROVIDER_FAILURE_DOMAINS)
+	r.m.HandlePeerRunning(r.now, "b", r.now+minute)
+	r.m.HandlePeerMap(r.now, "e", []string{"east"})
+	r.m.Start(r.m.cfg)
+	r.alive("b", "e")
+	r.left("c", "d")
+	r.answer(false, "c", "d")
+	r.wantStatus("a", up)
+	r.left("b")
+	r.wantStatus("b", types.NODE_STATUS_DOWN)
+}
+
+func TestOnlyProvidersWithDomainsSpareARunningPeer(t *testing.T) {
+	for provider, want := range map[types.QuorumProvider]types.NodeStatus{
+		types.QUORUM_PROVIDER_DEFAULT:           types.NODE_STATUS_DOWN,
+		types.QUORUM_PROVIDER_FAILURE_DOMAINS:   types.NODE_STATUS_SUSPECT_DOWN,
+		types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS: types.NODE_STATUS_SUSPECT_DOWN,
+	} {
 		t.Run(fmt.Sprint("provider=", provider), func(t *testing.T) {
 			r := twoSites(t, provider)
 			r.m.HandlePeerRunning(r.now, "b", r.now+minute)
-			r.m.HandlePeerMap(r.now, "e", []string{"east"})
-			if provider == types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS {
-				r.m.Start(r.m.cfg)
-				r.alive("b", "e")
-			}
-			r.left("c", "d")
-			r.answer(false, "c", "d")
-			r.wantStatus("a", up)
 			r.left("b")
-			r.wantStatus("b", types.NODE_STATUS_DOWN)
+			r.wantStatus("b", want)
 		})
 	}
 }

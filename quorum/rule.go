@@ -4,10 +4,8 @@ import "github.com/nekton-go/nekton/types"
 
 // A rule defines when a node has quorum.
 type rule struct {
-	domains bool                  // only nodes in active failure domains count
+	domains bool                  // only nodes in active failure domains count, and the rules of exclusive.go apply
 	needed  func(members int) int // how many quorum members must be alive
-
-	exclusive bool // the rules of exclusive.go apply too
 }
 
 // ruleOf returns the rule of a provider. An unknown value selects FAILURE_DOMAINS, as in libopenstorage/gossip, and
@@ -17,12 +15,12 @@ func ruleOf(p types.QuorumProvider) (r rule, known bool) {
 	switch p {
 	case types.QUORUM_PROVIDER_DEFAULT:
 		return rule{needed: majority}, true
-	case types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS:
-		return rule{domains: true, needed: majority, exclusive: true}, true
+	case types.QUORUM_PROVIDER_FAILURE_DOMAINS, types.QUORUM_PROVIDER_EXCLUSIVE_DOMAINS:
+		return rule{domains: true, needed: majority}, true
 	case types.QUORUM_PROVIDER_NOOP:
 		return rule{needed: func(int) int { return 0 }}, true
 	}
-	return rule{domains: true, needed: majority}, p == types.QUORUM_PROVIDER_FAILURE_DOMAINS
+	return rule{domains: true, needed: majority}, false
 }
 
 // IsRule reports whether p is a known quorum provider.

@@ -1,5 +1,5 @@
 // Package rollcall finds out whether a peer that this node misses is still running somewhere. It supplies the facts for the rules of
-// QUORUM_PROVIDER_EXCLUSIVE_DOMAINS, which stand in package quorum. It performs no I/O.
+// cluster domains, which stand in package quorum. It performs no I/O.
 //
 // A node that misses a known peer issues a want for it. While a node holds any want, it calls the members in turn, three a second, over
 // UDP or else TCP. A call and its reply each carry a roll: the wants that the sender holds, its own statement, and the latest statements
