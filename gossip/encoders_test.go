@@ -4,6 +4,8 @@ package gossip_test
 
 import (
 	"encoding/gob"
+	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -11,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nekton-go/nekton/gossip"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/types"
 )
 
@@ -114,6 +118,44 @@ func TestConcurrentUpdatesLeaveANodeAndItsPeerWithOneValue(t *testing.T) {
 			calls.Wait()
 			time.Sleep(time.Second)
 			w.expectNumber("key", w.value("1", "1", "key").(*hooked).number.Load())
+		}
+	})
+}
+
+// A lateValue cannot be encoded until its flag is set, like a value whose type is not registered yet. gob's registry cannot be reset.
+type lateValue struct{ isRegistered *bool }
+
+func (v lateValue) GobEncode() ([]byte, error) {
+	if !*v.isRegistered {
+		return nil, errors.New("type not registered")
+	}
+	return nil, nil
+}
+
+func (*lateValue) GobDecode([]byte) error { return nil }
+
+func TestStartPublishesWhatGobCouldNotEncodeBefore(t *testing.T) {
+	gob.Register(lateValue{})
+	play(t, func(w *world) {
+		var log testkit.Log
+		g, isRegistered := w.make("1").(*gossip.Node), false
+		gossip.LogTo(slog.New(slog.NewTextHandler(&log, nil)), g)
+		g.UpdateSelf("late", lateValue{&isRegistered})
+		g.UpdateSelf("replaced", lateValue{&isRegistered})
+		g.UpdateSelf("corrected", lateValue{new(bool)})
+		g.UpdateSelf("corrected", 8)
+		g.UpdateSelf("replaced", 7)
+		g.UpdateSelf("never", lateValue{new(bool)})
+		isRegistered = true
+		w.start("1", "2")
+		time.Sleep(time.Second)
+		for key, want := range map[types.StoreKey]any{"late": lateValue{}, "replaced": 7, "never": nil} {
+			if got := w.value("2", "1", key); got != want {
+				t.Errorf("the peer reads %s as %v, want %v", key, got, want)
+			}
+		}
+		if log.Count("WARN") != 1 || log.Count("key=never") != 1 {
+			t.Errorf("want one warning:\n%s", &log)
 		}
 	})
 }
