@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync/atomic"
+	"time"
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/encoding/gobwire"
 	"github.com/nekton-go/nekton/internal/seal"
 	"github.com/nekton-go/nekton/transport"
+	"github.com/nekton-go/nekton/types"
 )
 
 // On puts a node on a network in memory. Old counts what it sends on memberlist's wire.
@@ -34,6 +36,14 @@ func LogTo(logger *slog.Logger, g *Node) { g.logger = g.logQueue.Before(logger) 
 
 // SpeaksMemberlist reports whether a node has enabled memberlist's wire protocol.
 func SpeaksMemberlist(g *Node) bool { return g.memberlist.Load() != nil }
+
+// ChangedAt returns when a peer last published a change.
+func ChangedAt(g Gossiper, id types.NodeId) time.Time {
+	n := g.(*Node)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.row(id).updated
+}
 
 // DecodeFromPeer decodes a value as if a peer had published it.
 func DecodeFromPeer(g *Node, b []byte) any {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -86,7 +87,7 @@ func TestOthersReadWhatAProgramPublishes(t *testing.T) {
 func TestAnEqualValueIsNotPublishedAgain(t *testing.T) {
 	play(t, func(w *world) {
 		w.start("1", "2")
-		changed := func() time.Time { return w.nodes["2"].GetStoreKeyValue("node")["1"].LastUpdateTs }
+		changed := func() time.Time { return gossip.ChangedAt(w.nodes["2"], "1") }
 		set := func(value any) {
 			w.nodes["1"].UpdateSelf("node", value)
 			time.Sleep(10 * time.Second)
@@ -104,6 +105,38 @@ func TestAnEqualValueIsNotPublishedAgain(t *testing.T) {
 		set(node)
 		if got := w.value("2", "1", "node").(apiNode).Disks["sda"].Size; got != 1 || !changed().After(first) {
 			t.Errorf("after a change within the value, others read %d", got)
+		}
+	})
+}
+
+func TestLastUpdateTsIsASignOfLife(t *testing.T) {
+	play(t, func(w *world) {
+		w.make("1").UpdateSelf("k", "published")
+		w.start("1", "2")
+		age := func(id types.NodeId) time.Duration {
+			info, _ := w.nodes["2"].GetLocalNodeInfo(id)
+			if read := w.nodes["2"].GetStoreKeyValue("k")[id].LastUpdateTs; !read.Equal(info.LastUpdateTs) {
+				t.Errorf("GetStoreKeyValue has %v, and GetLocalNodeInfo %v", read, info.LastUpdateTs)
+			}
+			return time.Since(info.LastUpdateTs)
+		}
+		time.Sleep(10 * time.Minute)
+		if age("1") != 0 || age("2") != 0 {
+			t.Errorf("an idle peer is %v old, and the node itself %v", age("1"), age("2"))
+		}
+
+		for _, ago := range []time.Duration{11 * time.Minute, 9 * time.Minute} { // the last change decides a merge
+			w.nodes["2"].Update(types.NodeInfoMap{"1": {Id: "1", LastUpdateTs: time.Now().Add(-ago), Value: types.StoreMap{"k": "updated"}}})
+			if got := w.value("2", "1", "k"); (got == "updated") != (ago < 10*time.Minute) {
+				t.Errorf("after an Update from %v ago, the value is %v", ago, got)
+			}
+		}
+
+		time.Sleep(time.Minute)
+		w.network.Cut(func(_, _ netip.AddrPort) bool { return true })
+		time.Sleep(2 * time.Minute)
+		if got := age("1"); got < 110*time.Second || got > 121*time.Second {
+			t.Errorf("a peer that has been silent for two minutes is %v old", got)
 		}
 	})
 }
