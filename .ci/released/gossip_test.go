@@ -25,6 +25,7 @@ type gossipers struct {
 	network *transport.Network
 	nodes   map[types.NodeId]gossiper // those that run
 	started uint64
+	sites   types.ClusterDomainsActiveMap // if set, the nodes use FAILURE_DOMAINS
 	log     *journal
 }
 
@@ -86,6 +87,13 @@ const libopenstorage release = "libopenstorage's"
 
 func addrOf(id types.NodeId) string { return fmt.Sprintf("10.0.0.%s:9002", id) }
 
+func (c *gossipers) siteOf(id types.NodeId) string {
+	if c.sites == nil {
+		return ""
+	}
+	return [2]string{"east", "west"}[id[0]%2]
+}
+
 // start starts a node of either release. Its id is the last number of its address.
 func (c *gossipers) start(r release, id types.NodeId) {
 	c.Helper()
@@ -100,18 +108,18 @@ func (c *gossipers) start(r release, id types.NodeId) {
 	switch r {
 	case old:
 		pace := as[releasedtypes.GossipIntervals](intervals)
-		o := released.New(addrOf(id), releasedtypes.NodeId(id), c.started, pace, types.GOSSIP_VERSION_2, clusterId, "")
+		o := released.New(addrOf(id), releasedtypes.NodeId(id), c.started, pace, types.GOSSIP_VERSION_2, clusterId, c.siteOf(id))
 		setListen(o, func(addr string) (releasedtransport.Transport, error) {
 			t, err := c.network.Listen(addr)
 			return releasedTransport{t}, err
 		})
 		g = releasedGossiper{o}
 	case current:
-		n := today.New(addrOf(id), id, c.started, intervals, types.GOSSIP_VERSION_2, clusterId, "")
+		n := today.New(addrOf(id), id, c.started, intervals, types.GOSSIP_VERSION_2, clusterId, c.siteOf(id))
 		if id[0]%2 == 0 { // both constructors take part
 			var err error
 			n, err = today.NewNode(today.Config{
-				Name: id, Listen: addrOf(id), Generation: c.started, GossipVersion: types.GOSSIP_VERSION_2, Cluster: clusterId,
+				Name: id, Listen: addrOf(id), Generation: c.started, GossipVersion: types.GOSSIP_VERSION_2, Cluster: clusterId, Domain: c.siteOf(id),
 			})
 			if err != nil {
 				c.Fatal(err)
@@ -132,12 +140,16 @@ func (c *gossipers) start(r release, id types.NodeId) {
 	for other := range c.nodes {
 		seeds[other] = types.GossipNodeConfiguration{KnownUrl: addrOf(other)}
 	}
-	if err := g.Start(types.GossipStartConfiguration{Nodes: seeds}); err != nil {
+	config := types.GossipStartConfiguration{Nodes: seeds, ActiveMap: c.sites}
+	if c.sites != nil {
+		config.QuorumProviderType = types.QUORUM_PROVIDER_FAILURE_DOMAINS
+	}
+	if err := g.Start(config); err != nil {
 		c.Fatal(err)
 	}
 	c.nodes[id] = g
 	for other := range c.nodes {
-		all[other] = types.NodeUpdate{Addr: addrOf(other), QuorumMember: true}
+		all[other] = types.NodeUpdate{Addr: addrOf(other), QuorumMember: true, ClusterDomain: c.siteOf(other)}
 	}
 	for _, g := range c.nodes {
 		g.UpdateCluster(all)
@@ -217,5 +229,33 @@ func TestGossipersOfBothReleasesLiveWithAnOriginal(t *testing.T) {
 	playGossip(t, func(c *gossipers) {
 		c.start(libopenstorage, "9")
 		c.live()
+	})
+}
+
+// With FAILURE_DOMAINS, today's nodes make roll calls, which neither a released node nor an original answers.
+func TestSitesKeepTheirQuorumInAnUpgradeAndARollback(t *testing.T) {
+	playGossip(t, func(c *gossipers) {
+		c.sites = types.ClusterDomainsActiveMap{"east": types.CLUSTER_DOMAIN_STATE_ACTIVE, "west": types.CLUSTER_DOMAIN_STATE_ACTIVE}
+		ids := []types.NodeId{"1", "2", "3", "4"}
+		for _, id := range ids {
+			c.start(old, id)
+		}
+		c.start(libopenstorage, "9")
+		c.agree()
+		for _, r := range []release{current, old} {
+			for _, id := range ids {
+				c.stop(id, time.Second)
+				for range 90 {
+					time.Sleep(time.Second)
+					for _, other := range ids {
+						if g := c.nodes[other]; g != nil && g.GetLocalState()[other].Status != types.NODE_STATUS_UP {
+							c.Fatalf("%s has no quorum while %s restarts as a %s node", other, id, r)
+						}
+					}
+				}
+				c.start(r, id)
+				c.agree()
+			}
+		}
 	})
 }
