@@ -232,3 +232,15 @@ func TestAnOutageHeals(t *testing.T) {
 		})
 	}
 }
+
+func TestASwitchedSeedAnnouncesAnOldBuildThatCannotGossip(t *testing.T) {
+	playSite(t, func(s site) {
+		nodes := []build{s.switched(0), s.join(s.old(1), 0)}
+		time.Sleep(5 * time.Second)
+		isFromJoiner := func(from, _ *network.Host) bool { return from.Addr.Addr() == hostIP(2) }
+		s.Break(network.Fault{Lose: 1, Only: network.Packets, Between: isFromJoiner})
+		nodes = append(nodes, s.join(s.old(2), 0))
+		time.Sleep(500 * time.Millisecond)
+		s.expectMembers(3, nodes, "after the join")
+	})
+}
