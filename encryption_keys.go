@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/nekton-go/nekton/internal/keyfile"
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 )
 
 // ParseKeys parses the text of a key file for [Config.Keys] and [Node.SetKeys]. To use a file on disk, set [Config.KeyFile] instead.

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/wirev1"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"

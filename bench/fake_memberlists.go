@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/bench/internal/wire"
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	dropin "github.com/nekton-go/nekton/memberlist"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/seal"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"

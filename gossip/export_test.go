@@ -10,7 +10,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/encoding/gobwire"
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )

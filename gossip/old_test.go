@@ -15,8 +15,8 @@ import (
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/seal"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/repair"

@@ -3,7 +3,7 @@ package memberlist
 import (
 	"errors"
 
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 )
 
 // A Keyring holds the AES keys that encrypt cluster traffic. A key is 16, 24 or 32 bytes long. The primary key

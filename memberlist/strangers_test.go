@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 )
 
 // Without a key, everybody can send a few bytes that claim to be compressed. They must not take memory for what they

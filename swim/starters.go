@@ -3,7 +3,7 @@ package swim
 import (
 	"time"
 
-	"github.com/nekton-go/nekton/internal/dialect"
+	"github.com/nekton-go/nekton/internal/wire/dialect"
 	"github.com/nekton-go/nekton/swim/member"
 )
 

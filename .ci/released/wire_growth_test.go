@@ -15,7 +15,7 @@ import (
 	"time"
 
 	today "github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/nekton-go/nekton/bench/internal/wire"
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"

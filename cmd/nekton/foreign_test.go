@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/seal"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/repair"

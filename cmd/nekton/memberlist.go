@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/dialect"
 	"github.com/nekton-go/nekton/internal/engine"
 	"github.com/nekton-go/nekton/internal/inspect"
 	"github.com/nekton-go/nekton/internal/logs"
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/dialect"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"

@@ -8,8 +8,8 @@ import (
 	"unicode"
 
 	"github.com/nekton-go/nekton/internal/encoding/fields"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/seal"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"

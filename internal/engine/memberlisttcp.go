@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/repair"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/transport"
 )

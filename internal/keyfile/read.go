@@ -14,7 +14,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 )
 
 // maxSize is the size limit of a key file, in bytes. Without it, a wrong path could exhaust the memory.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/quorum"
 	"github.com/nekton-go/nekton/sim"
 	"github.com/nekton-go/nekton/swim"

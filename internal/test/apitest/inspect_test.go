@@ -23,8 +23,8 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/encoding/fields"
-	"github.com/nekton-go/nekton/internal/seal"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/seal"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/status"

@@ -23,7 +23,7 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/encoding/fields"
 	"github.com/nekton-go/nekton/internal/test/testkit"
-	"github.com/nekton-go/nekton/internal/wirev2"
+	"github.com/nekton-go/nekton/internal/wire/wirev2"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/transport"

@@ -2,7 +2,7 @@ package mutants
 
 // Bugs in the public API, the transport, the wire formats and encryption.
 var apiMutants = []mutant{
-	{"a table may have any number of rows", "sim.TestTheWorkPerFrameIsBounded", "internal/wirev2/wire.go",
+	{"a table may have any number of rows", "sim.TestTheWorkPerFrameIsBounded", "internal/wire/wirev2/wire.go",
 		"r.Bad || rows > swim.MaxRowsRead", "r.Bad"},
 	{"a node is ready before its first Check", "apitest.TestANodeIsNotReadyBeforeItsFirstCheckHasPassed", "config.go",
 		"if c.Check != nil {", "if false {"},
@@ -12,7 +12,7 @@ var apiMutants = []mutant{
 		"\t\treturn s.internal\n", ""},
 	{"requests that wait keep their places", "apitest.TestAnOverloadedMemberAnswersErrBusy", "transport/stream.go",
 		"	s.exempt.Store(true)\n", ""},
-	{"a question in clear gets its answer in clear", "apitest.TestClearQuestionsGetEncryptedAnswers", "internal/seal/v2_stream.go",
+	{"a question in clear gets its answer in clear", "apitest.TestClearQuestionsGetEncryptedAnswers", "internal/wire/seal/v2_stream.go",
 		" = true, sealed || s.ring.encrypts()", " = true, sealed"},
 	{"gossip: memberlist's protocol has no keys", "gossip.TestMemberlistsProtocolIsNoWayAroundTheKeys", "gossip/wires.go",
 		"Keyring: &g.keys, ", ""},
@@ -30,6 +30,6 @@ var apiMutants = []mutant{
 		"internal/engine/learnaddr.go", "if !e.isSibling {", "if true {"},
 	{"the addresses of a failing name stay trusted", "gossip.TestAStrangerIsRejectedAtTheAddressOfAFailingName",
 		"internal/engine/seeds/seeds.go", "h.isStale = true", ""},
-	{"snappy may announce any length", "internal/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wirev1/compress.go",
+	{"snappy may announce any length", "internal/wire/wirev1.TestSnappysDeclaredLengthIsValidated", "internal/wire/wirev1/compress.go",
 		" || size > maxSnappy*len(packed)", ""},
 }

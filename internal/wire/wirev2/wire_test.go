@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/seal"
+	"github.com/nekton-go/nekton/internal/wire/seal"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 	"github.com/nekton-go/nekton/swim/probe"
@@ -109,7 +109,7 @@ func TestACountThatIsALieTakesNoMemory(t *testing.T) {
 // from their annotation.
 func documented(t *testing.T, after string) []byte {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/internals/wire-v2.md")
+	page, err := os.ReadFile("../../../docs/internals/wire-v2.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"net"
 
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/transport"
 )
 

@@ -10,7 +10,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 	"github.com/nekton-go/nekton/transport"
 )
 

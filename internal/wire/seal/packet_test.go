@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/wirev1"
+	"github.com/nekton-go/nekton/internal/wire/wirev1"
 )
 
 // Every combination of layers at the sender and the receiver that has to work: all that
