@@ -117,7 +117,7 @@ var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pa
 func TestGeneratedLogMessages(t *testing.T) {
 	want := map[string]string{}
 	dirs := []string{".", "lease", "shard", "internal/attach/hints", "internal/engine", "internal/logs", "internal/engine/carrier",
-		"internal/wire/seal", "internal/requests", "internal/monitor", "internal/keyfile"}
+		"internal/wire/seal", "internal/engine/requests", "internal/monitor", "internal/keyfile"}
 	for _, dir := range dirs {
 		for _, d := range declarations(t, dir) {
 			ast.Inspect(d, func(n ast.Node) bool {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/encoding/codec"
-	"github.com/nekton-go/nekton/internal/requests"
+	"github.com/nekton-go/nekton/internal/engine/requests"
 	"github.com/nekton-go/nekton/store"
 	"github.com/nekton-go/nekton/types"
 )

@@ -17,7 +17,7 @@ import (
 // constantDirs has the directory of each package with limits, unless that is the package's name.
 var constantDirs = map[string]string{
 	"nekton": ".", "cmd": "cmd/nekton", "member": "swim/member", "probe": "swim/probe", "repair": "swim/repair",
-	"carrier": "internal/engine/carrier", "rpc": "internal/engine/rpc", "requests": "internal/requests", "seal": "internal/wire/seal",
+	"carrier": "internal/engine/carrier", "rpc": "internal/engine/rpc", "requests": "internal/engine/requests", "seal": "internal/wire/seal",
 	"inspect": "internal/inspect", "keyfile": "internal/keyfile", "pathtest": "internal/pathtest",
 	"codec": "internal/encoding/codec", "diff": "internal/encoding/diff", "gobwire": "internal/encoding/gobwire",
 	"node": "internal/node", "broadcast": "internal/node/broadcast", "multicast": "internal/node/multicast",
