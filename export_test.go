@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/leak"
 	"github.com/nekton-go/nekton/internal/node"
+	"github.com/nekton-go/nekton/internal/test/leak"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/member"
 )

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/nekton-go/nekton/gossip"
-	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/leak"
 	"github.com/nekton-go/nekton/transport"
 	"github.com/nekton-go/nekton/types"
 )

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton"
-	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/leak"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 	"github.com/nekton-go/nekton/nektontest"
 	"github.com/nekton-go/nekton/transport"

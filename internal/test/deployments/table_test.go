@@ -21,7 +21,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/leak"
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/leak"
+	"github.com/nekton-go/nekton/internal/test/leak"
 	"github.com/nekton-go/nekton/transport"
 )
 
