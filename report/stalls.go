@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/pathtest"
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 )
 
 // slowness is the evidence that a member's process waits to run. It comes from both surveys, because such a member may answer only one, and
@@ -25,7 +25,7 @@ type slowness struct {
 // maxStarvedSilence is how long a member may send nothing, and still count as one that runs now and then.
 const maxStarvedSilence = 10 * time.Second
 
-func (a *Answer) isStalling() bool { return a.Late > pathtest.MaxDelay }
+func (a *Answer) isStalling() bool { return a.Late > pathlimits.MaxDelay }
 
 // gatherSlowness returns the evidence by member. before may be nil.
 func gatherSlowness(before, latest *Cluster) map[string]slowness {
@@ -60,7 +60,7 @@ func (s slowness) withStall(r *Reply) slowness {
 
 func (s slowness) withTest(v view) slowness {
 	switch v.Path {
-	case pathtest.Slow:
+	case pathlimits.Slow:
 		s.slow++
 	case Hanging:
 		s.hanging++
@@ -105,7 +105,7 @@ func (s *survey) isStallArtifact(earlier *survey, r *Reply, m *Member) bool {
 	switch {
 	case s.missesAllAcks(r):
 		return true
-	case m.Path == pathtest.Slow || m.Path == Hanging && stalls:
+	case m.Path == pathlimits.Slow || m.Path == Hanging && stalls:
 		return stalls
 	case earlier == nil || m.Path == Nothing || m.Path == Refusing:
 		return false
@@ -117,5 +117,5 @@ func (s *survey) isStallArtifact(earlier *survey, r *Reply, m *Member) bool {
 
 // missesAllAcks reports whether a node has stalled for longer than a test takes, and none of its tests has passed.
 func (s *survey) missesAllAcks(r *Reply) bool {
-	return r.Late > pathtest.Timeout && s.failsEveryTest(r.Name)
+	return r.Late > pathlimits.Timeout && s.failsEveryTest(r.Name)
 }

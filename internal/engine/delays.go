@@ -4,12 +4,12 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/pathtest"
 )
 
-// delays records how long the process has waited to run. A wait of more than pathtest.MaxDelay is a stall. The waits are measured when the
-// node wakes for another reason, and affect only the diagnosis. The engine's lock guards the fields.
+// delays records how long the process has waited to run. A wait of more than pathlimits.MaxDelay is a stall. The waits are measured when
+// the node wakes for another reason, and affect only the diagnosis. The engine's lock guards the fields.
 type delays struct {
 	due time.Duration // when the node wanted its next input, as of the latest one; 0 before the first
 
@@ -31,7 +31,7 @@ func (d *delays) noteInput(now, next time.Duration) {
 func (d *delays) note(now, delay time.Duration) {
 	d.rotate(now)
 	d.worst[0] = max(d.worst[0], delay)
-	if delay > pathtest.MaxDelay {
+	if delay > pathlimits.MaxDelay {
 		d.stalled = now
 		d.isNew = true
 	}
@@ -58,7 +58,7 @@ func (d *delays) isStalling(now time.Duration) bool {
 func (e *Engine) WorstDelay(now time.Duration) (worst time.Duration, stalled time.Time) {
 	e.delays.rotate(now)
 	worst = max(e.delays.worst[0], e.delays.worst[1])
-	if worst > pathtest.MaxDelay {
+	if worst > pathlimits.MaxDelay {
 		stalled = e.began.Add(e.delays.stalled)
 	}
 	return worst, stalled

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/pathtest"
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -31,7 +31,7 @@ func (in *Inspector) NoteAck(from netip.AddrPort, seq uint32) {
 	}
 	delete(p.pings, seq)
 	ping.acked <- struct{}{}
-	if time.Since(ping.at) < pathtest.Timeout {
+	if time.Since(ping.at) < pathlimits.Timeout {
 		return
 	}
 
@@ -45,14 +45,14 @@ func (in *Inspector) NoteAck(from netip.AddrPort, seq uint32) {
 // allowForLateAcks corrects a result that rests on missing acks, if the member's acks have recently come too late for a test.
 func (p *paths) allowForLateAcks(of process, result report.Path) report.Path {
 	missesAcks := result == report.NoPackets || result == report.NoLong || result == report.Hanging
-	if missesAcks && time.Since(p.lateAcks[of]) < pathtest.ResultLifetime {
-		return pathtest.Slow
+	if missesAcks && time.Since(p.lateAcks[of]) < pathlimits.ResultLifetime {
+		return pathlimits.Slow
 	}
 	return result
 }
 
 // forgetOldPings bounds the memory for pings and late acks.
 func (p *paths) forgetOldPings() {
-	maps.DeleteFunc(p.pings, func(_ uint32, ping sentPing) bool { return time.Since(ping.at) >= pathtest.ResultLifetime })
-	maps.DeleteFunc(p.lateAcks, func(_ process, at time.Time) bool { return time.Since(at) >= pathtest.ResultLifetime })
+	maps.DeleteFunc(p.pings, func(_ uint32, ping sentPing) bool { return time.Since(ping.at) >= pathlimits.ResultLifetime })
+	maps.DeleteFunc(p.lateAcks, func(_ process, at time.Time) bool { return time.Since(at) >= pathlimits.ResultLifetime })
 }

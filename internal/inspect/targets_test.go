@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/nekton-go/nekton/internal/pathtest"
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/swim/member"
 )
@@ -19,12 +19,12 @@ func TestOneTargetIsExpectedToPass(t *testing.T) {
 		e.results[processOf(m)] = pathResult{path: path}
 	}
 	add("healthy", report.Good)
-	for i := range pathtest.MaxTargets {
+	for i := range pathlimits.MaxTargets {
 		add(fmt.Sprint("blocked", i), report.NoPackets)
 	}
 	targets := e.pickTargets()
 	hasHealthy := slices.ContainsFunc(targets, func(m member.Member) bool { return m.Name == "healthy" })
-	if len(targets) != pathtest.MaxTargets || !hasHealthy {
+	if len(targets) != pathlimits.MaxTargets || !hasHealthy {
 		t.Errorf("there are %d targets, and the healthy member is among them: %v", len(targets), hasHealthy)
 	}
 }

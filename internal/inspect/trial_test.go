@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/pathtest"
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -27,7 +27,7 @@ func TestTCPIsBlamedOnlyIfItHadTheTime(t *testing.T) {
 		"the process serves no connection":        {acksAt(ms, 0), true, report.NoStreams},
 		"it does not, and is throttled":           {acksAt(ms, 100*ms), true, report.NoStreams},
 		"it does not, and is far away":            {acksAt(450*ms, 0), true, report.NoStreams},
-		"it waits to run":                         {acksAt(ms, 300*ms), true, pathtest.Slow},
+		"it waits to run":                         {acksAt(ms, 300*ms), true, pathlimits.Slow},
 		"it waits to run, behind a firewall":      {acksAt(ms, 900*ms), false, report.NoStreams},
 		"two round trips take longer than a test": {acksAt(650*ms, 0), true, report.Untried},
 		"they do, and a firewall drops the dials": {acksAt(650*ms, 0), false, report.NoStreams},

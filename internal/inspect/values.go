@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/nekton-go/nekton/internal/inspect/pathlimits"
 	"github.com/nekton-go/nekton/internal/logs"
-	"github.com/nekton-go/nekton/internal/pathtest"
 	"github.com/nekton-go/nekton/report"
 )
 
@@ -68,7 +68,7 @@ func shownForm(v Value) (shown any, cost int) {
 const maxExcerpt = 64 << 10
 
 // ExcerptLifetime is how long an Excerpt is needed: for as long as the failure is reported.
-const ExcerptLifetime = pathtest.RecentFailure
+const ExcerptLifetime = pathlimits.RecentFailure
 
 // An Excerpt is what queries show of a failed member's metadata. It is kept for longer than the metadata itself, as the evidence of which
 // members can replace the failed one.

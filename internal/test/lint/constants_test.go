@@ -18,7 +18,7 @@ import (
 var constantDirs = map[string]string{
 	"nekton": ".", "cmd": "cmd/nekton", "member": "swim/member", "probe": "swim/probe", "repair": "swim/repair",
 	"carrier": "internal/engine/carrier", "rpc": "internal/engine/rpc", "requests": "internal/engine/requests", "seal": "internal/wire/seal",
-	"inspect": "internal/inspect", "keyfile": "internal/keyfile", "pathtest": "internal/pathtest",
+	"inspect": "internal/inspect", "keyfile": "internal/keyfile", "pathlimits": "internal/inspect/pathlimits",
 	"codec": "internal/encoding/codec", "diff": "internal/encoding/diff", "gobwire": "internal/encoding/gobwire",
 	"node": "internal/node", "broadcast": "internal/node/broadcast", "multicast": "internal/node/multicast",
 	"values": "internal/node/values", "voters": "internal/node/voters",

@@ -1,6 +1,6 @@
-// Package pathtest has the limits of a node's path tests. Package inspect runs the tests, and packages engine and report need the same
+// Package pathlimits has the limits of a node's path tests. Package inspect runs the tests, and packages engine and report need the same
 // limits to interpret their results.
-package pathtest
+package pathlimits
 
 import "time"
 
