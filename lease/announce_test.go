@@ -29,6 +29,9 @@ func (e *election) awaitHint(limit time.Duration, holder string, names ...string
 	return time.Since(began)
 }
 
+// Among five members, a hint ends 1 s after a release or a crash, and 3 s after a pause or a partition. Among more, a suspicion takes
+// longer.
+//
 // d holds the lease and has no successor. Neither it nor the observer e votes.
 func TestAHintEndsSoonAfterTheLease(t *testing.T) {
 	for name, test := range map[string]struct {

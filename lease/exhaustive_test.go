@@ -76,6 +76,10 @@ func TestExhaustivelyTokensFallIfAClockIsTooFarAhead(t *testing.T) {
 }
 
 // Two voters grant the lease to a candidate, restart, and renew for the holder. The third then grants the delayed round 2.
+//
+// For example, c grants N round 1, restarts and renews for H. Then a grants N both rounds, restarts and renews for H. Finally b's grant to
+// H expires, and b grants N's delayed round 2. Counting round 2 only from the voters of round 1 would depend on every candidate's release,
+// which a restarted voter cannot know. C5 depends only on the holder.
 func TestExhaustivelyTwoHoldersIfEveryRenewalOfARestartedVoterCounts(t *testing.T) {
 	testkit.SkipIfShort(t)
 	_, violation := explore(bounds{lists: "abc", ticks: 3, restarts: 2, countsAll: true})

@@ -11,6 +11,9 @@ import (
 // that is further from the voters. So it only polls until the woken node has the lease, and then waits like any other candidate.
 //
 // The zero value is ready for use, and it is safe for concurrent use.
+//
+// Turns cost throughput. If one contender is beside the voters and one is 20 to 150 ms away, jobs of 50 ms run 25 to 45 % less often than
+// if the near one could keep the lease. A waiter that can be woken, but reaches no quorum, halves the holder's rate while that lasts.
 type headStarts struct {
 	mu      sync.Mutex // guards byLease
 	byLease map[string]headStart

@@ -89,6 +89,10 @@ func TestNodesAtUnequalDistancesTakeTurns(t *testing.T) {
 
 // One of the contenders is far from the voters. While it is being woken, the poll of another may find the lease free. That happens more
 // often with a longer round trip, more contenders, and a shorter TTL. With NEKTON_LONG=1 and -v, the test also goes beyond the bound.
+// These are its lowest results for 3, 6 and 12 contenders, TTLs of 1 s and 5 s, and jobs of TTL/20:
+//
+//	round trip × contenders         TTL/100   TTL/50   TTL/25   TTL/10
+//	turns against an equal share    88 %      85 %     65 %     28 %
 func TestAFarContenderGetsItsTurnsUpToTheBound(t *testing.T) {
 	testkit.SkipIfShort(t)
 	const bound = 50 // the TTL, divided by the product of the round trip and the contenders

@@ -1,6 +1,7 @@
 package report
 
-// This file diagnoses members that are short of CPU, and keeps the other rules from blaming the network for them.
+// This file diagnoses members that are short of CPU, and keeps the other rules from blaming the network for them. A firewall at such a
+// member therefore shows only while its process responds within about a second.
 
 import (
 	"slices"

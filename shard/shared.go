@@ -1,7 +1,12 @@
 package shard
 
 // This file keeps a shared outage, as of a database, from moving all keys to the members that have not noticed it yet. Several broken
-// members look the same at first, so only time tells the two apart.
+// members look the same at first, so only time tells the two apart. The voters stop excusing a member, until its keys work again, in any of
+// these cases:
+//
+//   - Another member's keys have gone on working for maxShared in all, since the failure first reached most members.
+//   - The member has already been excluded for maxShared.
+//   - The failure stops being shared for long enough that the member is excluded again.
 
 import "time"
 

@@ -34,6 +34,8 @@ func costOf(t *testing.T, c *Cluster, command string) cost {
 	return cost{took, sent}
 }
 
+// Among 300 members, each event costs a settled cluster the same traffic as a started one, within a few percent.
+//
 // With NEKTON_LONG it compares 300 members.
 func TestASettledClusterBehavesAsOneThatHasStarted(t *testing.T) {
 	testkit.SkipIfShort(t)

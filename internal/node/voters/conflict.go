@@ -120,6 +120,9 @@ func (v *Voting) storeList(list []string) {
 
 // fetchLists asks one member for each unknown list, at most once per retryDelay, and forgets the lists that no live member has. It
 // returns when to call it again.
+//
+// A member gives its list only to a node that it lists, so contact begins a few round trips after the two have listed each other. That
+// takes a second longer if a call fails, or if this node has just asked for another list.
 func (v *Voting) fetchLists(now time.Duration, view member.View) (next time.Duration) {
 	if !v.listsMissing || len(v.list) == 0 {
 		return member.Never

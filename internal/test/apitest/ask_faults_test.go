@@ -133,6 +133,8 @@ func TestTightDeadlinesAreMetAgainAfterConnectionsGoSilent(t *testing.T) {
 	})
 }
 
+// Connections that go silent cost no lease if new connections work, and the TTL is at least 25 round trips.
+//
 // A renewal is repeated while the one before is still waiting for its response.
 func TestALeaseSurvivesConnectionsThatGoSilent(t *testing.T) {
 	atEachLatency(t, 3, func(c *cluster, _ *connLog, _ time.Duration) {
@@ -217,6 +219,7 @@ func TestRequestsShareAConnectionWithoutADirectAck(t *testing.T) {
 	})
 }
 
+// Callers warn of a member that responds over UDP once their dials have failed for 5 s. A crash or a partition causes no such warning.
 func TestCallersLogAMemberThatAcceptsNoTCP(t *testing.T) {
 	inbound := nektontest.Link{To: "n1", OneWay: true, Only: nektontest.TCP}
 	refuse := func(c *cluster) func() { return c.Break(inbound, network.Fault{Refuse: true}) }

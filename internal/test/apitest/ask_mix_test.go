@@ -14,6 +14,9 @@ import (
 	"github.com/nekton-go/nekton/nektontest"
 )
 
+// Quick requests are answered if a FIFO queue would meet their deadlines, and those of the slow requests whose timeout is within a factor
+// of two of theirs.
+//
 // A batch job keeps a queue of slow requests waiting, and lookups of 2 ms share its topic. In order of arrival, all lookups are in time.
 func TestQuickRequestsAreAnsweredBesideSlowOnes(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second

@@ -151,6 +151,8 @@ func allPairs(at, of int) bool { return true }
 // Batches take 3.5 kB/s of this load, and gossip about 13.
 const batchedBytes = 6000
 
+// With the default Timing, a member or zone that the collector's tree does not reach has batched changes within 2 s, if UDP works between
+// it and a quarter of the other members.
 func TestChangesReachMembersOutsideTheCollectorsTree(t *testing.T) {
 	testkit.SkipIfShort(t)
 	const zones = "abcabcabc"
@@ -184,6 +186,8 @@ func TestChangesReachMembersOutsideTheCollectorsTree(t *testing.T) {
 	}
 }
 
+// If the detour through the collector takes 110 ms or more, a member that keeps making changes returns to gossip after three changes and
+// 600 ms.
 func TestOneBadMemberDoesNotDelayTheChangesOfTheOthers(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for name, fault := range map[string]network.Fault{

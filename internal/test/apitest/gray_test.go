@@ -157,6 +157,8 @@ func TestAHandlerThatKeepsUpLosesNoBroadcast(t *testing.T) {
 	}
 }
 
+// One broken link neither lowers the capacity for broadcasts nor suppresses lease hints, if another member reaches both ends.
+//
 // The two members have never had a link, and the relays forward a second address with each ack.
 func TestOneBrokenLinkCostsNoFeature(t *testing.T) {
 	testkit.SkipIfShort(t)

@@ -162,7 +162,8 @@ func TestTheLastMemberOwnsEveryKeyWhileItCloses(t *testing.T) {
 	})
 }
 
-// While their lists differ, members may choose other owners. docs/reference/benchmarks.md has the figures, which -v prints.
+// While their lists differ, members may choose other owners. In a cluster of ten, that lasts for up to 6 s after a partition has ended, and
+// for milliseconds after a join, a leave or a pause. With -v, the test prints these times.
 func TestOwnersDifferForSeconds(t *testing.T) {
 	testkit.SkipIfShort(t)
 	type cluster = *nektontest.Cluster[*nekton.Node]

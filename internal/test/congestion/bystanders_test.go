@@ -61,6 +61,8 @@ func TestASlowMemberDelaysNoBroadcastsBetweenOthers(t *testing.T) {
 	}
 }
 
+// A slow member that often changes large values can double the traffic of the busiest member, because it keeps sending its changes to the
+// collector unless its own gossip would be faster.
 func TestASlowMemberDelaysNoBatchesBetweenOthers(t *testing.T) {
 	values := medium{
 		senders: 7,

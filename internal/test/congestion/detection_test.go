@@ -52,6 +52,9 @@ func wasSlow(links string) func(*cluster) {
 	return func(c *cluster) { time.AfterFunc(time.Minute, c.slow(links, 2*time.Second)) }
 }
 
+// A node notices a recovery within a minute, or later if other members stay slow. A delay of a few hundred milliseconds is not measured
+// again out of turn. So it can postpone the detection of a host failure by about a second, for up to 2n protocol periods after it has
+// ended.
 func TestOnlyLinksThatAreStillSlowDelayDetection(t *testing.T) {
 	if !isLong() {
 		t.Skip("set NEKTON_LONG=1")

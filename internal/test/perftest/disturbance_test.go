@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// Simultaneous crashes of up to half of the members are detected in a median of 2 s or less, if one of each crashed member's ten neighbors
+// survives.
+//
 // Many processes crash at once, some together with most of their neighbors. A survivor behind REJECT is not mistaken for one of them.
 func TestManyCrashesAreDetectedAtOnce(t *testing.T) {
 	t.Parallel()

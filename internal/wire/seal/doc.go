@@ -23,9 +23,10 @@
 // A [Keyring] holds AES keys, which are used with GCM. It may change while nodes run, so a cluster can rotate its keys, or move from
 // plaintext to encryption, without losing a packet. The [Policy] is the stage of that migration.
 //
-// A nonce is a random 64-bit prefix, drawn by each Layer, and a 32-bit counter. It repeats only if two Layers draw the same prefix: among
-// 65,000 prefixes under one key, the probability is 2⁻³³. A virtual machine that resumes twice from one memory snapshot does repeat nonces,
-// so restart its nodes or rotate the key. [ForOneQuery] and [V1] use 96 random bits instead.
+// A nonce is a random 64-bit prefix, drawn by each Layer, and a 32-bit counter, which is not one of NIST's constructions. It repeats only
+// if two Layers draw the same prefix: among 65,000 prefixes under one key, the probability is 2⁻³³. A virtual machine that resumes twice
+// from one memory snapshot does repeat nonces, so restart its nodes or rotate the key. [ForOneQuery] and [V1] use 96 random bits instead.
+// The replay window needs the counter, so [V2] cannot use Go's random-nonce GCM, which FIPS 140 approves.
 //
 // A host with a cluster key is fully trusted. One with a read-only key ([ReaderKey]) can only send diagnostic queries.
 //
@@ -35,6 +36,10 @@
 // process or another node has received, or of a sender that it has forgotten (see maxSenders), and it does not check memberlist's packets.
 // The membership protocol therefore has to tolerate replays: a newer update supersedes an older one, and only an ack to a pending ping
 // shows that a member is alive.
+//
+// Gossip and messages name the process that they are for, and each frame is bound to the previous one of its connection. A query and the
+// first frame of a push-pull name no process, so every other process answers a recording once. A challenge would prevent that, but clients
+// of release 0.16 could not answer it. On memberlist's wire protocol, each message over TCP counts as a sender.
 //
 // # Hostile input
 //

@@ -63,6 +63,9 @@ func number(b []byte) (n uint64) {
 
 // A reader decodes msgpack values, in every encoding that memberlist's decoder accepts. Errors are sticky: after a malformed value, bad is
 // set and all methods return zero values.
+//
+// A generic library would be more lenient than memberlist: vmihailenco/msgpack decodes -1 into an unsigned integer, and recurses into
+// unknown values until the stack overflows.
 type reader struct {
 	b   []byte
 	bad bool
