@@ -235,7 +235,7 @@ func (w *world) countGaps(p, from *process) (visible, missed int) {
 	return visible, missed + countUndated(p, from)
 }
 
-// countUndated returns how many broadcasts from before its start p may count, as docs/reference/guarantees.md states: those of a sender
+// countUndated returns how many broadcasts from before its start p may count, as docs/internals/rare-cases.md states: those of a sender
 // that is older by up to a second, if p has handled nothing of it while they were retained.
 func countUndated(p, from *process) (count int) {
 	if p.began-from.began > time.Second+time.Millisecond {

@@ -12,19 +12,23 @@ import (
 	"testing"
 )
 
-// Every guarantee in docs/reference/guarantees.md is a list item that ends with comments. They name checks which exist, and every
-// invariant is among them.
+// Every guarantee in docs/reference/guarantees.md and docs/internals/rare-cases.md is a list item that ends with comments. They name checks
+// which exist, and every invariant is among them.
 func TestEveryGuaranteeNamesItsCheck(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
-	if err != nil {
-		t.Fatal(err)
+	var items []string
+	for _, name := range []string{"reference/guarantees.md", "internals/rare-cases.md"} {
+		page, err := os.ReadFile("../../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		items = append(items, guarantees(string(page))...)
 	}
 	checks := testNames(t, "../../..")
 	var named []string
 	for _, name := range invariants() {
 		checks = append(checks, name.guarantee())
 	}
-	for _, item := range guarantees(string(page)) {
+	for _, item := range items {
 		guarantee, _, _ := strings.Cut(item, "<!--")
 		var names []string
 		for _, comment := range regexp.MustCompile(`<!--(.*)-->`).FindAllStringSubmatch(item, -1) {

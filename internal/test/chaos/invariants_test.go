@@ -16,8 +16,8 @@ import (
 	"github.com/nekton-go/nekton/report"
 )
 
-// An invariant is named in docs/reference/guarantees.md beside the guarantee that it checks. After a slash follows a case of it that is
-// counted apart, because it is rare and finds faults that the others do not.
+// An invariant is named in docs/reference/guarantees.md or docs/internals/rare-cases.md, beside the guarantee that it checks. After a slash
+// follows a case of it that is counted apart, because it is rare and finds faults that the others do not.
 type invariant string
 
 func (i invariant) guarantee() string { name, _, _ := strings.Cut(string(i), "/"); return name }
