@@ -116,8 +116,6 @@ var statedLimits = map[string][]string{
 		// Queries and files
 		"| {inspect.maxQueries} for each of {inspect.clientClasses} [classes",
 		"no slot within {inspect.maxSlotWait} second",
-		"| {inspect.MaxShown} KiB of JSON | It is truncated. Above {inspect.maxDecodedValue} KiB",
-		"| about {inspect.valueBudget} MiB, shared",
 		"| {inspect.maxAnswerBytes} MiB of JSON; {inspect.maxAnswerList} entries in a list; an estimated {inspect.maxAnswerWeight} MiB",
 		"| {report.WaitExamples} for each cause",
 		"errors are truncated to {shard.maxShown} bytes",
@@ -144,15 +142,11 @@ var statedLimits = map[string][]string{
 		"repaired for {broadcast.retentionTime} s | {nekton.MaxBroadcast} KiB |",
 		"a message of up to {nekton.MaxBroadcast} KiB",
 	},
-	"docs/migrating.md": {"{nekton.MaxValue} MiB per value"},
-	"docs/protocol.md": {
-		"probes up to {swim.maxVoterProbes} voters",
-		"or from more than {swim.maxCompanions}, probes only {swim.sharedVoterProbes} voters",
-	},
+	"docs/migrating.md":            {"{nekton.MaxValue} MiB per value"},
+	"docs/protocol.md":             {"probes up to {swim.maxVoterProbes} voters"},
 	"docs/reference/guarantees.md": {"less than {requests.maxBacklog} MiB behind"},
 	"docs/reference/security.md": {
 		"Beyond {seal.maxSenders} senders",
-		"up to {values.maxKeyRequests} keys at a time",
 		"share a limit of {transport.maxIncoming / transport.nonMemberShare}",
 	},
 
