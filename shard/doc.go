@@ -19,6 +19,8 @@
 // Any node sends a request to a key's owner with [Group.Route], and finds the owner and replicas with [Group.Placement]. [NewPlacement] is
 // the same rule as a pure function, without voters.
 //
+// [The lifecycle example] shows how a program with shards and a leader starts and stops.
+//
 // # Safety
 //
 // Under the assumptions of package lease, a key never runs on two members at once, and each owner of a key has a higher fencing token
@@ -44,6 +46,7 @@
 //
 // The package moves no data, and no key runs without a quorum of voters. The first keys of a new cluster start after [lease.MaxTerm].
 //
+// [The lifecycle example]: https://github.com/nekton-go/nekton/blob/main/examples/lifecycle/main.go
 // [The manual]: https://github.com/nekton-go/nekton/blob/main/docs/internals/shard-safety.md
 // [rare cases]: https://github.com/nekton-go/nekton/blob/main/docs/internals/shard-safety.md#rare-cases
 package shard
