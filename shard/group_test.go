@@ -259,14 +259,18 @@ func FuzzVoter(f *testing.F) {
 	})
 }
 
-func TestJoinWarnsOfADurationWithoutAUnit(t *testing.T) {
-	for d, want := range map[time.Duration]int{0: 0, time.Nanosecond: 0, 300: 2, time.Millisecond: 0} {
-		t.Run(d.String(), func(t *testing.T) {
-			play(t, setup{members: 3, grace: d, cancelRequestsAfter: d}, func(w *world) {
-				if got := w.logs.Count("missing unit"); got != want*w.members {
-					w.t.Errorf("%d warnings, want %d for each member", got, want)
+func TestJoinRejectsADurationWithoutAUnit(t *testing.T) {
+	alone(t, func(t *testing.T, node *nekton.Node, leases *lease.Leases) {
+		for d, want := range map[time.Duration]error{0: nil, time.Nanosecond: nil, 300: ErrConfig, time.Millisecond: nil} {
+			for _, c := range []Config{{Name: "n", Grace: d}, {Name: "n", CancelRequestsAfter: d}} {
+				g, err := Join(node, leases, c)
+				if !errors.Is(err, want) {
+					t.Errorf("%+v: got %v, want %v", c, err, want)
 				}
-			})
-		})
-	}
+				if err == nil {
+					g.Close()
+				}
+			}
+		}
+	})
 }
