@@ -48,7 +48,7 @@ func publish(o options, results []result) (err error) {
 	if err := tables.Update(filepath.Join(o.root, tables.Benchmarks), p.writeBenchmarks); err != nil {
 		return err
 	}
-	err = tables.Update(filepath.Join(o.root, tables.README), func(page *tables.Page) error { return p.fill(page, tableMark) })
+	err = tables.Update(filepath.Join(o.root, tables.README), p.writeREADME)
 	err = errors.Join(err, curve(filepath.Join(o.root, curveFile), results))
 	log.Print("The pages are in ", o.root)
 	if len(p.missing) > 0 {
@@ -69,10 +69,31 @@ func (p *publication) writeBenchmarks(page *tables.Page) error {
 	return errors.Join(
 		page.Rewrite(machineMark, func([]string) []string { return []string{machine} }),
 		p.addLosses(page),
-		p.fill(page, tableMark),
-		p.fill(page, realTimeMark),
-		p.fill(page, simulatorMark),
+		p.fill(page, tableMark, p.byLabel),
+		p.fill(page, realTimeMark, p.byLabel),
+		p.fill(page, simulatorMark, p.byLabel),
 		chart(filepath.Join(p.root, chartFile), p.sizes(), rowsOf(page, tableMark)))
+}
+
+// writeREADME fills the README's table. That has rows of all three APIs, so each label names its own.
+func (p *publication) writeREADME(page *tables.Page) error {
+	rows := map[string]tables.Row{}
+	for label, row := range p.byLabel {
+		rows[withAPI(label)] = slices.Concat(tables.Row{withAPI(row[0])}, row[1:])
+	}
+	return p.fill(page, tableMark, rows)
+}
+
+// withAPI returns a label that begins with its API. Only the labels of package nekton lack that.
+func withAPI(label string) string {
+	if strings.HasPrefix(label, "Drop-in") || strings.HasPrefix(label, "Package ") {
+		return label
+	}
+	separator := ": "
+	if strings.Contains(label, separator) {
+		separator = ", "
+	}
+	return "Package `nekton`" + separator + strings.ToLower(label[:1]) + label[1:]
 }
 
 func rowsOf(page *tables.Page, mark string) (rows []tables.Row) {
@@ -83,14 +104,14 @@ func rowsOf(page *tables.Page, mark string) (rows []tables.Row) {
 	return rows
 }
 
-func (p *publication) fill(page *tables.Page, mark string) error {
+func (p *publication) fill(page *tables.Page, mark string, measured map[string]tables.Row) error {
 	rows := map[string]tables.Row{}
 	if p.isPartial() {
 		for _, row := range rowsOf(page, mark) {
 			rows[row[0]] = row
 		}
 	}
-	maps.Copy(rows, p.byLabel)
+	maps.Copy(rows, measured)
 	missing, err := page.Fill(mark, rows)
 	if !p.quick || mark != simulatorMark {
 		p.missing = append(p.missing, missing...)

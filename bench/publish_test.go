@@ -28,3 +28,22 @@ func TestEveryLostRowGetsIntoATable(t *testing.T) {
 		}
 	}
 }
+
+func TestEachRowOfTheREADMENamesItsAPI(t *testing.T) {
+	const header = "<!-- make bench -->\n| | peer | nekton |\n| --- | ---: | ---: |\n"
+	p := &publication{byLabel: map[string]tables.Row{}}
+	page, want := tables.Page(header), tables.Page(header)
+	for measured, shown := range map[string]string{
+		"All lists show a crash":  "Package `nekton`: all lists show a crash",
+		"Idle: bytes":             "Package `nekton`, idle: bytes",
+		"Drop-in, idle: bytes":    "Drop-in, idle: bytes",
+		"Package `gossip`: bytes": "Package `gossip`: bytes",
+	} {
+		p.byLabel[measured] = tables.Row{measured, "**1**", "2"}
+		page += tables.Page("| " + shown + " | old | old |\n")
+		want += tables.Page("| " + shown + " | **1** | 2 |\n")
+	}
+	if err := p.writeREADME(&page); page != want || err != nil || len(p.missing) > 0 {
+		t.Errorf("got %v, the missing rows %q, and\n%s\nwant\n%s", err, p.missing, page, want)
+	}
+}
