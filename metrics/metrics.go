@@ -31,7 +31,7 @@ type collector struct {
 	descs   []*prometheus.Desc // of metrics
 }
 
-// A metric is one row of docs/metrics.md.
+// A metric is one row of docs/metrics.md or docs/reference/gossip-monitoring.md.
 type metric struct {
 	name, labels, help string // the labels are separated by spaces
 	read               func(s *stats) value

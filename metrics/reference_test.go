@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -19,11 +18,11 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write the generated lists into the pages")
 
 func TestGeneratedMetricsOfANode(t *testing.T) {
-	generate(t, "node", tableOf(t, collect("a", labeled)))
+	generate(t, "metrics.md", "node", tableOf(t, collect("a", labeled)))
 }
 
 func TestGeneratedMetricsOfPackageGossip(t *testing.T) {
-	generate(t, "gossip", tableOf(t, labeledGossip()))
+	generate(t, "reference/gossip-monitoring.md", "gossip", tableOf(t, labeledGossip()))
 }
 
 // labeledGossip has a sample of each metric that only package gossip has.
@@ -71,29 +70,22 @@ func TestGeneratedMetricsOfAShardGroup(t *testing.T) {
 	for _, m := range shardMetrics(shard.Stats{}) {
 		table += fmt.Sprintf("| `nekton_%s` | %s |\n", m.name, m.help)
 	}
-	generate(t, "shard", table)
+	generate(t, "metrics.md", "shard", table)
 }
 
-func TestGeneratedAlerts(t *testing.T) {
-	var names []string
+func TestEveryAlertSaysWhenItFires(t *testing.T) {
 	rules := readFile(t, "../deploy/prometheus.yaml")
 	for _, alert := range regexp.MustCompile(`alert: (\w+)\n((?: *#.*\n)*)`).FindAllStringSubmatch(rules, -1) {
 		if strings.Trim(alert[2], "# \n") == "" {
 			t.Errorf("%s has no comment below its name", alert[1])
 		}
-		names = append(names, "`"+alert[1]+"`")
 	}
-	var lines []string
-	for some := range slices.Chunk(names, 4) {
-		lines = append(lines, strings.Join(some, ", "))
-	}
-	generate(t, "alerts", strings.Join(lines, ",\n")+".\n")
 }
 
-// generate checks a marked table of the page, or writes it. It does not use the library's internal package tables, which could then never
+// generate checks a marked table of a page, or writes it. It does not use the library's internal package tables, which could then never
 // move: released versions of this module must work with later versions of the library.
-func generate(t *testing.T, name, table string) {
-	const file = "../docs/metrics.md"
+func generate(t *testing.T, path, name, table string) {
+	file := "../docs/" + path
 	page, mark := readFile(t, file), "<!-- make docs: "+name+" -->\n"
 	block := regexp.MustCompile(mark + `(.+\n)+`).FindString(page)
 	if block == mark+table {

@@ -34,10 +34,10 @@ func TestGeneratedKindsOfFindings(t *testing.T) {
 	slices.Sort(kinds)
 
 	var lines []string
-	for some := range slices.Chunk(kinds, 5) {
-		lines = append(lines, "`"+strings.Join(some, "`, `")+"`")
+	for _, kind := range kinds {
+		lines = append(lines, "- `"+kind+"`")
 	}
-	if err := tables.Generate("../docs/troubleshooting.md", []string{strings.Join(lines, ",\n") + "."}, *rewrite); err != nil {
+	if err := tables.Generate("testdata/kinds.md", lines, *rewrite); err != nil {
 		t.Error(err)
 	}
 }

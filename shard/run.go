@@ -10,7 +10,9 @@ import (
 // Run offers this node as an owner, and calls f in a goroutine for each of the keys that it owns. All members should pass the same keys,
 // since a key runs only if its owner has passed it. Repeated keys count once.
 //
-// Run is for members that keep their keys through a restart, for example because of local data. Others should call [Group.Serve].
+// Run is for members that keep their keys through a restart, for example because of local data. Others should call [Group.Serve]. A group
+// can mix both, so members can switch in a rolling deployment. Run hands no keys over, so call [Group.Drain] before a scale-down. A key
+// whose call ends Run with an error moves on, and can end the Run of each member in turn.
 //
 // The node owns a key from the call of f until the context of f ends. That happens when the key moves, when the node is cut off from the
 // voters, and when Run ends. f then has to stop all work on the key before it returns. A call that is slow to return delays only its own

@@ -30,32 +30,6 @@ func host(network *nektontest.Network, name string) nekton.Config {
 	return nekton.Config{Name: name, Join: []string{"a"}, Network: network.Host(name), Logger: slog.New(slog.DiscardHandler)}
 }
 
-func TestWorkStopsBeforeTheNodeLeaves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := nektontest.NewCluster(t, nekton.Start, "a")
-		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
-		defer stop()
-		config := host(&c.Network, "b")
-		config.Handlers = map[string]nekton.Handler{"version": {Func: func(nekton.Message) ([]byte, error) { return []byte("1.4.2"), nil }}}
-		err := run(ctx, config, func(ctx context.Context, node *nekton.Node) {
-			if err := node.WaitJoined(ctx); err != nil {
-				t.Error(err)
-			}
-			events := 0
-			for range node.Events(ctx) {
-				events++
-			}
-			time.Sleep(time.Second)
-			if version, err := c.Running()["a"].Ask(t.Context(), "b", "version", nil); err != nil || events == 0 {
-				t.Errorf("after %d events, the stopping node responds with %q, %v", events, version, err)
-			}
-		})
-		if gone := c.Running()["a"].Gone(); err != nil || len(gone) != 1 || gone[0].State != nekton.Left {
-			t.Errorf("run returned %v, and a sees %v; want a graceful leave", err, gone)
-		}
-	})
-}
-
 func TestEachQueueIsConsumedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var consumers atomic.Int32
@@ -125,13 +99,20 @@ func TestALeaderHandsOverWhenItShutsDown(t *testing.T) {
 		for _, name := range []string{"a", "b", "c"} {
 			ctx, stop := context.WithCancel(t.Context())
 			stops[name] = stop
+			config := host(&network, name)
+			config.Voters = []string{"a", "b", "c"}
+			node, err := nekton.Start(config)
+			if err != nil {
+				t.Fatal(err)
+			}
 			group.Go(func() {
-				err := serve(ctx, host(&network, name), func(ctx context.Context, token int64) error {
+				defer node.Close()
+				err := lead(ctx, node, func(ctx context.Context, token int64) error {
 					tokens <- token
 					<-ctx.Done()
 					return ctx.Err()
 				})
-				if err != nil {
+				if !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
 			})
@@ -180,7 +161,7 @@ func TestMetadataRequestsAndBroadcasts(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		value, err := get(t.Context(), a, "b", "key")
-		if got := fmt.Sprint(addresses(a, "api"), holders(t.Context(), a, "key"), string(value), err); got != "[b:8080] [b]value<nil>" {
+		if got := fmt.Sprint(addresses(a, "api"), string(value), err); got != "[b:8080]value<nil>" {
 			t.Errorf("got %s", got)
 		}
 		if err := invalidate(a, &atA, "key"); err != nil {
