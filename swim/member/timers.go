@@ -9,6 +9,7 @@ type timers struct {
 	due       time.Duration // the earliest timer
 	first     *entry        // the suspect that has the earliest timer
 	isolated  bool          // Table.Isolated when the cache was filled
+	congested bool          // Table.Congested when the cache was filled
 	encrypted bool          // Table.Encrypted when the cache was filled
 
 	size     int               // the number of members for which timeouts were computed
@@ -21,15 +22,16 @@ func (t *Table) timerOf(m *entry) time.Duration {
 	return min(end, t.nextRecheck(m, end))
 }
 
-// cachedTimer returns the earliest timer of all suspects. The caller can assign Isolated and Encrypted directly, so they are compared on
-// each call.
+// cachedTimer returns the earliest timer of all suspects. The caller can assign Isolated, Congested and Encrypted directly, so they are
+// compared on each call.
 func (t *Table) cachedTimer() time.Duration {
 	c := &t.timers
-	if !c.isValid || c.isolated != t.Isolated || c.encrypted != t.Encrypted {
+	if !c.isValid || c.isolated != t.Isolated || c.congested != t.Congested || c.encrypted != t.Encrypted {
 		c.isValid = true
 		c.due = Never
 		c.first = nil
 		c.isolated = t.Isolated
+		c.congested = t.Congested
 		c.encrypted = t.Encrypted
 		for _, m := range t.suspects {
 			t.retime(m)

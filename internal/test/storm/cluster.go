@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,9 @@ type Scenario struct {
 
 	// Queue is how long a packet can wait at the bottleneck. With zero, none waits, and a quarter of a second's packets may pass at once.
 	Queue time.Duration
+
+	// ChangeInterval is the time between two changes of each member's metadata. With zero, there are none.
+	ChangeInterval time.Duration
 }
 
 // A Cluster runs a scenario.
@@ -37,6 +41,9 @@ type Cluster struct {
 	link     bottleneck
 	addrs    []string
 	stops    []func()
+
+	changing   sync.WaitGroup
+	isStopping atomic.Bool
 
 	mu       sync.Mutex
 	isDown   map[string]bool
@@ -84,7 +91,8 @@ func (c *Cluster) start(i int) {
 	name := c.Names[i]
 	stop, err := c.scenario.Start(Setup{
 		Index: i, Names: c.Names, Addrs: c.addrs, Voters: cmp.Or(c.scenario.Voters, c.scenario.Members), Network: c.Host(name),
-		Report: func(peer string, isFailed bool) { c.report(name, peer, isFailed) },
+		Report:       func(peer string, isFailed bool) { c.report(name, peer, isFailed) },
+		KeepChanging: c.keepChanging,
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -92,7 +100,22 @@ func (c *Cluster) start(i int) {
 	c.stops = append(c.stops, stop)
 }
 
+// keepChanging calls set once per ChangeInterval, until the cluster stops.
+func (c *Cluster) keepChanging(set func(value string)) {
+	interval := c.scenario.ChangeInterval
+	if interval == 0 {
+		return
+	}
+	c.changing.Go(func() {
+		for time.Sleep(rand.N(interval)); !c.isStopping.Load(); time.Sleep(interval) {
+			set(fmt.Sprintf("%08x", rand.Uint32()))
+		}
+	})
+}
+
 func (c *Cluster) stop() {
+	c.isStopping.Store(true)
+	c.changing.Wait()
 	c.Cut(nektontest.Link{})
 	var stopping sync.WaitGroup
 	for _, stop := range c.stops {

@@ -28,6 +28,9 @@ type Setup struct {
 
 	// Report is to be called when the node lists a peer, or declares it failed.
 	Report func(peer string, isFailed bool)
+
+	// KeepChanging is to be called with a function that changes the node's metadata.
+	KeepChanging func(set func(value string))
 }
 
 // Seeds returns the addresses through which the node joins.
@@ -50,6 +53,7 @@ func Nekton(timing nekton.Timing, started func(*nekton.Node)) Library {
 				}
 			}
 		}()
+		s.KeepChanging(func(value string) { _ = node.Set("load", value) })
 		if started != nil {
 			started(node)
 		}
@@ -82,5 +86,6 @@ func startGossip(s Setup) (func(), error) {
 			}
 		}
 	}()
+	s.KeepChanging(func(value string) { node.UpdateSelf("load", value) })
 	return func() { _ = node.Stop(0) }, nil
 }

@@ -30,6 +30,7 @@ func TestCongestionEndsAfterItsCause(t *testing.T) {
 		{"all vote", storm.Scenario{Library: lan, Members: 30, Capacity: 20}, false},
 		{"WAN", storm.Scenario{Library: storm.Nekton(nekton.WAN(), nil), Members: 30, Capacity: 10}, true},
 		{"gossip", storm.Scenario{Library: storm.Gossip(), Members: 30, Capacity: 10}, false},
+		{"steady changes", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 70, ChangeInterval: time.Second / 4}, false},
 		{"a short queue", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 30, Queue: time.Second / 4}, false},
 		{"a long queue", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 50, Queue: time.Second}, true},
 		{"100 members", storm.Scenario{Library: lan, Members: 100, Capacity: 30}, true},
@@ -47,7 +48,18 @@ func TestCongestionEndsAfterItsCause(t *testing.T) {
 	}
 }
 
-// playCongested runs a test on 30 nodes of package nekton, of which three vote. It begins halfway through a burst of loss of 20 s.
+func TestCongestionEndsAfterALongBurst(t *testing.T) {
+	testkit.SkipIfShort(t)
+	scenario := storm.Scenario{Library: storm.Nekton(nekton.Timing{}, nil), Members: 30, Capacity: 20}
+	scenario.Play(t, func(t *testing.T, c *storm.Cluster) {
+		if r := c.Burst(60); !r.IsGood(scenario.Members) {
+			t.Errorf("%+v, want a calm cluster with at most five late false failures per member", r)
+		}
+	})
+}
+
+// playCongested runs a test on 30 nodes of package nekton, of which three vote. Half of all packets are lost, from 10 s before the test to
+// its end.
 func playCongested(t *testing.T, test func(t *testing.T, c *storm.Cluster, nodes func() []*nekton.Node)) {
 	testkit.SkipIfShort(t)
 	var nodes []*nekton.Node
@@ -56,7 +68,7 @@ func playCongested(t *testing.T, test func(t *testing.T, c *storm.Cluster, nodes
 		nodes = append(nodes, n)
 	})
 	storm.Scenario{Library: library, Members: 30, Voters: 3, Capacity: 20}.Play(t, func(t *testing.T, c *storm.Cluster) {
-		time.AfterFunc(20*time.Second, c.BeginLoss())
+		c.BeginLoss()
 		time.Sleep(10 * time.Second)
 		test(t, c, func() []*nekton.Node { return nodes })
 	})
@@ -79,7 +91,7 @@ func TestANodeJoinsDuringCongestion(t *testing.T) {
 	playCongested(t, func(t *testing.T, c *storm.Cluster, nodes func() []*nekton.Node) {
 		c.Add()
 		newcomer := nodes()[30]
-		await(t, 2*time.Minute, "it and all members list each other", func() bool {
+		await(t, 5*time.Minute, "it and all members list each other", func() bool {
 			return len(newcomer.Members()) == 31 && countListing(nodes(), newcomer.Name()) == 31
 		})
 	})
@@ -94,13 +106,13 @@ func TestALeaseIsAcquiredDuringCongestion(t *testing.T) {
 				return nil
 			})
 		}()
-		await(t, 2*time.Minute, "the lease is acquired", isAcquired.Load)
+		await(t, 5*time.Minute, "the lease is acquired", isAcquired.Load)
 	})
 }
 
 func TestAHostFailureIsDetectedDuringCongestion(t *testing.T) {
 	playCongested(t, func(t *testing.T, c *storm.Cluster, nodes func() []*nekton.Node) {
 		c.FailHost(c.Names[29])
-		await(t, time.Minute, "no member lists it", func() bool { return countListing(nodes()[:29], c.Names[29]) == 0 })
+		await(t, 2*time.Minute, "no member lists it", func() bool { return countListing(nodes()[:29], c.Names[29]) == 0 })
 	})
 }
