@@ -68,14 +68,15 @@ func (w *world) must(err error) {
 func TestWhoMayJoinFromAPublicAddress(t *testing.T) {
 	key := testKey("a")
 	for name, c := range map[string]struct {
-		listen, visitor, seed, known string
-		keys, visitorKeys            [][]byte
-		isRefused                    bool
+		listen, visitor, seed, known, pinged string
+		keys, visitorKeys                    [][]byte
+		isRefused                            bool
 	}{
 		"nothing is named":            {isRefused: true},
 		"IPv6":                        {listen: "[fd00::1]:7946", visitor: "[2001:db8::9]:7946", isRefused: true},
 		"a private seed and node":     {seed: privateServer, known: "10.0.0.2", isRefused: true},
 		"a name that is not found":    {known: "missing", isRefused: true},
+		"a public address is pinged":  {pinged: "198.51.100.8:7946", isRefused: true},
 		"keys, and plaintext":         {keys: [][]byte{nil, key}, isRefused: true},
 		"plaintext is still accepted": {keys: [][]byte{key, nil}, visitorKeys: [][]byte{nil, key}, isRefused: true},
 		"keys":                        {keys: [][]byte{key}, visitorKeys: [][]byte{key}},
@@ -95,6 +96,9 @@ func TestWhoMayJoinFromAPublicAddress(t *testing.T) {
 				w.must(server.SetKeys(c.keys...))
 				server.UpdateCluster(map[types.NodeId]types.NodeUpdate{"server": {}, "other": {Addr: c.known}})
 				_ = server.Start(seedAt(c.seed)) // no other node runs yet
+				if c.pinged != "" {
+					_, _ = server.Ping("other", c.pinged) // nothing listens there
+				}
 
 				w.visit(cmp.Or(c.visitor, publicVisitor), listen, c.visitorKeys...)
 				time.Sleep(30 * time.Second) // a refused visitor retries, on both wire protocols
