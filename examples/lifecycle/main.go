@@ -72,7 +72,7 @@ func run(ctx context.Context, config nekton.Config, w work) error {
 	// 4. Go on voting while the other voters need this one. In a rolling restart, one of them may still be in its quiet period.
 	err = errors.Join(err, leases.Linger(context.WithoutCancel(ctx)))
 
-	// 5. Close the group only now, because a voter takes part in it until then. Close the node last.
+	// 5. Close the group only now, because the keys of other members may not move without this voter. Close the node last.
 	group.Close()
 	return errors.Join(err, node.Close())
 }

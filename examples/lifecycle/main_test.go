@@ -120,6 +120,37 @@ func TestARollingRestartHandsOverTheKeysAndTheLease(t *testing.T) {
 	})
 }
 
+// While a is in its quiet period, keys can move only with the vote of b. So b has to stay in the group for as long as it lingers.
+func TestAWorkerHandsOverItsKeysWhileAVoterLingers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const handover = 3 * time.Second // Serve returns within this time if it has a successor
+		c := newCluster(t)
+		terminateA, aExited := c.start("a", "a")
+		terminateB, bExited := c.start("b", "b")
+		c.start("c", "c")
+		terminateWorker, workerExited := c.start("worker", "worker")
+		time.Sleep(startup)
+
+		terminateA()
+		<-aExited
+		c.start("a", "a")
+		time.Sleep(time.Second)
+		terminateB()
+		time.Sleep(handover)
+
+		began := time.Now()
+		terminateWorker()
+		if err := <-workerExited; err != nil || time.Since(began) > handover {
+			t.Errorf("the worker exits with %v after %v", err, time.Since(began))
+		}
+		if len(bExited) > 0 {
+			t.Error("b no longer lingers")
+		}
+		time.Sleep(longestPause)
+		c.expectAllJobs()
+	})
+}
+
 // The error of a broken connection can wrap net.ErrClosed, as that of a closed node does.
 func TestANodeLeadsAgainAfterAnOutageOfTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
