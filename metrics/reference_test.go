@@ -82,8 +82,7 @@ func TestEveryAlertSaysWhenItFires(t *testing.T) {
 	}
 }
 
-// generate checks a marked table of a page, or writes it. It does not use the library's internal package tables, which could then never
-// move: released versions of this module must work with later versions of the library.
+// generate checks a marked table of a page, or writes it.
 func generate(t *testing.T, path, name, table string) {
 	file := "../docs/" + path
 	page, mark := readFile(t, file), "<!-- make docs: "+name+" -->\n"
