@@ -31,28 +31,20 @@ func interfaceAddrs(interfaces []net.Interface) map[int][]netip.Addr {
 		if _, isWanted := addrs[index]; !isWanted {
 			continue
 		}
-		if ip := parseLocalAddr(m.Data[syscall.SizeofIfAddrmsg:]); ip.IsValid() {
+		if ip := parseLocalAddr(&m); ip.IsValid() {
 			addrs[index] = append(addrs[index], ip.Unmap())
 		}
 	}
 	return addrs
 }
 
-// parseLocalAddr returns the host's own address in the attributes of a message. On a point-to-point link that is IFA_LOCAL, and IFA_ADDRESS
-// is the other end. Unlike [syscall.ParseNetlinkRouteAttr], it does not allocate.
-func parseLocalAddr(attributes []byte) (ip netip.Addr) {
-	for len(attributes) >= syscall.SizeofRtAttr {
-		length := int(binary.NativeEndian.Uint16(attributes))
-		kind := binary.NativeEndian.Uint16(attributes[2:])
-		if length < syscall.SizeofRtAttr || length > len(attributes) {
-			break
+// parseLocalAddr returns the host's own address in a message. On a point-to-point link that is IFA_LOCAL, and IFA_ADDRESS is the other end.
+func parseLocalAddr(m *syscall.NetlinkMessage) (ip netip.Addr) {
+	attributes, _ := syscall.ParseNetlinkRouteAttr(m) // a malformed message has no address
+	for _, a := range attributes {
+		if a.Attr.Type == syscall.IFA_LOCAL || a.Attr.Type == syscall.IFA_ADDRESS && !ip.IsValid() {
+			ip, _ = netip.AddrFromSlice(a.Value)
 		}
-		if kind == syscall.IFA_LOCAL || kind == syscall.IFA_ADDRESS && !ip.IsValid() {
-			ip, _ = netip.AddrFromSlice(attributes[syscall.SizeofRtAttr:length])
-		}
-
-		padded := (length + syscall.RTA_ALIGNTO - 1) &^ (syscall.RTA_ALIGNTO - 1)
-		attributes = attributes[min(padded, len(attributes)):]
 	}
 	return ip
 }
