@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/report"
 )
 
 // A board shows the story: as lines, or as a live table that is painted in place.
@@ -80,36 +81,26 @@ func (b *board) close(err error) {
 	}
 	fmt.Fprintf(b.out, "\n%-10s %-40s %9s  %s\n", "step", "time until", "measured", "expected")
 	for _, m := range b.measured {
-		line := fmt.Sprintf("%-10s %-40s %9s  %v", m.step, m.what, short(m.took), m.theory)
+		line := fmt.Sprintf("%-10s %-40s %9s  %v", m.step, m.what, report.Short(m.took), m.theory)
 		if !m.fits() {
 			line = b.ink(yellow, line+"  ← outside the expected range")
 		}
 		fmt.Fprintln(b.out, line)
 	}
 	if err == nil {
-		fmt.Fprintln(b.out, "\n"+b.ink(green, fmt.Sprintf("All %d steps passed in %s.", len(b.steps), short(time.Since(b.began)))))
+		fmt.Fprintln(b.out, "\n"+b.ink(green, fmt.Sprintf("All %d steps passed in %s.", len(b.steps), report.Short(time.Since(b.began)))))
 	}
 }
 
-// String returns "1.00 s to 2.50 s".
+// String returns "1 s to 2.5 s".
 func (s span) String() string {
 	if s.low == 0 {
-		return "at most " + short(s.high)
+		return "at most " + report.Short(s.high)
 	}
-	return short(s.low) + " to " + short(s.high)
+	return report.Short(s.low) + " to " + report.Short(s.high)
 }
 
 func (m measurement) fits() bool { return m.took >= m.theory.low && m.took <= m.theory.high }
-
-func short(d time.Duration) string {
-	switch {
-	case d < time.Millisecond:
-		return "< 1 ms"
-	case d < time.Second:
-		return fmt.Sprintf("%d ms", d.Milliseconds())
-	}
-	return fmt.Sprintf("%.2f s", d.Seconds())
-}
 
 func (b *board) begin(i int) {
 	b.step = i
@@ -138,7 +129,7 @@ func (b *board) measure(m measurement) {
 	if !m.fits() {
 		color = yellow
 	}
-	b.write(time.Now(), "  "+b.ink(color, fmt.Sprintf("→ %s: %s (expected: %v)", m.what, short(m.took), m.theory)))
+	b.write(time.Now(), "  "+b.ink(color, fmt.Sprintf("→ %s: %s (expected: %v)", m.what, report.Short(m.took), m.theory)))
 	if b.terminal == nil && (len(b.measured) == 0 || b.measured[len(b.measured)-1].theory != m.theory) {
 		fmt.Fprintf(b.out, "            %s\n", m.theory.why)
 	}

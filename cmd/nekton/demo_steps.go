@@ -12,6 +12,7 @@ import (
 
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/lease"
+	"github.com/nekton-go/nekton/report"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -163,7 +164,7 @@ func (s *story) handOver() (string, error) {
 		}
 		longest = max(longest, started.Sub(stopped))
 	}
-	return fmt.Sprintf("%s handed over %d shards; the longest gap was %s", leaver.name, len(moved), short(longest)), nil
+	return fmt.Sprintf("%s handed over %d shards; the longest gap was %s", leaver.name, len(moved), report.Short(longest)), nil
 }
 
 // reportMoves prints and returns the shards that have another owner than before.

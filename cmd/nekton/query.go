@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"time"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/engine/carrier"
 	"github.com/nekton-go/nekton/internal/logs"
 	"github.com/nekton-go/nekton/report"
 )
@@ -59,10 +59,7 @@ func (c *command) askingWith(ctx context.Context, whichKeys, help string, more o
 			return nil, nil, err
 		}
 	}
-	if _, _, bad := net.SplitHostPort(words[0]); bad != nil {
-		words[0] = net.JoinHostPort(strings.Trim(words[0], "[]"), "7946")
-	}
-	from.cfg.Join = words[:1]
+	from.cfg.Join = []string{carrier.WithPort(words[0], carrier.DefaultPort)}
 	return from, words[1:], nil
 }
 
