@@ -10,7 +10,8 @@ import (
 // ParseKeys parses the text of a key file for [Config.Keys] and [Node.SetKeys]. To use a file on disk, set [Config.KeyFile] instead.
 //
 // The text has one key per line, in standard or URL-safe base64, with or without padding. A # starts a comment. The word none stands for
-// plaintext: beside other keys it becomes a nil key, and on its own it yields an empty list.
+// plaintext: beside other keys it becomes a nil key, and on its own it yields an empty list. The encoding is UTF-8, or UTF-16 with a
+// byte order mark.
 //
 // An error names the line, and never includes a key. Keys that are valid but weak are accepted, and the node that uses them logs a
 // warning.

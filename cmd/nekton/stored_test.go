@@ -1,13 +1,17 @@
 package main
 
 import (
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/nekton-go/nekton"
+	"github.com/nekton-go/nekton/internal/keyfile"
+	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
 // What users have stored opens, whole, in every later release. So the files in testdata/format1 are never edited.
@@ -66,4 +70,84 @@ func TestAStoredScenarioPlaysEveryCommand(t *testing.T) {
 			t.Fatalf("the output lacks %q", line)
 		}
 	}
+}
+
+func inUTF16(order binary.ByteOrder, text string) string {
+	file, _ := binary.Append(nil, order, utf16.Encode([]rune(text)))
+	return string(file)
+}
+
+// savedForms returns a text in the encodings in which releases have opened voters files and scenarios.
+func savedForms(text string) map[string]string {
+	return map[string]string{
+		"a byte order mark and CRLF":   "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
+		"UTF-16":                       inUTF16(binary.LittleEndian, "\ufeff"+text),
+		"big-endian UTF-16":            inUTF16(binary.BigEndian, "\ufeff"+text),
+		"UTF-16, and an appended byte": inUTF16(binary.LittleEndian, "\ufeff"+text) + "\n",
+	}
+}
+
+func TestAStoredVotersFileOpensInEveryEncoding(t *testing.T) {
+	_, text := storedFile(t, "voters.json")
+	plain := strings.TrimPrefix(string(text), "\ufeff")
+	forms := savedForms(plain)
+	forms["UTF-16 without a mark"] = inUTF16(binary.LittleEndian, plain)
+	forms["big-endian UTF-16 without a mark"] = inUTF16(binary.BigEndian, plain)
+	for form, file := range forms {
+		if voters, err := parseVoters([]byte(file)); err != nil || !slices.Equal(voters, []string{"voter-1", "voter-2", "vöter 3"}) {
+			t.Errorf("%s: got %q, %v", form, voters, err)
+		}
+	}
+}
+
+func TestAStoredScenarioOpensInEveryEncoding(t *testing.T) {
+	path, text := storedFile(t, "scenario.txt")
+	forms := savedForms(string(text))
+	forms["concatenated files"] = "\ufeff" + strings.Replace(string(text), "\n", "\n\ufeff", 1)
+	for form, file := range forms {
+		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if story, err := new(simRun).story(t.Context(), []string{path}); err != nil || story != string(text) {
+			t.Errorf("%s: got %v, and\n%s", form, err, story)
+		}
+	}
+}
+
+func TestARotationKeepsTheKeysAndCommentsOfAStoredKeyFile(t *testing.T) {
+	_, text := storedFile(t, "keys")
+	const comment = "# cl\xe9 \x00" // neither UTF-8 nor UTF-16
+	for form, file := range map[string]string{
+		"plain":                      string(text) + "\n" + comment,
+		"a byte order mark and CRLF": "\ufeff" + strings.ReplaceAll(string(text)+"\n"+comment, "\n", "\r\n"),
+		"concatenated files":         "\ufeff" + comment + "\n\ufeff" + string(text),
+	} {
+		name := keyFileWith(t, file)
+		old, _ := nekton.ParseKeys(text)
+		var added [][]byte
+		for step := 1; step <= 3; step++ {
+			if err := takeStep(name, step); err != nil {
+				t.Fatalf("%s, step %d: %v", form, step, err)
+			}
+			after, keys, err := keyfile.Read(name)
+			if step == 1 && len(keys) == len(old)+1 {
+				added = keys[len(old):]
+			}
+			want := [][][]byte{slices.Concat(old, added), slices.Concat(added, old), added}[step-1]
+			if err != nil || added == nil || !slices.EqualFunc(keys, want, slices.Equal) || !strings.Contains(string(after), comment) {
+				t.Fatalf("%s, step %d: got %v, and\n%s", form, step, err, after)
+			}
+		}
+	}
+}
+
+func TestRotateLeavesAKeyFileInUTF16Unchanged(t *testing.T) {
+	file := inUTF16(binary.LittleEndian, "\ufeff"+oldKey+"\r\n")
+	name := keyFileWith(t, file)
+	if code, _, errs := runs(t, "rotate", "1", name); code != exitFailed || !strings.Contains(errs, "save the file as UTF-8") {
+		t.Errorf("exits with %d: %s", code, errs)
+	}
+	after, keys, _ := keyfile.Read(name)
+	testkit.Expect(t, "the file", string(after), file)
+	testkit.Expect(t, "its keys", len(keys), 1)
 }

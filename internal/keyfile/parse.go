@@ -8,13 +8,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/nekton-go/nekton/internal/encoding/textfile"
 	"github.com/nekton-go/nekton/internal/wire/seal"
 )
 
 // Parse is nekton.ParseKeys, which documents the format.
-func Parse(text []byte) (keys [][]byte, err error) {
-	for i, line := range strings.Split(string(text), "\n") {
-		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // the prefix is a byte-order mark
+func Parse(file []byte) (keys [][]byte, err error) {
+	text := string(textfile.Decode(file))
+	for i, line := range strings.Split(text, "\n") {
+		line, comment, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#") // concatenated files have a byte order mark each
 		line = strings.TrimSpace(line)
 		if line == "" {
 			continue
@@ -28,7 +30,7 @@ func Parse(text []byte) (keys [][]byte, err error) {
 	}
 
 	if len(keys) == 0 {
-		if lines := strings.TrimSpace(string(text)); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
+		if lines := strings.TrimSpace(text); strings.Contains(lines, "\r") && !strings.Contains(lines, "\n") {
 			return nil, fmt.Errorf("line 1 %w", errLineEnds)
 		}
 		return nil, errors.New("no keys found; want one base64 key per line")
@@ -73,10 +75,8 @@ func parseKey(line string) ([]byte, error) {
 		return nil, fmt.Errorf("has a key of %d bytes; want 16, 24 or 32", len(key))
 	case strings.HasPrefix(line, "-----BEGIN"):
 		return nil, errors.New("is a PEM header; want random bytes in base64")
-	case isUTF16(line):
-		return nil, errors.New("is UTF-16 text; save the file as UTF-8")
 	case !isText(line):
-		return nil, errors.New("is binary data; encode the key in base64")
+		return nil, errors.New("is binary data, or text in an unknown encoding; encode the key in base64, and save the file as UTF-8")
 	}
 	if at := strings.IndexFunc(line, seal.IsNotBase64); at >= 0 {
 		return nil, fmt.Errorf("is not base64 at character %d; want one key per line and nothing else", utf8.RuneCountInString(line[:at])+1)
@@ -89,11 +89,6 @@ var errLineEnds = errors.New("contains carriage returns; save the file with LF o
 func validLength(key []byte) bool { return len(key) == 16 || len(key) == 24 || len(key) == 32 }
 
 func isHex(line string) bool { return len(line) >= 32 && strings.Trim(line, seal.HexDigits) == "" }
-
-// isUTF16 reports whether a line starts with a UTF-16 byte order mark, or is text interleaved with zero bytes.
-func isUTF16(s string) bool {
-	return strings.HasPrefix(s, "\xff\xfe") || strings.HasPrefix(s, "\xfe\xff") || !isText(s) && isText(strings.ReplaceAll(s, "\x00", ""))
-}
 
 // isText reports whether s has no control characters and is valid UTF-8.
 func isText(s string) bool {

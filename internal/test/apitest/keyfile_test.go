@@ -35,6 +35,8 @@ func TestKeyFilesMeanWhatTheySay(t *testing.T) {
 		"a byte-order mark":          "\ufeff" + text + "\n" + second + "\n",
 		"a mark before a comment":    "\ufeff# keys\n" + text + "\n" + second + "\n",
 		"two files, each with marks": "\ufeff" + text + "\n\ufeff" + second + "\n",
+		"UTF-16 with a mark":         string(inUTF16("# clé\r\n"+text+"\r\n"+second+"\r\n", "\xff\xfe")),
+		"a comment in Latin-1":       "\ufeff# cl\xe9\n" + text + "\n" + second + " # \xe9",
 		"without padding":            strings.TrimRight(text, "=") + "\n" + strings.TrimRight(second, "=") + "\n",
 		"the URL-safe alphabet":      base64.URLEncoding.EncodeToString(key) + "\n" + base64.RawURLEncoding.EncodeToString(other) + "\n",
 	} {
@@ -68,8 +70,7 @@ func TestTheErrorOfAKeyFileNamesTheCause(t *testing.T) {
 		{"the same after a comment", "# keys\r" + text + "\r", "line 1 contains carriage returns"},
 		{"64 hex digits", hex.EncodeToString(key), "line 1 is written in hex"},
 		{"hex with colons", strings.Repeat("ab:", 31) + "ab", "line 1 is written in hex"},
-		{"UTF-16 with a mark", string(inUTF16(text+"\r\n", "\xff\xfe")), "line 1 is UTF-16 text"},
-		{"UTF-16 without one", string(inUTF16("# x\r\n"+text+"\r\n", "")), "line 2 is UTF-16 text"},
+		{"UTF-16 without a mark", string(inUTF16("# x\r\n"+text+"\r\n", "")), "save the file as UTF-8"},
 		{"PEM", "-----BEGIN PRIVATE KEY-----\n" + text + "\n-----END PRIVATE KEY-----\n", "line 1 is a PEM header"},
 		{"the bytes of a key", string(key), "line 1 is binary data"},
 		{"a part of a key", "\n" + text[:40], "line 2 has a key of 30 bytes"},
