@@ -10,7 +10,7 @@ import (
 
 // Leave leaves the cluster gracefully. It announces the leave, and waits until some peers have acknowledged it or no
 // other member remains, but at most one GossipInterval after the first ack. If there is a Delegate, Leave first allows
-// RetransmitMult gossip rounds for its pending broadcasts, and repeats that pause at most twice while it still has some.
+// RetransmitMult gossip rounds for its pending broadcasts, and repeats that pause at most twice while they crowd its packets.
 // The pauses take at most half of a positive timeout, and end when the last peer goes. The node keeps responding until
 // Shutdown, but cannot rejoin. A zero timeout waits indefinitely.
 func (m *Memberlist) Leave(timeout time.Duration) error {
@@ -36,16 +36,18 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 const maxLeavePauses = 3
 
 // awaitBroadcasts gives the delegate's broadcasts time to spread. They take longer while others are queued, as when many members leave.
+// Broadcasts that share a packet delay nothing, and must not prolong the leave: the command serf allows it only 3 s.
 func (m *Memberlist) awaitBroadcasts(leaveTimeout time.Duration) {
 	limit, cancel := within(leaveTimeout - leaveTimeout/2) // rounded up, since zero would be no limit
 	defer cancel()
 	// The limit may end before the next regular round.
 	m.engine.Do(func(now time.Duration, n *node.Node) { n.ExpediteRound(now) })
 	for range maxLeavePauses {
+		m.wasCrowded.Store(false)
 		pause, cancel := context.WithTimeout(limit, time.Duration(m.config.RetransmitMult)*m.config.gossipPace().interval)
 		err := m.engine.Until(pause, func(n *node.Node) bool { return n.Core().View().Others() == 0 })
 		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) || !m.engine.HasMessages() {
+		if !errors.Is(err, context.DeadlineExceeded) || !m.engine.HasMessages() || !m.wasCrowded.Load() {
 			return
 		}
 	}

@@ -37,7 +37,7 @@ func TestLeaveGivesASilentMemberOneGossipIntervalAfterTheFirstAck(t *testing.T) 
 func TestThePauseOfLeaveEndsWithTheLastPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLAN(t)
-		a := l.start("a", 0, func(c *Config) { c.Delegate = talker{newProgram(""), time.Now().Add(time.Hour)} })
+		a := l.start("a", 0, func(c *Config) { c.Delegate = talker{newProgram(""), time.Now().Add(time.Hour), 1} })
 		b := l.start("b", 1, nil)
 		join(t, b, a)
 		time.Sleep(5 * time.Second)
