@@ -42,7 +42,7 @@ func Parse(file []byte) (keys [][]byte, err error) {
 }
 
 // keysAfterComment returns the keys that bare CR line ends hide in the comment after a key. Other files with such line ends are rejected,
-// but releases accept these, so they have to stay readable.
+// but these are part of the file format, and have to stay readable.
 func keysAfterComment(comment string) (keys [][]byte) {
 	for _, line := range strings.Split(comment, "\r")[1:] {
 		line, _, _ = strings.Cut(line, "#")
