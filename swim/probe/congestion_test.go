@@ -46,3 +46,17 @@ func TestACongestedNodeDialsANewProcess(t *testing.T) {
 	r.run(time.Second)
 	testkit.Expect(t, "connections", len(r.dials), 2)
 }
+
+// Among a few members, one broken link takes enough probes to look like congestion beside a lossy one.
+func TestOnlyMembersThatWereReachedDirectlyShowCongestion(t *testing.T) {
+	for how, want := range map[bypass]bool{notBypassed: true, throughRelay: false, overTCP: false} {
+		r := newRig(t, 3)
+		r.congestion.lossyUntil = member.Never
+		r.timing.bypassed[member.Hash("n1")] = how
+		for range 3 {
+			r.ask("n1", RelayCheck)
+			r.run(5 * time.Second)
+		}
+		testkit.Expect(t, "congested", r.IsCongested(r.now), want)
+	}
+}
