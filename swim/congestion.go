@@ -4,8 +4,8 @@ import "time"
 
 // Extension: congestion, which probe/congestion.go explains. This part saves on gossip rounds and push-pulls.
 
-// pushPullPeriods is the least time between two push-pulls that a congested node starts for anti-entropy. Fingerprints differ all the time
-// while false alarms spread, and each lost change of metadata leaves a gap.
+// pushPullPeriods is the least time between two push-pulls that a congested node starts for a differing fingerprint. Fingerprints differ
+// all the time while false alarms spread.
 const pushPullPeriods = 10
 
 // followCongestion tells the list and the scheduler of push-pulls whether this node is congested.

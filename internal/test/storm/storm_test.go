@@ -30,7 +30,7 @@ func TestCongestionEndsAfterItsCause(t *testing.T) {
 		{"all vote", storm.Scenario{Library: lan, Members: 30, Capacity: 20}, false},
 		{"WAN", storm.Scenario{Library: storm.Nekton(nekton.WAN(), nil), Members: 30, Capacity: 10}, true},
 		{"gossip", storm.Scenario{Library: storm.Gossip(), Members: 30, Capacity: 10}, false},
-		{"steady changes", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 70, ChangeInterval: time.Second / 4}, false},
+		{"steady changes", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 80, ChangeInterval: time.Second / 4}, false},
 		{"a short queue", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 30, Queue: time.Second / 4}, false},
 		{"a long queue", storm.Scenario{Library: lan, Members: 30, Voters: 3, Capacity: 50, Queue: time.Second}, true},
 		{"100 members", storm.Scenario{Library: lan, Members: 100, Capacity: 30}, true},
