@@ -79,21 +79,9 @@ func (p *publication) writeBenchmarks(page *tables.Page) error {
 func (p *publication) writeREADME(page *tables.Page) error {
 	rows := map[string]tables.Row{}
 	for label, row := range p.byLabel {
-		rows[withAPI(label)] = slices.Concat(tables.Row{withAPI(row[0])}, row[1:])
+		rows[tables.WithAPI(label)] = slices.Concat(tables.Row{tables.WithAPI(row[0])}, row[1:])
 	}
 	return p.fill(page, tableMark, rows)
-}
-
-// withAPI returns a label that begins with its API. Only the labels of package nekton lack that.
-func withAPI(label string) string {
-	if strings.HasPrefix(label, "Drop-in") || strings.HasPrefix(label, "Package ") {
-		return label
-	}
-	separator := ": "
-	if strings.Contains(label, separator) {
-		separator = ", "
-	}
-	return "Package `nekton`" + separator + strings.ToLower(label[:1]) + label[1:]
 }
 
 func rowsOf(page *tables.Page, mark string) (rows []tables.Row) {

@@ -117,3 +117,15 @@ func Machine() string {
 	return fmt.Sprintf("Measured in %s with %s on %s, %d cores, %s.",
 		time.Now().Format("January 2006"), runtime.Version(), runtime.GOOS, runtime.NumCPU(), processor)
 }
+
+// WithAPI returns a row's label in the README, where it begins with its API. Only the labels of package nekton lack that.
+func WithAPI(label string) string {
+	if strings.HasPrefix(label, "Drop-in") || strings.HasPrefix(label, "Package ") {
+		return label
+	}
+	separator := ": "
+	if strings.Contains(label, separator) {
+		separator = ", "
+	}
+	return "Package `nekton`" + separator + strings.ToLower(label[:1]) + label[1:]
+}

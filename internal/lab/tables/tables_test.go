@@ -26,12 +26,10 @@ func measuredRows(t *testing.T, file string) (all []Row) {
 }
 
 func TestTheREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("../../..", Benchmarks))
-	if err != nil {
-		t.Fatal(err)
-	}
+	benchmarks := measuredRows(t, Benchmarks)
 	for _, row := range measuredRows(t, README) {
-		if !strings.Contains(string(page), "\n"+row.String()+"\n") {
+		isSame := func(other Row) bool { return row[0] == WithAPI(other[0]) && slices.Equal(row[1:], other[1:]) }
+		if !slices.ContainsFunc(benchmarks, isSame) {
 			t.Errorf("%s is not a row of %s; make bench writes both", row, Benchmarks)
 		}
 	}
