@@ -415,8 +415,12 @@ func TestARequestEndsWithTheTenure(t *testing.T) {
 	play(t, setup{members: 4, serves: true}, func(w *world) {
 		err := w.group("d").Do(w.t.Context(), w.keysOf("d")[0], func(ctx context.Context, _ int64) error {
 			w.Cut(nektontest.Link{To: "d"})
-			pause(ctx, usable+time.Millisecond)
-			return context.Cause(ctx)
+			select {
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			case <-time.After(usable + time.Millisecond):
+				return nil // ctx.Err would wait for the cancellation
+			}
 		})
 		if err != ErrLost {
 			w.t.Errorf("the cause is %v", err)
