@@ -9,7 +9,7 @@ import "time"
 // A member behind a firewall refutes too, but never acks. So this trust lasts only for the longest suspicion timeout, until the next ack.
 //
 // A refutation can also miss a congested node, which gossip and anti-entropy serve more slowly. So the node probes each suspect once more
-// before it declares it dead (recheck.go). And it often takes itself for isolated for a moment, which must not end a suspicion at once.
+// before it declares it dead (recheck.go). It is also often isolated for a moment, which must not end a suspicion at once.
 type congestion struct {
 	trustedSince map[string]time.Duration // the members whose refutation this node has accepted, and that have not acked since
 	keptUntil    map[string]time.Duration // the suspects from before the current isolation, and their earliest deadlines

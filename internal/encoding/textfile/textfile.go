@@ -8,8 +8,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decode removes a byte order mark, and converts the UTF-16 that it may announce, which Windows PowerShell writes by default. Any other
-// bytes are returned as they are.
+// Decode removes a byte order mark, and converts the UTF-16 that it may announce, which Windows PowerShell writes by default. It also
+// removes a final U+FFFD, and changes nothing else.
 func Decode(file []byte) []byte {
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), file) // the decoder replaces what is invalid, and does not fail
 
