@@ -16,6 +16,14 @@ import (
 
 // A node of release 0.16 does not report its step of enabling encryption. Its response to a query without a key shows it.
 
+// The steps of enabling encryption, as in report.Answer.
+const (
+	unknownStep = iota
+	sendsPlaintext
+	acceptsPlaintext
+	rejectsPlaintext
+)
+
 // plaintextQueryTimeout limits that query.
 const plaintextQueryTimeout = 2 * time.Second
 
@@ -25,15 +33,17 @@ func (s *source) findEncryptionSteps(ctx context.Context, cluster *report.Cluste
 		return nil // memberlist's wire protocol has its policy in the Config
 	}
 	isUnderWay := slices.ContainsFunc(s.cfg.Keys, func(key []byte) bool { return key == nil }) ||
-		slices.ContainsFunc(cluster.Nodes, func(r report.Reply) bool { return r.EncryptionStep == 1 || r.EncryptionStep == 2 })
-	isUnknown := func(r *report.Reply) bool { return len(r.Keys) > 0 && r.EncryptionStep == 0 }
+		slices.ContainsFunc(cluster.Nodes, func(r report.Reply) bool {
+			return r.EncryptionStep == sendsPlaintext || r.EncryptionStep == acceptsPlaintext
+		})
+	isUnknown := func(r *report.Reply) bool { return len(r.Keys) > 0 && r.EncryptionStep == unknownStep }
 
 	var queries sync.WaitGroup
 	for i := range cluster.Nodes {
 		switch r := &cluster.Nodes[i]; {
 		case !isUnknown(r):
 		case !isUnderWay && slices.ContainsFunc(r.Refused, isPlaintextRefusal):
-			r.EncryptionStep = 3 // further queries would add up to a finding of rejected traffic
+			r.EncryptionStep = rejectsPlaintext // further queries would add up to a finding of rejected traffic
 		case i == 0:
 			queries.Go(func() { r.EncryptionStep = s.encryptionStepAt(ctx, s.cfg.Join[0], r.Name) })
 		case inspect.FollowsReferral(r.Addr.String(), nil, s.cfg.Join):
@@ -52,7 +62,7 @@ func (s *source) findEncryptionSteps(ctx context.Context, cluster *report.Cluste
 
 func isPlaintextRefusal(r report.Refusal) bool { return r.Reason == seal.DropUnauthenticated.String() }
 
-// encryptionStepAt queries a node that has keys in plaintext. It returns 0 if the result says nothing.
+// encryptionStepAt queries a node that has keys in plaintext. It returns unknownStep if the result says nothing.
 func (s *source) encryptionStepAt(ctx context.Context, address, name string) uint8 {
 	ctx, cancel := context.WithTimeout(ctx, plaintextQueryTimeout)
 	defer cancel()
@@ -62,11 +72,11 @@ func (s *source) encryptionStepAt(ctx context.Context, address, name string) uin
 	var refused *engine.RefusedError
 	switch {
 	case err == nil && a.Name == name:
-		return 1
+		return sendsPlaintext
 	case errors.As(err, &refused) && refused.Reason == seal.DropNoKeys.String(): // it has answered, but in encrypted form
-		return 2
+		return acceptsPlaintext
 	case errors.As(err, &refused) && refused.Reason == seal.DropUnauthenticated.String():
-		return 3
+		return rejectsPlaintext
 	}
-	return 0
+	return unknownStep
 }
