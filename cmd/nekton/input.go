@@ -3,32 +3,22 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"os"
+
+	"github.com/nekton-go/nekton/internal/encoding/textfile"
 )
 
-// maxInput is the size limit of a scenario, in bytes. Without it, a wrong path could exhaust the memory.
-const maxInput = 64 << 20
-
-var errInputTooLarge = fmt.Errorf("exceeds the limit of %d MiB", maxInput>>20)
-
-// readFile is os.ReadFile with the limit of readAll.
+// readFile is os.ReadFile with the size limit of a scenario.
 func readFile(name string) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	return readAll(file)
-}
-
-// readAll reads up to maxInput bytes. It counts them, since a pipe or a device has no size.
-func readAll(file *os.File) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(file, maxInput+1))
-	if len(text) > maxInput {
-		return nil, &os.PathError{Op: "read", Path: file.Name(), Err: errInputTooLarge}
+	text, err := textfile.ReadAll(file)
+	if errors.Is(err, textfile.ErrTooLarge) {
+		return nil, &os.PathError{Op: "read", Path: name, Err: err}
 	}
 	return text, err
 }

@@ -14,13 +14,9 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/nekton-go/nekton/internal/encoding/textfile"
 	"github.com/nekton-go/nekton/internal/wire/seal"
 )
-
-// maxSize is the size limit of a key file, in bytes. Without it, a wrong path could exhaust the memory.
-const maxSize = 64 << 20
-
-var errTooLarge = fmt.Errorf("exceeds the limit of %d MiB", maxSize>>20)
 
 // Read returns the text of a key file, which may be a pipe, and its keys.
 func Read(name string) (text []byte, keys [][]byte, err error) {
@@ -71,13 +67,14 @@ func check(name string) error {
 	if info.IsDir() {
 		return errors.New("is a directory")
 	}
-	if info.Size() > maxSize { // This comes first, since a wrong path needs no chmod.
-		return errTooLarge
+	if info.Size() > textfile.MaxSize { // This comes first, since a wrong path needs no chmod.
+		return textfile.ErrTooLarge
 	}
 	// Docker and Kubernetes make secrets world-readable inside the container, but mount them read-only.
 	if mode := info.Mode().Perm(); mode&0o007 != 0 && runtime.GOOS != "windows" && !isReadOnly(name) {
 		if info.Mode()&fs.ModeDevice != 0 {
-			return fmt.Errorf("is a device that is accessible to all users; want a private file or pipe of at most %d MiB", maxSize>>20)
+			return fmt.Errorf("is a device that is accessible to all users; want a private file or pipe of at most %d MiB",
+				textfile.MaxSize>>20)
 		}
 		return fmt.Errorf("accessible to all users (mode %v); run chmod o= on it, or mount it read-only", mode)
 	}
@@ -95,27 +92,18 @@ func readText(name string) ([]byte, error) {
 	}
 	defer file.Close()
 
-	text, err := readAll(file)
+	text, err := textfile.ReadAll(file)
 	if err != nil || !isRegular(name) {
 		return text, err
 	}
 	for range maxReads {
-		again, err := readAll(io.NewSectionReader(file, 0, maxSize+1))
+		again, err := textfile.ReadAll(io.NewSectionReader(file, 0, textfile.MaxSize+1))
 		if err != nil || bytes.Equal(again, text) {
 			return again, err
 		}
 		text = again
 	}
 	return nil, errors.New("changes while it is read")
-}
-
-// readAll reads up to maxSize bytes. It counts them, since a pipe or a device has no size.
-func readAll(r io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, maxSize+1))
-	if len(text) > maxSize {
-		return nil, errTooLarge
-	}
-	return text, err
 }
 
 // isRegular reports whether a name stands for a file that can be read more than once.

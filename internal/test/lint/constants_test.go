@@ -21,7 +21,7 @@ var constantDirs = map[string]string{
 	"inspect": "internal/inspect", "keyfile": "internal/keyfile", "pathlimits": "internal/inspect/pathlimits",
 	"codec": "internal/encoding/codec", "diff": "internal/encoding/diff", "gobwire": "internal/encoding/gobwire",
 	"node": "internal/node", "broadcast": "internal/node/broadcast", "multicast": "internal/node/multicast",
-	"values": "internal/node/values", "voters": "internal/node/voters",
+	"values": "internal/node/values", "voters": "internal/node/voters", "textfile": "internal/encoding/textfile",
 }
 
 // inlineLimits names the limits that are part of an expression. The group of each pattern matches the value.

@@ -120,8 +120,8 @@ var statedLimits = map[string][]string{
 		"| {report.WaitExamples} for each cause",
 		"errors are truncated to {shard.maxShown} bytes",
 		"history | {inspect.maxChanges} |",
-		"Key files may have {keyfile.maxSize} MiB",
-		"scenario files of up to {cmd.maxInput} MiB",
+		"Key files may have {textfile.MaxSize} MiB",
+		"scenario files of up to {textfile.MaxSize} MiB",
 		"voters files of up to {cmd.maxVotersFile} MiB",
 
 		// Memory
