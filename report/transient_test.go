@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -85,14 +86,22 @@ func TestAMemberThatMostNodesListIsNoJoinerWithAWrongAddress(t *testing.T) {
 	}
 	lacking := report.Answer{Name: "c", Joined: true, Alive: 3, Members: alive("a", "b", "c")}
 	summary := report.Answer{Name: "c", Joined: true, Alive: 4, Members: alive("c"), Summary: true}
-	for want, third := range map[string]report.Answer{"wrong advertise address": lacking, "path blocked": summary} {
+	for _, test := range []struct {
+		third report.Reply
+		want  string
+	}{
+		{report.Reply{Answer: lacking}, "wrong advertise address"},
+		{report.Reply{Answer: summary}, "path blocked"},
+		{report.Reply{Answer: report.Answer{Name: "c"}, Err: context.DeadlineExceeded}, "path blocked"},
+	} {
 		c := report.Cluster{Nodes: []report.Reply{
 			{Answer: report.Answer{Name: "b", Joined: true, Alive: 4, Members: alive("a", "b", "c", "x")}},
 			{Answer: report.Answer{Name: "a", Joined: true, Alive: 3, Members: alive("a", "b", "c"), Unmet: []report.Unmet{{Name: "x"}}}},
-			{Answer: third},
+			test.third,
 		}}
-		if found := c.Findings(nil); len(found) != 1 || found[0].Kind != want {
-			t.Errorf("got %+v, want %q", found, want)
+		found := slices.DeleteFunc(c.Findings(nil), func(f report.Finding) bool { return f.Kind == "query failed" })
+		if len(found) != 1 || found[0].Kind != test.want {
+			t.Errorf("got %+v, want %q", found, test.want)
 		}
 	}
 }
