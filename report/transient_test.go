@@ -1,7 +1,7 @@
 package report_test
 
 import (
-	"context"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -76,32 +76,48 @@ func TestAFailingMemberIsNoJoinerWithAWrongAddress(t *testing.T) {
 	}
 }
 
-// The new node a does not reach x. If most nodes do, x has joined, and the fault is on the path.
-func TestAMemberThatMostNodesListIsNoJoinerWithAWrongAddress(t *testing.T) {
-	alive := func(names ...string) (members []report.Member) {
-		for _, name := range names {
-			members = append(members, report.Member{Name: name, State: report.Alive})
-		}
-		return members
+// The node a does not reach x. If another one does, x has joined, and the fault is on the path.
+func TestAMemberThatANodeListsIsNoJoinerWithAWrongAddress(t *testing.T) {
+	advertised, other := netip.MustParseAddrPort("10.0.0.9:7946"), netip.MustParseAddrPort("10.0.0.8:7946")
+	a, b := report.Member{Name: "a", State: report.Alive}, report.Member{Name: "b", State: report.Alive}
+	xAt := func(addr netip.AddrPort) report.Member {
+		return report.Member{Name: "x", State: report.Alive, Addr: addr}
 	}
-	lacking := report.Answer{Name: "c", Joined: true, Alive: 3, Members: alive("a", "b", "c")}
-	summary := report.Answer{Name: "c", Joined: true, Alive: 4, Members: alive("c"), Summary: true}
-	for _, test := range []struct {
-		third report.Reply
-		want  string
+	unmet := []report.Unmet{{Name: "x", Addr: advertised}}
+	const wrongAddress, pathBlocked = "wrong advertise address", "path blocked"
+	for name, test := range map[string]struct {
+		second report.Answer
+		want   string
 	}{
-		{report.Reply{Answer: lacking}, "wrong advertise address"},
-		{report.Reply{Answer: summary}, "path blocked"},
-		{report.Reply{Answer: report.Answer{Name: "c"}, Err: context.DeadlineExceeded}, "path blocked"},
+		"b lists it":                       {report.Answer{Alive: 3, Members: []report.Member{a, b, xAt(advertised)}}, pathBlocked},
+		"b lists it at another address":    {report.Answer{Alive: 3, Members: []report.Member{a, b, xAt(other)}}, wrongAddress},
+		"b does not know it":               {report.Answer{Alive: 2, Members: []report.Member{a, b}}, wrongAddress},
+		"b's summary counts one more":      {report.Answer{Alive: 3, Members: []report.Member{b}, Summary: true}, pathBlocked},
+		"b's summary counts the same":      {report.Answer{Alive: 2, Members: []report.Member{b}, Summary: true}, wrongAddress},
+		"b counts one more, but misses it": {report.Answer{Alive: 3, Members: []report.Member{b}, Summary: true, Unmet: unmet}, wrongAddress},
 	} {
+		test.second.Name, test.second.Joined = "b", true
 		c := report.Cluster{Nodes: []report.Reply{
-			{Answer: report.Answer{Name: "b", Joined: true, Alive: 4, Members: alive("a", "b", "c", "x")}},
-			{Answer: report.Answer{Name: "a", Joined: true, Alive: 3, Members: alive("a", "b", "c"), Unmet: []report.Unmet{{Name: "x"}}}},
-			test.third,
+			{Answer: report.Answer{Name: "a", Joined: true, Alive: 2, Members: []report.Member{a, b}, Unmet: unmet}},
+			{Answer: test.second},
 		}}
-		found := slices.DeleteFunc(c.Findings(nil), func(f report.Finding) bool { return f.Kind == "query failed" })
-		if len(found) != 1 || found[0].Kind != test.want {
-			t.Errorf("got %+v, want %q", found, test.want)
+		if found := c.Findings(nil); len(found) != 1 || found[0].Kind != test.want {
+			t.Errorf("%s: got %+v, want %q", name, found, test.want)
+		}
+	}
+}
+
+func TestAMemberThatQueriesItsPeersIsNoJoinerWithAWrongAddress(t *testing.T) {
+	a, b := report.Member{Name: "a", State: report.Alive}, report.Member{Name: "b", State: report.Alive}
+	x := report.Member{Name: "x", State: report.Alive}
+	for aliveForB, want := range map[int]string{2: "wrong advertise address", 3: "path blocked"} {
+		c := report.Cluster{Nodes: []report.Reply{
+			{Answer: report.Answer{Name: "x", Joined: true, Alive: 3, Members: []report.Member{a, b, x}}},
+			{Answer: report.Answer{Name: "a", Joined: true, Alive: 2, Members: []report.Member{a, b}, Unmet: []report.Unmet{{Name: "x"}}}},
+			{Answer: report.Answer{Name: "b", Joined: true, Alive: aliveForB, Members: []report.Member{b}, Summary: true}},
+		}}
+		if found := c.Findings(nil); len(found) != 1 || found[0].Kind != want {
+			t.Errorf("b counts %d: got %+v, want %q", aliveForB, found, want)
 		}
 	}
 }

@@ -209,7 +209,7 @@ func (w *world) watch(ctx context.Context) {
 		if p.ctx.Err() == nil {
 			for _, text := range texts {
 				w.note("%s diagnoses: %s", p, text)
-				if !w.isFirewalledJoiner(text) {
+				if !w.isFirewalledJoiner(p.machine, text) {
 					w.noteDiagnosis(text)
 				}
 			}
@@ -218,15 +218,17 @@ func (w *world) watch(ctx context.Context) {
 }
 
 // isFirewalledJoiner reports whether a finding blames the address of a joining node that no peer could reach during the last round of
-// queries. docs/troubleshooting.md says that the two look the same, and the finding's remedy names both.
-func (w *world) isFirewalledJoiner(text string) bool {
+// queries, of those that the observer could query. docs/troubleshooting.md says that the two look the same, and the finding's remedy names
+// both.
+func (w *world) isFirewalledJoiner(observer *machine, text string) bool {
 	const roundTime = 20 * time.Second
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(w.machines, func(joiner *machine) bool {
 		hasReached := func(m *machine) bool {
 			blocked := w.path(m, joiner).lastNoUDP
-			return m != joiner && (blocked == 0 || w.since(blocked) > roundTime)
+			isQueried := m == observer || w.path(observer, m).tcp != dead
+			return m != joiner && isQueried && (blocked == 0 || w.since(blocked) > roundTime)
 		}
 		return strings.HasPrefix(text, "Wrong advertise address: "+joiner.name+" cannot join") && !slices.ContainsFunc(w.machines, hasReached)
 	})
