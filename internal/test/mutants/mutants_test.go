@@ -91,6 +91,8 @@ func plant(t *testing.T, root, path, code, by string) {
 	switch {
 	case err == nil:
 		t.Errorf("%s does not notice", by)
+	case strings.Contains(string(out), "panic: test timed out"): // a slow machine could do that without the bug
+		t.Errorf("%s hangs instead of failing", by)
 	case !strings.Contains(string(out), "--- FAIL: ") && !strings.Contains(string(out), "panic: "):
 		t.Errorf("it does not compile:\n%s", out)
 	}
