@@ -55,6 +55,19 @@ func TestJoinTransfersMoreStatesThanFitInOneTimeout(t *testing.T) {
 	}
 }
 
+// A congested link can hold back every reply over TCP. Then only their packets show that the seeds are running.
+func TestSeedsThatSendPacketsAreNotTakenForFrozen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLAN(t)
+		seeds := l.startSeeds(8, 0)
+		isReply := func(_, to *network.Host) bool { return to.Addr.String() == hostAddr(0) }
+		time.AfterFunc(2*stateTimeout, l.Break(network.Fault{Only: network.Streams, Above: 1, Lose: 1, Between: isReply}))
+		if joined, err := l.start("new", 0, withState(0)).Join(seeds); joined != len(seeds) {
+			t.Errorf("joined %d of %d: %v", joined, len(seeds), err)
+		}
+	})
+}
+
 // freeze opens n ports from host 100 on, whose process stops after it has read the first bytes, and returns their addresses.
 func (l *lan) freeze(n int) (addrs []string) {
 	for i := 100; i < 100+n; i++ {
