@@ -16,8 +16,8 @@ require (
 	github.com/dgryski/go-rendezvous v0.0.0-20200823014737-9f7001d12a5f
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
-	github.com/nekton-go/nekton v0.0.0-20270106063800-620ad0d7e07f
-	github.com/nekton-go/nekton/memberlist v0.0.0-20270106063800-620ad0d7e07f
+	github.com/nekton-go/nekton v0.0.0-20270106085246-3cd98a062854
+	github.com/nekton-go/nekton/memberlist v0.0.0-20270106085246-3cd98a062854
 	golang.org/x/sync v0.23.0
 	gonum.org/v1/plot v0.17.0
 	hashicorp.example/memberlist2016 v0.0.0-20160526233940-7c7d6bae440f

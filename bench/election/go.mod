@@ -7,7 +7,7 @@ replace github.com/nekton-go/nekton => ../../
 require (
 	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
-	github.com/nekton-go/nekton v0.0.0-20270106063800-620ad0d7e07f
+	github.com/nekton-go/nekton v0.0.0-20270106085246-3cd98a062854
 	go.etcd.io/etcd/client/v3 v3.5.21
 	go.uber.org/zap v1.17.0
 	golang.org/x/sync v0.12.0
