@@ -1,6 +1,6 @@
 module github.com/nekton-go/nekton/bench
 
-go 1.26.0
+go 1.27.0
 
 replace (
 	github.com/nekton-go/nekton => ../
@@ -18,7 +18,8 @@ require (
 	github.com/hashicorp/serf v0.11.0
 	github.com/nekton-go/nekton v0.0.0-20270106085246-3cd98a062854
 	github.com/nekton-go/nekton/memberlist v0.0.0-20270106085246-3cd98a062854
-	golang.org/x/sync v0.23.0
+	golang.org/x/net v0.65.0
+	golang.org/x/sync v0.25.0
 	gonum.org/v1/plot v0.17.0
 	hashicorp.example/memberlist2016 v0.0.0-20160526233940-7c7d6bae440f
 )
@@ -46,7 +47,6 @@ require (
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	golang.org/x/image v0.30.0 // indirect
-	golang.org/x/net v0.59.0
-	golang.org/x/sys v0.48.0 // indirect
-	golang.org/x/text v0.42.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )

@@ -8,7 +8,7 @@
 #
 # GO_IMAGE replaces the image of the build stage. It needs only the go command, and no shell. Without a registry, deploy/go-image.sh
 # makes one from the local Go installation.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 FROM ${GO_IMAGE} AS build
 ENV CGO_ENABLED=0
 WORKDIR /empty

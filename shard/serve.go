@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/nekton-go/nekton/internal/spawn"
 )
 
 const (
@@ -84,7 +82,7 @@ func (r *runner) awaitKeys(ctx context.Context) bool {
 func (r *runner) serve(staying context.Context) {
 	running, stop := context.WithCancelCause(context.WithoutCancel(staying))
 	var session sync.WaitGroup
-	spawn.Go(&session, func() { r.run(running) })
+	session.Go(func() { r.run(running) })
 	<-staying.Done()
 	r.isLeaving.Store(true)
 	cause := context.Cause(staying)

@@ -13,7 +13,6 @@ import (
 	"github.com/nekton-go/nekton"
 	"github.com/nekton-go/nekton/internal/attach"
 	"github.com/nekton-go/nekton/internal/logs"
-	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/lease"
 )
 
@@ -45,7 +44,7 @@ func Vote(ctx context.Context, node *nekton.Node, leases *lease.Leases) error {
 	}
 	voting, stop := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
-	spawn.Go(&tasks, func() { v.run(voting) })
+	tasks.Go(func() { v.run(voting) })
 	for e := range node.Events(ctx) {
 		v.note(e)
 	}
@@ -255,7 +254,7 @@ func (v *voter) leave(shouldLeave func(*seat) bool) {
 	var closing sync.WaitGroup
 	for name, s := range v.seats {
 		if shouldLeave(s) {
-			spawn.Go(&closing, s.group.Close)
+			closing.Go(s.group.Close)
 			delete(v.seats, name)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/nekton-go/nekton/internal/node"
-	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/swim"
 	"github.com/nekton-go/nekton/swim/probe"
 )
@@ -58,7 +57,7 @@ func (e *Engine) sendThroughProgram(packet []byte, to probe.Peer, kind probe.Kin
 	}
 
 	e.program.sending.Add(1)
-	spawn.Go(&e.group, func() {
+	e.group.Go(func() {
 		defer e.program.sending.Add(-1)
 		w := &write{to: to.Addr, kind: kind}
 		began := e.beginWrite(w, delay)

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // The script .ci/released/run adds the files of this directory to package internal/test/chaos.
 
 package chaos

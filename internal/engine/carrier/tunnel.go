@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nekton-go/nekton/internal/spawn"
 	"github.com/nekton-go/nekton/transport"
 )
 
@@ -75,7 +74,7 @@ func newTunnel(c *carrier) *tunnel {
 		inbound: map[*link]net.Conn{},
 	}
 	t.ctx, t.end = context.WithCancel(context.Background())
-	spawn.Go(&t.group, t.accept)
+	t.group.Go(t.accept)
 	return t
 }
 
@@ -101,7 +100,7 @@ func (t *tunnel) WritePacket(b []byte, to netip.AddrPort) error {
 	if link == nil {
 		link = newLink()
 		t.links[to] = link
-		spawn.Go(&t.group, func() { t.runOutbound(to, link) })
+		t.group.Go(func() { t.runOutbound(to, link) })
 	}
 
 	link.sent = time.Now()
@@ -155,7 +154,7 @@ func (t *tunnel) accept() {
 		}
 		from := transport.AddrOf(conn.RemoteAddr())
 		link := t.addInbound(conn)
-		spawn.Go(&t.group, func() { t.runInbound(conn, from, link) })
+		t.group.Go(func() { t.runInbound(conn, from, link) })
 	}
 }
 
@@ -197,7 +196,7 @@ func (t *tunnel) addInbound(conn net.Conn) *link {
 			return cmp.Or(a.sent.Compare(b.sent), a.opened.Compare(b.opened))
 		})
 		closing := t.inbound[least]
-		spawn.Go(&t.group, func() { _ = closing.Close() }) // with TLS, Close can block
+		t.group.Go(func() { _ = closing.Close() }) // with TLS, Close can block
 		delete(t.inbound, least)
 		t.refused.Add(1)
 	}
@@ -221,7 +220,7 @@ func (t *tunnel) carry(conn net.Conn, peer netip.AddrPort, out chan []byte) {
 	defer stop()
 
 	over := make(chan struct{})
-	spawn.Go(&t.group, func() {
+	t.group.Go(func() {
 		defer conn.Close()
 		for {
 			select {

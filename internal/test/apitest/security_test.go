@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package apitest
 
 import (
@@ -321,7 +319,7 @@ func TestNamesInMessagesArePrintable(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if quoted := strconv.Quote(name); len(heard) != 1 || heard[quoted] < 2 {
-			c.Errorf("handlers were called for %q", heard)
+			c.Errorf("handlers were called for %v", heard)
 		}
 	})
 }

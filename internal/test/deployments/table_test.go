@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package deployments replaces servers beside long-running clients, in virtual time and without network faults. It varies what the other
 // simulations keep ideal: how the nodes are seeded, and whether a successor has the old name and address.
 //
