@@ -259,7 +259,7 @@ func referenceRows(t *testing.T, page, heading string) (rows [][]string) {
 		t.Fatal(err)
 	}
 	current := ""
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		line = strings.TrimSpace(line)
 		if title, ok := strings.CutPrefix(line, "## "); ok {
 			current = title

@@ -192,7 +192,7 @@ func (c *cluster) inject(f fault) {
 // checkPublishedPorts uses every node's dashboard, probes and metrics from the host.
 func (c *cluster) checkPublishedPorts() {
 	for _, name := range voters {
-		for _, mapping := range strings.Split(c.run("docker", "port", c.containers[name]), "\n") {
+		for mapping := range strings.SplitSeq(c.run("docker", "port", c.containers[name]), "\n") {
 			if !strings.Contains(mapping, "-> 127.0.0.1:") {
 				c.Errorf("%s publishes %s", name, mapping)
 			}

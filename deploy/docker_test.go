@@ -55,7 +55,7 @@ func (p *project) compose(args ...string) {
 	p.workers = nil
 	filter := "label=com.docker.compose.project=" + os.Getenv("COMPOSE_PROJECT_NAME")
 	const format = `{{.ID}} {{.Label "com.docker.compose.service"}} {{.Networks}}`
-	for _, line := range strings.Split(p.run("docker", "ps", "--filter", filter, "--format", format), "\n") {
+	for line := range strings.SplitSeq(p.run("docker", "ps", "--filter", filter, "--format", format), "\n") {
 		words := strings.Fields(line)
 		id, name := words[0], words[1]
 		if name == "worker" {
@@ -73,13 +73,11 @@ func (p *project) docker(command string, names ...string) {
 	errs := make([]error, len(names))
 	for i, name := range names {
 		args := append(strings.Fields(strings.ReplaceAll(command, "NAME", name)), p.containers[name])
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			if out, err := exec.Command("docker", args...).CombinedOutput(); err != nil {
 				errs[i] = fmt.Errorf("docker %s on %s: %w: %s", command, name, err, out)
 			}
-		}()
+		})
 	}
 	group.Wait()
 	if err := errors.Join(errs...); err != nil {
@@ -203,7 +201,7 @@ func (p *project) logs(since time.Time, pattern string, names ...string) (lines 
 	p.Helper()
 	re := regexp.MustCompile(pattern)
 	for _, name := range names {
-		for _, text := range strings.Split(p.output(name), "\n") {
+		for text := range strings.SplitSeq(p.output(name), "\n") {
 			stamp, text, _ := strings.Cut(text, " ")
 			at, _ := time.Parse(time.RFC3339Nano, stamp)
 			// Docker stamps a line when it reads it, which is too late to order a handoff. So prefer a worker's own timestamp.

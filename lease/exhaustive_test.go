@@ -174,7 +174,7 @@ func explore(b bounds) (states int, violation string) {
 	tick := (MaxTerm/time.Duration(b.ticks) + time.Millisecond - 1).Truncate(time.Millisecond)
 	e := &explorer{bounds: b, lenders: newLenders(tick), seen: map[world]struct{}{}}
 	e.usable = uint8(((&candidate{ttl: MaxTerm}).usable() + tick - 1) / tick)
-	for _, names := range strings.Fields(b.lists) {
+	for names := range strings.FieldsSeq(b.lists) {
 		var list nodeSet
 		for _, name := range names {
 			list |= 1 << (name - 'a')

@@ -176,9 +176,7 @@ func (o *operator) work(at *worker, name string) {
 	}
 	goal := slices.Clone(o.goal)
 	o.tries = true
-	o.Add(1)
-	go func() {
-		defer o.Done()
+	o.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
 		err := at.ChangeVoters(ctx, goal...)
@@ -188,7 +186,7 @@ func (o *operator) work(at *worker, name string) {
 			o.voters, o.goal = goal, nil
 			o.done++
 		}
-	}()
+	})
 }
 
 func TestOneHolderWhileVotersChange(t *testing.T) {

@@ -58,8 +58,7 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 	for _, l := range listeners {
 		_ = l.Close()
 	}
-	ctx, end := context.WithCancel(context.Background())
-	defer end()
+	ctx := t.Context()
 	var group sync.WaitGroup
 	var mu sync.Mutex // guards what follows
 	tenures := map[int64]*tenure{}
@@ -73,9 +72,7 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			for lines := bufio.NewScanner(out); lines.Scan(); {
 				var number, at int64
 				if n, _ := fmt.Sscanf(lines.Text(), "holds %d at %d", &number, &at); n != 2 {
@@ -90,7 +87,7 @@ func TestRealProcessesThatAreKilledAndStopped(t *testing.T) {
 				held.last = time.Unix(0, at)
 				mu.Unlock()
 			}
-		}()
+		})
 		return c
 	}
 	names, workers := []string{"a", "b", "c"}, map[string]*exec.Cmd{}

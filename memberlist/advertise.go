@@ -126,7 +126,7 @@ func privateSubnets(list func() ([]net.Addr, error)) (private []netip.Prefix) {
 }
 
 func parseRanges(list string) (ranges []netip.Prefix) {
-	for _, text := range strings.Fields(list) {
+	for text := range strings.FieldsSeq(list) {
 		ranges = append(ranges, netip.MustParsePrefix(text))
 	}
 	return ranges
@@ -139,7 +139,7 @@ func defaultInterface(interfaces []net.Interface) *net.Interface {
 		return interfaceToward(farAway(), interfaces)
 	}
 	const device, gateway, mask, zero = 0, 2, 7, "00000000"
-	for _, route := range strings.Split(string(table), "\n") {
+	for route := range strings.SplitSeq(string(table), "\n") {
 		if columns := strings.Fields(route); len(columns) > mask && columns[mask] == zero && columns[gateway] != zero {
 			in, _ := net.InterfaceByName(columns[device])
 			return in

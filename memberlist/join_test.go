@@ -93,13 +93,11 @@ func TestManyThatJoinSendTheirStateOnce(t *testing.T) {
 		}
 		var group sync.WaitGroup
 		for _, m := range nodes[1:] {
-			group.Add(1)
-			go func() {
-				defer group.Done()
+			group.Go(func() {
 				if _, err := m.Join([]string{nodes[0].LocalNode().Address()}); err != nil {
 					t.Error(err)
 				}
-			}()
+			})
 		}
 		group.Wait()
 		time.Sleep(30 * time.Second)
@@ -235,8 +233,7 @@ func TestJoinsKeepNoMemory(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		var group sync.WaitGroup
 		for _, m := range nodes[1:] {
-			group.Add(1)
-			go func() { defer group.Done(); join(t, m, nodes[0]) }()
+			group.Go(func() { join(t, m, nodes[0]) })
 		}
 		group.Wait()
 		time.Sleep(time.Second)

@@ -30,12 +30,12 @@ func (m *Memberlist) startPollers() {
 		}
 		if !m.polls.broadcasts && m.config.Delegate != nil {
 			m.polls.broadcasts = true
-			m.spawn(m.talk)
+			m.group.Go(m.talk)
 		}
 		if !m.polls.selection && m.config.selectionInterval() > 0 {
 			m.polls.selection = true
 			n.Select(new(swim.Selection)) // no member, until the delegate has chosen
-			m.spawn(m.pollSelection)
+			m.group.Go(m.pollSelection)
 		}
 	})
 }

@@ -43,7 +43,7 @@ func expectExported(t *testing.T, file string, stats nekton.Stats, selectors [][
 			t.Errorf("%s: %s is not exported", file, s[1])
 		}
 		for _, matcher := range regexp.MustCompile(`(\w+)[=!~]+"([^"]*)"`).FindAllStringSubmatch(s[2], -1) {
-			for _, value := range strings.Split(matcher[2], "|") {
+			for value := range strings.SplitSeq(matcher[2], "|") {
 				want := matcher[1] + `="` + value + `"`
 				switch matcher[1] {
 				case "job", "instance":

@@ -134,7 +134,7 @@ func (s sites) each(names, domains string, f func(*gossip.Node, types.ClusterDom
 	for _, letter := range domains {
 		active[string(letter)] = types.CLUSTER_DOMAIN_STATE_ACTIVE
 	}
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		if err := f(s.nodes[name], active); err != nil {
 			s.t.Fatal(err)
 		}
@@ -152,7 +152,7 @@ func TestSimulatedSitesRaiseTheAlertsOfTheirFaults(t *testing.T) {
 		var network nektontest.Network
 		s := sites{t, map[string]*gossip.Node{}}
 		cluster := map[types.NodeId]types.NodeUpdate{}
-		for _, name := range strings.Fields(all) {
+		for name := range strings.FieldsSeq(all) {
 			cluster[types.NodeId(name)] = types.NodeUpdate{Addr: name, ClusterDomain: name[:1], QuorumMember: true}
 		}
 		for id, n := range cluster {
@@ -200,7 +200,7 @@ func TestSimulatedAlertsGoByTheKnownNodes(t *testing.T) {
 			return nil
 		}
 		add := func(names string) {
-			for _, name := range strings.Fields(names) {
+			for name := range strings.FieldsSeq(names) {
 				node, err := gossip.NewNode(gossip.Config{Name: types.NodeId(name), Network: network.Host(name), Logger: slog.New(slog.DiscardHandler)})
 				if err != nil {
 					t.Fatal(err)
@@ -221,7 +221,7 @@ func TestSimulatedAlertsGoByTheKnownNodes(t *testing.T) {
 		scraper.expect(40 * time.Minute)
 
 		// In a rolling restart, each node is away for three minutes.
-		for _, name := range strings.Fields("e4 w1 w2 e1 e2 e3") {
+		for name := range strings.FieldsSeq("e4 w1 w2 e1 e2 e3") {
 			stop(name, time.Second)
 			time.Sleep(3 * time.Minute)
 			s.each(name, "ew", restart)

@@ -35,7 +35,7 @@ func TestOneWayAndTwoWayBlocksAreToldApart(t *testing.T) {
 					defer w.nodes[name].Kill()
 				}
 				time.Sleep(10 * time.Second)
-				for _, link := range strings.Fields(rule) {
+				for link := range strings.FieldsSeq(rule) {
 					from, to, _ := strings.Cut(link, ">")
 					w.Cut(nektontest.Link{From: from, To: to, OneWay: true})
 				}

@@ -15,7 +15,7 @@ func TestARollingRestartMovesNothingAndStopsNoOtherKey(t *testing.T) {
 	for _, apart := range []time.Duration{2 * time.Second, 15 * time.Second} {
 		t.Run(apart.String(), func(t *testing.T) {
 			play(t, setup{members: 5}, func(w *world) {
-				for _, name := range strings.Split("abcde", "") {
+				for name := range strings.SplitSeq("abcde", "") {
 					_ = w.Stop(name)
 					time.Sleep(apart / 2)
 					w.Start(name)

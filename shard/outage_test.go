@@ -105,7 +105,7 @@ func TestKeysFailOverAfterTheLossOfMostHosts(t *testing.T) {
 			play(t, setup{members: 9, serves: true, timing: nekton.Timing{ForgivenPause: test.forgivenPause}}, func(w *world) {
 				time.Sleep(3 * ttl)
 				began := time.Now()
-				for _, name := range strings.Split(test.lost, "") {
+				for name := range strings.SplitSeq(test.lost, "") {
 					w.Cut(nektontest.Link{To: name})
 					w.Crash(name)
 				}

@@ -37,7 +37,7 @@ func randomCommand(r *rand.Rand) string {
 	all := forms()
 	var line []string
 	without := false
-	for _, want := range strings.Fields(all[r.IntN(len(all))].syntax) {
+	for want := range strings.FieldsSeq(all[r.IntN(len(all))].syntax) {
 		without = without || strings.HasPrefix(want, "[") && r.IntN(2) == 0
 		word := strings.Trim(want, "[]")
 		if kind, ok := same[word]; ok {
@@ -74,7 +74,7 @@ func FuzzLines(f *testing.F) {
 		}
 		c := New(LAN())
 		c.ctx = &budget{context.Background(), 5_000}
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			a, err := Parse(line)
 			if err != nil {
 				continue

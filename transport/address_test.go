@@ -37,8 +37,7 @@ func (n noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, e
 }
 
 func problemOf(err error) string {
-	var addrErr *AddrError
-	if errors.As(err, &addrErr) {
+	if addrErr, ok := errors.AsType[*AddrError](err); ok {
 		return addrErr.Problem
 	}
 	return ""

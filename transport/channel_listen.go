@@ -110,16 +110,14 @@ func (l *listening) serve(listener net.Listener, ioDeadline time.Duration) {
 		for !l.admit(peer) {
 			time.Sleep(time.Millisecond) // soon a handler returns or its connection becomes idle
 		}
-		handlers.Add(1)
-		go func() {
-			defer handlers.Done()
+		handlers.Go(func() {
 			defer l.release(peer)
 			c := &channel{timeout: ioDeadline}
 			c.ctx, c.cancel = context.WithCancel(l.ctx)
 			defer c.Close()
 			c.adopt(peer)
 			l.handle(c)
-		}()
+		})
 	}
 }
 

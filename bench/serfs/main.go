@@ -228,7 +228,7 @@ func measure(v variant, size int, rest, hang time.Duration) (f figures, err erro
 // failed are all that some agent has seen fail, but for those that hang.
 func failed(answers []string) (names map[string]bool) {
 	names = map[string]bool{}
-	for _, name := range strings.Fields(strings.Join(answers, " ")) {
+	for name := range strings.FieldsSeq(strings.Join(answers, " ")) {
 		if !strings.HasPrefix(name, hangs) {
 			names[name] = true
 		}

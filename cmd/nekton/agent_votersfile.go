@@ -50,7 +50,7 @@ func parseVoters(text []byte) (voters []string, err error) {
 	}
 
 	if err := json.Unmarshal(textfile.Decode(text), &voters); err != nil {
-		if syntax := new(json.SyntaxError); errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return nil, fmt.Errorf("%w at byte %d; %s", err, syntax.Offset, want)
 		}
 		return nil, errors.New(want)

@@ -80,7 +80,7 @@ type probe struct {
 // manifest returns the objects of kubernetes.yaml by kind, and the container of the voters.
 func manifest(t *testing.T) (map[string]object, container) {
 	objects := map[string]object{}
-	for _, text := range bytes.Split(deployed(t, "kubernetes.yaml"), []byte("\n---\n")) {
+	for text := range bytes.SplitSeq(deployed(t, "kubernetes.yaml"), []byte("\n---\n")) {
 		var o object
 		if err := yaml.Unmarshal(text, &o); err != nil {
 			t.Fatal(err)

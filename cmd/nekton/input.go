@@ -39,7 +39,7 @@ func read[T any](ctx context.Context, all func() (T, error)) (none T, _ error) {
 
 // withoutPath strips the operation and path from a file error, for a message that names the file itself.
 func withoutPath(err error) error {
-	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return pathErr.Err
 	}
 	return err

@@ -13,7 +13,7 @@ import (
 
 // unitSetting returns the words of a setting of the systemd unit.
 func unitSetting(t *testing.T, name string) (words []string) {
-	for _, line := range strings.Split(string(deployed(t, "nekton.service")), "\n") {
+	for line := range strings.SplitSeq(string(deployed(t, "nekton.service")), "\n") {
 		if value, ok := strings.CutPrefix(line, name+"="); ok {
 			words = append(words, strings.Fields(value)...)
 		}

@@ -49,7 +49,7 @@ func (s storage) write(room string, r record) (posts []string, err error) {
 		return nil, err
 	}
 	var highest int64
-	for _, line := range bytes.Split(log, []byte("\n")) {
+	for line := range bytes.SplitSeq(log, []byte("\n")) {
 		var stored record
 		if json.Unmarshal(line, &stored) != nil || stored.Token < highest { // the last line is empty or incomplete
 			continue

@@ -32,7 +32,7 @@ func (s storage) load(shard string, token int64) (counts map[string]int, err err
 		if err != nil {
 			return nil, err
 		}
-		for _, line := range strings.Split(string(text), "\n") {
+		for line := range strings.SplitSeq(string(text), "\n") {
 			if user, err := strconv.Unquote(line); err == nil { // the last line is empty or incomplete
 				counts[user]++
 			}

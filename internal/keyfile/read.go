@@ -34,7 +34,7 @@ func Wrap(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
 	}
 	if shown := Redact(name); shown != name {

@@ -97,7 +97,7 @@ type Story struct {
 // tooLarge reports whether the scenario has more nodes than the page can show.
 func (s Story) tooLarge() bool {
 	names := map[string]bool{}
-	for _, line := range strings.Split(s.Text, "\n") {
+	for line := range strings.SplitSeq(s.Text, "\n") {
 		text, _, _ := strings.Cut(line, "#")
 		a, _ := sim.Parse(text) // trace lines do not parse, and add no names
 		for _, name := range a.Who {

@@ -41,14 +41,12 @@ func TestConcurrentReadersShareTheFieldsOfAType(t *testing.T) {
 	}
 	var readers sync.WaitGroup
 	for range 8 {
-		readers.Add(1)
-		go func() {
-			defer readers.Done()
+		readers.Go(func() {
 			b, err := Encode(wide{300})
 			if err != nil || get[wide](b) != nil || get[narrow](b) == nil {
 				t.Errorf("300 has to fit only the wide field: %v", err)
 			}
-		}()
+		})
 	}
 	readers.Wait()
 }

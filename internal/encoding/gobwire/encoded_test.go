@@ -57,9 +57,7 @@ func TestReadersCannotChangeEachOthersValues(t *testing.T) {
 		e := encodedOf(t, want)
 		var readers sync.WaitGroup
 		for range 3 {
-			readers.Add(1)
-			go func() {
-				defer readers.Done()
+			readers.Go(func() {
 				for range 3 {
 					value, err := e.Decode(new(Decoders))
 					if err != nil || !reflect.DeepEqual(value, want) {
@@ -71,7 +69,7 @@ func TestReadersCannotChangeEachOthersValues(t *testing.T) {
 					got.Next.overwrite()
 					got.List[0].overwrite()
 				}
-			}()
+			})
 		}
 		readers.Wait()
 	}

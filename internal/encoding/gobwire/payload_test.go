@@ -29,7 +29,7 @@ type (
 		LastUpdateTs       time.Time
 		WaitForGenUpdateTs time.Time
 		Status             uint8
-		Value              map[otherKey]interface{}
+		Value              map[otherKey]any
 		QuorumMember       bool
 		ClusterDomain      string
 		Addr               string

@@ -89,7 +89,7 @@ func TestTheErrorOfAKeyFileNamesTheCause(t *testing.T) {
 
 // parseFormat1 reads key files as their first format defines them. What it accepts has to keep its meaning.
 func parseFormat1(file []byte) (keys [][]byte, ok bool) {
-	for _, line := range strings.Split(string(file), "\n") {
+	for line := range strings.SplitSeq(string(file), "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
@@ -117,7 +117,7 @@ func FuzzParseKeys(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		keys, err := nekton.ParseKeys(file)
 		if err != nil {
-			for _, line := range strings.Split(string(file), "\n") {
+			for line := range strings.SplitSeq(string(file), "\n") {
 				if len(line) > 16 && strings.Contains(err.Error(), line) {
 					t.Fatalf("the error shows a line: %v", err)
 				}

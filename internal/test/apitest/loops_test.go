@@ -52,8 +52,7 @@ func playLoops(t *testing.T, rng *rand.Rand) {
 	for range 60 {
 		disturb(c, looperNames[rng.IntN(len(looperNames))], rng)
 		for range 1 + rng.IntN(1+[]int{3, 10, 40}[rng.IntN(3)]) {
-			time.Sleep(200 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(200 * time.Millisecond)
 			for name, p := range c.Running() {
 				for _, f := range p.followers {
 					got, want, isAtRest := f.compare()

@@ -188,8 +188,7 @@ func TestBroadcastsAreCompleteOrderedAndCheapUnderLoad(t *testing.T) {
 					c.nodes[i].Kill()
 				}
 				sent = append(sent, c.broadcastNumbers(c.nodes[0], half, 2*half, pause)...)
-				time.Sleep(3 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(3 * time.Second)
 				delivered := 0
 				for i := 1; i < l.members; i++ {
 					delivered += 1000 * len(*got[i])
@@ -219,8 +218,7 @@ func TestAPartitionedMemberCatchesUpOrCountsTheGap(t *testing.T) {
 			sent = append(sent, c.broadcastNumbers(c.nodes[0], 5, 15, time.Millisecond)...)
 			time.Sleep(lasts)
 			c.Split()
-			time.Sleep(15 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(15 * time.Second)
 			if counted := c.nodes[2].Stats().MessagesLost; !slices.Equal(*got, sent[:15-lost]) || counted != lost ||
 				c.log.Count("skipped broadcasts") != int(min(lost, 1)) {
 				c.Errorf("after a partition of %v, the member has handled %v, and counted %d as lost", lasts, *got, counted)
@@ -242,8 +240,7 @@ func TestARestartedProcessHandlesNoEarlierBroadcast(t *testing.T) {
 		got := helper.countBroadcasts(c.Start("c"))[0]
 		c.WaitAgreed()
 		sent := helper.broadcastNumbers(c.Running()["a"], 50, 55, 0)
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Second)
 		if lost := c.Running()["c"].Stats().MessagesLost; !slices.Equal(*got, sent) || lost > 0 {
 			t.Errorf("the new process has handled %v, and counted %d as lost; want %v", *got, lost, sent)
 		}
@@ -266,8 +263,7 @@ func TestAPausedMemberPassesNoEarlierBroadcastToANewProcess(t *testing.T) {
 			got := helper.countBroadcasts(c.Start("b"))[0]
 			time.Sleep(pause / 2)
 			c.Pause()
-			time.Sleep(time.Minute)
-			synctest.Wait()
+			synctest.Sleep(time.Minute)
 			if lost := c.Running()["b"].Stats().MessagesLost; len(*got) > 0 || lost > 0 {
 				t.Errorf("after a pause of %v, the new process has handled %v, and counted %d as lost", pause, *got, lost)
 			}

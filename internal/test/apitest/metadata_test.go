@@ -150,8 +150,7 @@ func TestWatchFollowsOneKey(t *testing.T) {
 		}()
 		expect := func(when string, want ...string) {
 			c.Helper()
-			time.Sleep(10 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(10 * time.Second)
 			if slices.Sort(got); !slices.Equal(got, want) {
 				c.Errorf("%s: got %q, want %q", when, got, want)
 			}

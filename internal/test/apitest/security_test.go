@@ -49,9 +49,7 @@ func TestAJoinerGetsInBesideAFlood(t *testing.T) {
 					}
 					defer l.Close()
 					for range 200 / flood.hosts {
-						attackers.Add(1)
-						go func() {
-							defer attackers.Done()
+						attackers.Go(func() {
 							for ctx.Err() == nil {
 								conn, err := network.Dial(ctx, "tcp", "n0:7946")
 								if err != nil {
@@ -64,7 +62,7 @@ func TestAJoinerGetsInBesideAFlood(t *testing.T) {
 								conn.Close()
 								time.Sleep(100 * time.Millisecond)
 							}
-						}()
+						})
 					}
 				}
 				time.Sleep(5 * time.Second)

@@ -318,7 +318,7 @@ func TestAHolderKeepsItsLeaseThroughAFastRollingRestart(t *testing.T) {
 					c.await(ttl, holder)
 					time.Sleep(ttl + rand.N(ttl))
 					c.takeVacancy()
-					for _, name := range strings.Fields(voters) {
+					for name := range strings.FieldsSeq(voters) {
 						end(c, name)
 						time.Sleep(down)
 						c.start(name, "a b c")

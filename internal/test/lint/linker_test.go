@@ -19,7 +19,7 @@ func TestTheLinkerMayDropUnusedMethods(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", program, err, dependencies)
 		}
-		for _, line := range strings.Split(string(dependencies), "\n") {
+		for line := range strings.SplitSeq(string(dependencies), "\n") {
 			if strings.HasSuffix(line, "<ReflectMethod>") {
 				t.Errorf("%s keeps all methods: %s", program, line)
 				break
