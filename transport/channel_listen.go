@@ -148,7 +148,7 @@ func (l *listening) admit(peer *streamConn) bool {
 		for c := range l.peers {
 			all.add(c, c.lastActive())
 		}
-		silent := all.victimBelow(evictableBelow())
+		silent := all.victimBelow(time.Now().Add(-evictableAfter).UnixNano())
 		if silent == nil {
 			return false
 		}

@@ -11,7 +11,7 @@ func (s *Streams) admit(stream *Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for until := time.Now().Add(slotWait); !s.closed; {
-		full, victim := s.findRoom(stream.peer.Addr())
+		full, victim := s.findRoom()
 		if victim != nil && time.Since(victim.conn.idleSince()) < slotWait && time.Now().Before(until) {
 			s.awaitFreeSlot(until)
 			continue
@@ -48,33 +48,61 @@ func (s *Streams) signalFreeSlot() {
 	}
 }
 
-// findRoom reports whether all slots available to a host are in use and, if so, which connection can be evicted. It is
-// called with the lock held.
-func (s *Streams) findRoom(host netip.Addr) (full bool, victim *Stream) {
-	var all, sameHost ranking[*Stream]
+// findRoom reports whether a new connection needs the slot of another and, if so, which connection can be evicted. It is called with the
+// lock held.
+func (s *Streams) findRoom() (full bool, victim *Stream) {
+	if len(s.served) <= nonMemberSlots {
+		return false, nil
+	}
+	var all ranking[*Stream]
 	for o := range s.served {
-		if o.exempt.Load() {
-			continue
-		}
-		all.add(o, o.conn.evictionRank())
-		if hostPrefix(o.peer.Addr()) == hostPrefix(host) {
-			sameHost.add(o, o.conn.lastActive())
+		if !o.exempt.Load() {
+			all.add(o, o.conn.evictionRank())
 		}
 	}
-	switch {
-	case sameHost.count >= maxIncoming/nonMemberShare && !s.isMemberHost(host):
-		return true, sameHost.victimBelow(evictableBelow())
-	case all.count < maxIncoming:
+
+	// A process with few file descriptors would run out of them before it runs out of slots.
+	isScarce := all.count >= maxIncoming || uint64(all.count) >= descriptorLimit()/keptShare
+	if !isScarce {
+		return false, nil
+	}
+	if victim := s.findSurplus(); victim != nil {
+		return true, victim
+	}
+	if all.count < maxIncoming {
 		return false, nil
 	}
 	return true, all.victimBelow(busyRank)
 }
 
+// findSurplus returns the connection to evict first among those of the hosts that have no member, and hold more than nonMemberSlots. It
+// returns nil if there is none. It is called with the lock held.
+func (s *Streams) findSurplus() *Stream {
+	hosts := map[netip.Prefix]*ranking[*Stream]{}
+	for o := range s.served {
+		if o.exempt.Load() {
+			continue
+		}
+		prefix := hostPrefix(o.peer.Addr())
+		host := hosts[prefix]
+		if host == nil {
+			host = new(ranking[*Stream])
+			hosts[prefix] = host
+		}
+		host.add(o, o.conn.evictionRank())
+	}
+
+	var surplus ranking[*Stream]
+	for _, host := range hosts {
+		if host.count > nonMemberSlots && !s.isMemberHost(host.lowest.peer.Addr()) {
+			surplus.add(host.lowest, host.rank)
+		}
+	}
+	return surplus.victimBelow(busyRank)
+}
+
 // busyRank is the rank of a connection that is never evicted.
 const busyRank = math.MaxInt64
-
-// evictableBelow returns the rank below which a connection has been idle for longer than evictableAfter, and may be evicted.
-func evictableBelow() int64 { return time.Now().Add(-evictableAfter).UnixNano() }
 
 // A ranking counts connections, and finds the one to evict first. Streams and message channels share it.
 type ranking[C any] struct {

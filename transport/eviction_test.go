@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"maps"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -9,7 +10,101 @@ import (
 	"github.com/nekton-go/nekton/internal/test/testkit"
 )
 
-// A host's share of the slots is full of connections that wait for the application. They are busy, and cannot be evicted.
+// noMembers makes every host a non-member.
+func noMembers(netip.Addr) bool { return false }
+
+// A member behind NAT looks like a non-member. On memberlist's wire protocol, it would not learn that a message was rejected.
+func TestAHostWithoutAMemberMayUseAllFreeSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t, StreamsConfig{Member: noMembers}, echo)
+		defer p.close()
+		var ended []<-chan error
+		for range maxIncoming {
+			ended = append(ended, p.begin(func(s *Stream) error {
+				time.Sleep(2 * time.Second)
+				return hello(s)
+			}))
+		}
+		for _, e := range ended {
+			if err := <-e; err != nil {
+				t.Fatal(err)
+			}
+		}
+		testkit.Expect(t, "rejected connections", p.b.Rejected(), 0)
+	})
+}
+
+// A crowd is a server, and hosts that hold silent connections to it.
+type crowd struct {
+	*pair
+	t     *testing.T
+	hosts map[string]*Streams
+	ended chan string // the host of each connection that has ended
+}
+
+// newCrowd starts the server. A member runs on the host 10.0.1.1.
+func newCrowd(t *testing.T) *crowd {
+	isMember := func(host netip.Addr) bool { return host.String() == "10.0.1.1" }
+	p := newPair(t, StreamsConfig{Member: isMember}, linger)
+	t.Cleanup(p.close)
+	return &crowd{p, t, map[string]*Streams{}, make(chan string, 4*maxIncoming)}
+}
+
+// connect opens n connections from a host, one after the other.
+func (c *crowd) connect(host string, n int) {
+	if c.hosts[host] == nil {
+		c.hosts[host] = NewStreams(listenIn(c.t, c.network, host+":7"), StreamsConfig{})
+		c.t.Cleanup(func() { _ = c.hosts[host].Close() })
+	}
+	for range n {
+		openInBackground(c.hosts[host], ap("10.0.0.2:7"), linger, func(error) { c.ended <- host })
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// expectEvicted checks how many connections each host has lost.
+func (c *crowd) expectEvicted(want map[string]int) {
+	c.t.Helper()
+	synctest.Wait()
+	got := map[string]int{}
+	for len(c.ended) > 0 {
+		got[<-c.ended]++
+	}
+	if !maps.Equal(got, want) {
+		c.t.Errorf("the hosts have lost %v connections, want %v", got, want)
+	}
+}
+
+func TestANonMemberLosesItsSurplusFirst(t *testing.T) {
+	const member, stranger, newcomer = "10.0.1.1", "10.0.2.1", "10.0.3.1"
+	for name, test := range map[string]struct {
+		strangers int // connections of the stranger; older ones of the member take the other slots
+		from      string
+		evicted   map[string]int
+	}{
+		"no surplus":                     {nonMemberSlots, newcomer, map[string]int{member: 10}},
+		"a surplus of one":               {nonMemberSlots + 1, newcomer, map[string]int{stranger: 1, member: 9}},
+		"a member connects":              {maxIncoming - 1, member, map[string]int{stranger: 10}},
+		"another non-member connects":    {maxIncoming - 1, newcomer, map[string]int{stranger: 10}},
+		"the same non-member floods":     {maxIncoming - 1, stranger, map[string]int{stranger: 10}},
+		"the member holds most of all":   {nonMemberSlots + 10, member, map[string]int{stranger: 10}},
+		"the non-member holds every one": {maxIncoming, member, map[string]int{stranger: 10}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCrowd(t)
+				c.connect(member, maxIncoming-test.strangers)
+				c.connect(stranger, test.strangers)
+				c.expectEvicted(nil)
+
+				c.connect(test.from, 10)
+				c.expectEvicted(test.evicted)
+			})
+		})
+	}
+}
+
+// All slots hold connections of a peer that wait for the application. They are busy, and cannot be evicted.
 func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare  func(*Stream)
@@ -22,16 +117,17 @@ func TestBusyConnectionsKeepTheirSlotsUnlessTheyAreExempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPair(t, StreamsConfig{Member: func(netip.Addr) bool { return false }}, func(s *Stream) error {
+				p := newPair(t, StreamsConfig{Member: noMembers}, func(s *Stream) error {
+					s.Prove()
 					test.prepare(s)
 					time.Sleep(time.Minute)
 					return nil
 				})
 				defer p.close()
-				for range maxIncoming / nonMemberShare {
-					p.begin(linger)
+				for range maxIncoming {
+					go p.a.OpenExempt(t.Context(), ap("10.0.0.2:7"), linger)
 				}
-				time.Sleep(2 * evictableAfter)
+				time.Sleep(2 * time.Second)
 				ended := p.begin(linger)
 				synctest.Wait()
 				testkit.Expect(t, "rejected connections", p.b.Rejected(), test.rejected)

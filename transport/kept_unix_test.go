@@ -8,15 +8,37 @@ import (
 	"testing/synctest"
 )
 
-func TestKeptConnectionsTakeAQuarterOfTheDescriptors(t *testing.T) {
+// limitDescriptors lowers the process's limit of file descriptors until the test ends.
+func limitDescriptors(t *testing.T, limit syscall.Rlimit) {
 	var usual syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 200, Max: usual.Max}); err != nil {
+	limit.Max = usual.Max
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual)
+	t.Cleanup(func() { _ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual) })
+}
+
+func TestANonMemberTakesAtMostAQuarterOfTheDescriptors(t *testing.T) {
+	limitDescriptors(t, syscall.Rlimit{Cur: 1000})
+	synctest.Test(t, func(t *testing.T) {
+		const member, stranger = "10.0.1.1", "10.0.2.1"
+		c := newCrowd(t)
+		c.connect(stranger, 250)
+		c.expectEvicted(nil)
+
+		c.connect(stranger, 50)
+		c.expectEvicted(map[string]int{stranger: 50})
+
+		c.connect(member, 500)
+		c.expectEvicted(map[string]int{stranger: 250 - nonMemberSlots})
+	})
+}
+
+func TestKeptConnectionsTakeAQuarterOfTheDescriptors(t *testing.T) {
+	limitDescriptors(t, syscall.Rlimit{Cur: 200})
 	synctest.Test(t, func(t *testing.T) {
 		kept := make(chan bool, 100)
 		keep := func(s *Stream) error { kept <- s.Keep(func() {}); return s.Wait() }

@@ -27,7 +27,7 @@ import (
 	"github.com/nekton-go/nekton/transport"
 )
 
-// A node can join while other hosts open connections all the time, and send nothing or too much.
+// A node can join while other hosts keep opening more connections than there are slots, and send nothing or too much.
 func TestAJoinerGetsInBesideAFlood(t *testing.T) {
 	testkit.SkipIfShort(t)
 	for _, keys := range [][][]byte{nil, {old}} {
@@ -48,7 +48,7 @@ func TestAJoinerGetsInBesideAFlood(t *testing.T) {
 						c.Fatal(err)
 					}
 					defer l.Close()
-					for range 200 / flood.hosts {
+					for range 1060 / flood.hosts {
 						attackers.Go(func() {
 							for ctx.Err() == nil {
 								conn, err := network.Dial(ctx, "tcp", "n0:7946")
@@ -72,7 +72,7 @@ func TestAJoinerGetsInBesideAFlood(t *testing.T) {
 				if err := joiner.WaitJoined(soon); err != nil {
 					c.Errorf("%d keys, %+v: %v", len(keys), flood, err)
 				}
-				if refused := c.nodes[0].Stats().Refused; flood.hosts == 1 && refused["too many streams"] == 0 {
+				if refused := c.nodes[0].Stats().Refused; refused["too many streams"] == 0 {
 					c.Errorf("refused was %v", refused)
 				}
 			})

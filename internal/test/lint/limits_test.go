@@ -105,7 +105,7 @@ var statedLimits = map[string][]string{
 		"a node sends | {node.maxPacket} bytes |",
 		"one TCP connection | {transport.DefaultMaxStream} MiB |",
 		"| {transport.maxIncoming} inbound, {transport.maxOutgoing} outbound |",
-		"without a member | {transport.maxIncoming / transport.nonMemberShare} |",
+		"while slots are scarce | {transport.nonMemberSlots} |",
 		"without UDP | {carrier.maxInbound} |",
 		"crash detection takes up to {2 * swim.MaxIdleStreams}",
 		"keeps up to {rpc.maxKeptInbound} inbound connections",
@@ -147,7 +147,7 @@ var statedLimits = map[string][]string{
 	"docs/reference/guarantees.md": {"less than {requests.maxBacklog} MiB behind"},
 	"docs/reference/security.md": {
 		"Beyond {seal.maxSenders} senders",
-		"share a limit of {transport.maxIncoming / transport.nonMemberShare}",
+		"keep only {transport.nonMemberSlots} together",
 	},
 
 	"ask.go": {
