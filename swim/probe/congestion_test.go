@@ -47,6 +47,17 @@ func TestACongestedNodeDialsANewProcess(t *testing.T) {
 	testkit.Expect(t, "connections", len(r.dials), 2)
 }
 
+// Moderate loss does that by chance, and a congested node would fetch large values later.
+func TestTwoUnansweredProbesAreNoCongestion(t *testing.T) {
+	r := newRig(t, 3)
+	r.congestion.lossyUntil = member.Never
+	for _, want := range []bool{false, false, true} {
+		r.ask("n1", RelayCheck)
+		r.run(5 * time.Second)
+		testkit.Expect(t, "congested", r.IsCongested(r.now), want)
+	}
+}
+
 // Among a few members, one broken link takes enough probes to look like congestion beside a lossy one.
 func TestOnlyMembersThatWereReachedDirectlyShowCongestion(t *testing.T) {
 	for how, want := range map[bypass]bool{notBypassed: true, throughRelay: false, overTCP: false} {
