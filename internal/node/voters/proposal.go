@@ -18,7 +18,7 @@ type proposal struct {
 }
 
 const (
-	kindQuery   byte = iota // asks for the list. The names, if any, are the sender's
+	kindQuery   byte = iota // asks for the list, and gives up the change with this ballot. The names, if any, are the sender's
 	kindPromise             // asks to follow no other change for a while; as an answer, it agrees
 	kindAdopt               // asks to take the list, if the receiver has promised before
 	kindFinish              // like kindAdopt, and also ends the promise
