@@ -224,7 +224,7 @@ func (m *incoming) copy(n uint64) error {
 	if n > uint64(m.limit-m.into.Len()) {
 		return ErrTooLong
 	}
-	return unexpectedEOF(Fill(m.into, m.from, int64(n)))
+	return Fill(m.into, m.from, int64(n))
 }
 
 // unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for reads in the middle of a message.
