@@ -16,8 +16,8 @@ require (
 	github.com/dgryski/go-rendezvous v0.0.0-20200823014737-9f7001d12a5f
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
-	github.com/nekton-go/nekton v0.0.0-20270108154734-2af73c6dd388
-	github.com/nekton-go/nekton/memberlist v0.0.0-20270108154734-2af73c6dd388
+	github.com/nekton-go/nekton v0.0.0-20270108164042-bbd87d5d5421
+	github.com/nekton-go/nekton/memberlist v0.0.0-20270108164042-bbd87d5d5421
 	golang.org/x/net v0.65.0
 	golang.org/x/sync v0.25.0
 	gonum.org/v1/plot v0.17.0

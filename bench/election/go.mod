@@ -7,7 +7,7 @@ replace github.com/nekton-go/nekton => ../../
 require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
-	github.com/nekton-go/nekton v0.0.0-20270108154734-2af73c6dd388
+	github.com/nekton-go/nekton v0.0.0-20270108164042-bbd87d5d5421
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.uber.org/zap v1.28.0
 	golang.org/x/sync v0.25.0
