@@ -56,14 +56,27 @@ func TestADifferenceCostsTheSameInEveryRecord(t *testing.T) {
 			if slices.ContainsFunc(row, func(other cell) bool { return c.isFarWorseThan(other.result) }) {
 				t.Errorf("%d bytes are far worse than another size: %v", c.size, c.result)
 			}
-
-			const headers, idleBytes = 100, 3000 // of each change; and of probes and empty batches, per second
-			oneCopy := float64(c.nodes*(c.changed+headers)) / 2
-			if c.bytes > 1.5*oneCopy+idleBytes || c.connections > 0.5 || c.delay(99) > 500*time.Millisecond {
-				t.Errorf("%d bytes do not travel in batches: %v", c.size, c.result)
-			}
+			c.wantBatches(t)
 		}
 	})
+}
+
+// A packet of gossip has room for one such difference, so most arrive over TCP. Those that gossip brings are too few to open a series.
+func TestDifferencesThatCrowdGossipTravelInBatches(t *testing.T) {
+	testkit.SkipIfShort(t)
+	for _, c := range sweep(t, load{api: "gossip", changed: 1000, window: 10 * time.Second}, []int{20}, []int{4000}) {
+		c.wantBatches(t)
+	}
+}
+
+// wantBatches checks that each member gets about one copy of each difference, soon and without TCP.
+func (c cell) wantBatches(t *testing.T) {
+	t.Helper()
+	const headers, idleBytes = 100, 3000 // of each change; and of probes and empty batches, per second
+	oneCopy := float64(c.nodes*(c.changed+headers)) / 2
+	if c.bytes > 1.5*oneCopy+idleBytes || c.connections > 0.5 || c.delay(99) > 500*time.Millisecond {
+		t.Errorf("%d bytes do not travel in batches: %v", c.size, c.result)
+	}
 }
 
 // A record that is rewritten has no difference. It travels in batches if it fits a packet, and over TCP if not, with no third case between.
